@@ -11,7 +11,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// </remarks>
 internal static class DotsMerge
 {
-    public static void Apply(ReplicaState replica, Dots dots, Listing listing)
+    public static void Apply(ReplicaState replica, Dots dots, Listing listing, MonotonicTime now)
     {
         var fresh = replica.Known.OlderThan(dots.From, dots.To, dots.AsOf);
         replica.Horizon = Math.Max(replica.Horizon, Math.Max(dots.Horizon, dots.AsOf));
@@ -21,7 +21,7 @@ internal static class DotsMerge
             DropMissing(replica, dots, fresh);
         }
 
-        ApplyInOrder(replica, dots, fresh, listing);
+        ApplyInOrder(replica, dots, fresh, listing, now);
         replica.Known.Cover(dots.From, dots.To, dots.AsOf, dots.IsDelta);
         MoveLog(replica, dots, contextBefore);
         if (replica.IsSettled)
@@ -34,7 +34,7 @@ internal static class DotsMerge
     /// Operations are applied by rising sequence, so that an update whose entry is missing (it died before V) still links the presence that
     /// readers have to what happened to it next.
     /// </summary>
-    private static void ApplyInOrder(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh, Listing listing)
+    private static void ApplyInOrder(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh, Listing listing, MonotonicTime now)
     {
         var removals = dots.IsDelta ? dots.Removals : [];
         var removal = 0;
@@ -43,7 +43,7 @@ internal static class DotsMerge
         {
             while (removal < removals.Length && removals[removal].Sequence <= entry.Dot)
             {
-                ApplyRemoval(replica, removals[removal++], listing);
+                ApplyRemoval(replica, removals[removal++], listing, now);
             }
 
             while (range < fresh.Count && fresh[range].To < entry.Dot)
@@ -59,11 +59,11 @@ internal static class DotsMerge
 
         while (removal < removals.Length)
         {
-            ApplyRemoval(replica, removals[removal++], listing);
+            ApplyRemoval(replica, removals[removal++], listing, now);
         }
     }
 
-    private static void ApplyRemoval(ReplicaState replica, Removal removal, Listing listing)
+    private static void ApplyRemoval(ReplicaState replica, Removal removal, Listing listing, MonotonicTime now)
     {
         Presence presence;
         bool isShown;
@@ -88,7 +88,11 @@ internal static class DotsMerge
             return;
         }
 
-        if (isShown || listing.IsHeld(presence))
+        if (isShown && removal.Cause == RemovalCause.Replaced)
+        {
+            listing.LeaveForSuccessor(presence, now);
+        }
+        else if (isShown || listing.IsHeld(presence))
         {
             VisibilityWalk.Leave(replica, listing, presence, (LeaveReason)removal.Cause, removal.Text);
         }

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Presences that are held: their connection broke or their node is gone, and they stay listed until their leave grace ends or something else
-/// takes their place.
+/// Presences that are held: their connection broke, their node is gone, or their successor is still on its way. They stay listed until a deadline, or until
+/// something else takes their place.
 /// </summary>
 internal sealed class Holds
 {
@@ -24,15 +24,11 @@ internal sealed class Holds
         }
     }
 
-    /// <param name="hidden">Of a node that is gone: says why it is, at the end of the hold. Null if the connection of the presence broke.</param>
-    public void Add(Presence presence, MonotonicTime deadline, Visibility? hidden)
-    {
-        Remove(presence, out _);
-        var hold = new Hold((deadline, ++_order), hidden);
-        _byPresence[presence] = hold;
-        _byDeadline[hold.Position] = presence;
-        _countByKey[(presence.Topic, presence.Key)] = CountOf(presence.Topic, presence.Key) + 1;
-    }
+    /// <param name="reason">Why the presence leaves at the deadline.</param>
+    public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason) => Add(presence, new Hold((deadline, ++_order), reason, Hidden: null));
+
+    /// <param name="hidden">Of a node that is gone: says why it is, at the deadline.</param>
+    public void Add(Presence presence, MonotonicTime deadline, Visibility hidden) => Add(presence, new Hold((deadline, ++_order), hidden.Reason, hidden));
 
     /// <summary>The presence goes on as another one, and is held as long.</summary>
     public void Move(Presence previous, Presence presence)
@@ -71,7 +67,7 @@ internal sealed class Holds
             _countByKey[(presence.Topic, presence.Key)] = count - 1;
         }
 
-        reason = hold.Reason;
+        reason = hold.Hidden?.Reason ?? hold.Reason;
         return true;
     }
 
@@ -94,8 +90,13 @@ internal sealed class Holds
         return false;
     }
 
-    private readonly record struct Hold((MonotonicTime Deadline, ulong Order) Position, Visibility? Hidden)
+    private void Add(Presence presence, Hold hold)
     {
-        public LeaveReason Reason => Hidden?.Reason ?? LeaveReason.ConnectionLost;
+        Remove(presence, out _);
+        _byPresence[presence] = hold;
+        _byDeadline[hold.Position] = presence;
+        _countByKey[(presence.Topic, presence.Key)] = CountOf(presence.Topic, presence.Key) + 1;
     }
+
+    private readonly record struct Hold((MonotonicTime Deadline, ulong Order) Position, LeaveReason Reason, Visibility? Hidden);
 }

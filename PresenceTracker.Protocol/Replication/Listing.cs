@@ -9,6 +9,9 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="untrackOwn">Untracks an own presence that nobody asked to end, so that the peers hear of it.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)
 {
+    // A successor whose push was lost comes with the next digest, within a second. Our guess for a busy node is twice that.
+    private static readonly TimeSpan SuccessorWaitMax = TimeSpan.FromSeconds(2);
+
     private readonly ReadableState _readable = new(version);
     private readonly Holds _holds = new();
 
@@ -40,6 +43,21 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         _holds.Remove(presence, out _);
         _superseded.Remove(presence);
         _readable.Leave(presence, reason, text);
+    }
+
+    /// <summary>
+    /// Another node has ended its presence in favour of a successor. The successor may come from a third node and arrive later, so the last presence of a key waits for it.
+    /// </summary>
+    public void LeaveForSuccessor(Presence presence, MonotonicTime now)
+    {
+        if (_readable.GetByKey(presence.Topic, presence.Key).Count == 1 && !_superseded.Contains(presence))
+        {
+            _holds.Add(presence, now + SuccessorWaitMax, LeaveReason.Replaced);
+        }
+        else
+        {
+            Leave(presence, LeaveReason.Replaced);
+        }
     }
 
     /// <summary>Lists a presence whose node is back, unless it was held meanwhile and is listed still.</summary>
@@ -106,7 +124,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>The connection of the presence broke.</summary>
-    public void Hold(Presence presence, MonotonicTime now) => _holds.Add(presence, now + presence.LeaveGrace, hidden: null);
+    public void Hold(Presence presence, MonotonicTime now) => _holds.Add(presence, now + presence.LeaveGrace, LeaveReason.ConnectionLost);
 
     public bool IsHeld(Presence presence) => _holds.Contains(presence);
 

@@ -180,7 +180,8 @@ public sealed class PresenceSet
     public void ExpireHolds(MonotonicTime now) => _listing.ExpireHolds(now);
 
     /// <summary>Takes in a message of another node's dots.</summary>
-    public ApplyVerdict Apply(Dots dots)
+    /// <param name="now">A presence that was replaced waits for its successor from this time on, until <see cref="ExpireHolds"/> ends it.</param>
+    public ApplyVerdict Apply(Dots dots, MonotonicTime now = default)
     {
         if (dots.Replica == Self)
         {
@@ -208,7 +209,7 @@ public sealed class PresenceSet
             return ApplyVerdict.TooScattered;
         }
 
-        DotsMerge.Apply(replica, dots, _listing);
+        DotsMerge.Apply(replica, dots, _listing, now);
         _replicas.ContextMoved(replica);
         _replicas.TrimLogs(_options.OperationLogBytesMax);
         return replica.IsCaughtUp ? ApplyVerdict.Applied : ApplyVerdict.Incomplete;

@@ -269,7 +269,7 @@ public sealed class ReplicationCore
 
     private void Apply(GossipEffect.DeliverDots delivery, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        var verdict = _set.Apply(delivery.Dots);
+        var verdict = _set.Apply(delivery.Dots, now);
         CompleteTurn(now, effects);
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
         {

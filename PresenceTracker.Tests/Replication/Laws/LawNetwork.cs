@@ -119,7 +119,7 @@ internal sealed class LawNetwork(LawWorld world)
 
     private void Apply(LawNode to, Dots dots)
     {
-        var verdict = to.Set.Apply(dots);
+        var verdict = to.Set.Apply(dots, world.Now);
         to.NoteEnded(RemovalCause.Replaced);
         Assert.DoesNotContain(verdict, new[] { ApplyVerdict.Malformed, ApplyVerdict.TooScattered, ApplyVerdict.OwnReplica });
         if (verdict == ApplyVerdict.Applied)

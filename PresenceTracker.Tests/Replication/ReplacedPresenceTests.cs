@@ -1,0 +1,83 @@
+using static PresenceTracker.Tests.Replication.CoreDriver;
+
+namespace PresenceTracker.Tests.Replication;
+
+/// <summary>Somebody moves from one living node to another. This node hears of the end from the first and of the successor from the second, in either order.</summary>
+public sealed class ReplacedPresenceTests
+{
+    private static readonly TimeSpan Grace = TimeSpan.FromHours(1);
+    private static readonly ReplicaId Third = new(new NodeId("127.0.0.1:3", new Incarnation(1, 3)), 0, 0);
+
+    private readonly CoreDriver _core = WithPeer();
+
+    public ReplacedPresenceTests() => _core.Give(new MembershipEffect.NodeUp(new NodeRecord(Third.Node, 0, [])));
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_user_who_moves_never_leaves(bool isEndFirst)
+    {
+        var (before, after) = (Connection(PeerReplica), Connection(Third));
+
+        var diffs = Move(before, after, isEndFirst);
+
+        Assert.Equal([PresenceEvent.Joined(after), PresenceEvent.Left(before, LeaveReason.Replaced)], diffs.SelectMany(diff => diff.Events));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_lease_that_moves_never_leaves(bool isEndFirst)
+    {
+        var (before, after) = (Lease(PeerReplica, term: 1), Lease(Third, term: 2));
+
+        var diffs = Move(before, after, isEndFirst);
+
+        Assert.Empty(diffs.SelectMany(diff => diff.KeysLeft));
+        Assert.Equal([after], diffs[^1].After);
+    }
+
+    [Fact]
+    public void A_user_whose_successor_never_comes_leaves_after_two_seconds_whatever_the_grace()
+    {
+        var before = Connection(PeerReplica);
+        Join(before);
+
+        Assert.Empty(End(before, RemovalCause.Replaced));
+        Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMilliseconds(1_999))));
+        Assert.Equal([(before, LeaveReason.Replaced)], Diffs(_core.Advance(TimeSpan.FromMilliseconds(1))).SelectMany(diff => diff.Leaves));
+    }
+
+    [Fact]
+    public void A_lease_whose_successor_has_come_and_gone_leaves_at_once()
+    {
+        var (before, after) = (Lease(PeerReplica, term: 1), Lease(Third, term: 2));
+        Join(before);
+        Join(after);
+        End(after, RemovalCause.Untracked);
+
+        Assert.Equal(["ann"], End(before, RemovalCause.Replaced).SelectMany(diff => diff.KeysLeft));
+    }
+
+    private static Presence Connection(ReplicaId replica) =>
+        new(replica, 1, new PresenceId(Room, "ann", $"connection:{replica.Node.Address}"), replica.Node.Address, Meta.Empty, Grace);
+
+    private static Presence Lease(ReplicaId replica, int term) =>
+        new(replica, 1, new PresenceId(Room, "ann", "lease:http"), replica.Node.Address, Meta.Empty, TimeSpan.Zero, term);
+
+    private List<TopicDiff> Move(Presence before, Presence after, bool isEndFirst)
+    {
+        Join(before);
+        List<TopicDiff> diffs = isEndFirst
+            ? [.. End(before, RemovalCause.Replaced), .. Diffs(_core.Advance(TimeSpan.FromSeconds(1))), .. Join(after)]
+            : [.. Join(after), .. End(before, RemovalCause.Replaced)];
+        Assert.Empty(Diffs(_core.Advance(2 * Grace)));
+        return diffs;
+    }
+
+    private List<TopicDiff> Join(Presence presence) => Deliver(new Dots(presence.Replica, 0, 1, 1, 1, [presence], []));
+
+    private List<TopicDiff> End(Presence presence, RemovalCause cause) => Deliver(new Dots(presence.Replica, 1, 2, 2, 2, [], [new Removal(2, presence.Dot, cause)]));
+
+    private List<TopicDiff> Deliver(Dots dots) => Diffs(_core.Give(new GossipEffect.DeliverDots(dots, dots.Replica.Node, PushNumber: dots.To)));
+}
