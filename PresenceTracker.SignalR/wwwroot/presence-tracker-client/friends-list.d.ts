@@ -5,9 +5,12 @@ export declare class FriendsList {
     get online(): ReadonlySet<string>;
     /** A key has come online, or gone offline. `online` has the whole message then. */
     onChange(callback: (key: string, isOnline: boolean) => void): void;
-    /** The server does not take these keys. It is asked again, less and less often. */
+    /**
+     * The server does not take these keys. It is asked again, less and less often. If its reason names one of the keys, the client leaves out only that one meanwhile;
+     * of several such, it asks for one at a time.
+     */
     onError(callback: (error: Error) => void): void;
-    /** Returns at once: `onChange` tells which of them are online. */
+    /** Returns at once: `onChange` tells which of them are online. What can be nobody's key is not added, and `onError` tells that. */
     add(...keys: string[]): void;
     /** They are not `online` any more, without a call of `onChange`. */
     remove(...keys: string[]): void;

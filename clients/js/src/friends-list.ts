@@ -1,13 +1,20 @@
 import { ConnectionLostError } from "./connection-lost-error.js";
 import type { PresenceClient } from "./presence-client.js";
+import { RefusedError } from "./refused-error.js";
 import { reported } from "./reported.js";
 import { retryDelay } from "./retry-delay.js";
+
+// As on the server, where a setting may lower it.
+const KEY_BYTES_MAX = 256;
 
 /** Which of some keys are online, in any topic. The server is told of the keys on every connection. */
 export class FriendsList {
   readonly #client: PresenceClient;
   readonly #keys = new Set<string>();
   readonly #online = new Set<string>();
+
+  // The keys that the server has refused by name on this connection; whichever was asked for last comes last.
+  readonly #refused = new Set<string>();
 
   // Whether the server has been told of the keys on this connection.
   #isTold = true;
@@ -33,14 +40,26 @@ export class FriendsList {
     this.#onChange = reported(callback);
   }
 
-  /** The server does not take these keys. It is asked again, less and less often. */
+  /**
+   * The server does not take these keys. It is asked again, less and less often. If its reason names one of the keys, the client leaves out only that one meanwhile;
+   * of several such, it asks for one at a time.
+   */
   onError(callback: (error: Error) => void): void {
     this.#onError = reported(callback);
   }
 
-  /** Returns at once: `onChange` tells which of them are online. */
+  /** Returns at once: `onChange` tells which of them are online. What can be nobody's key is not added, and `onError` tells that. */
   add(...keys: string[]): void {
-    keys.forEach(key => this.#keys.add(key));
+    for (const key of keys) {
+      if (isKey(key)) {
+        this.#keys.add(key);
+      } else {
+        // The server would refuse the whole list without naming this key. Told later, as its refusals are, so that `onError` may be set after this call.
+        const reason = `the ${typeof key} "${String(key)}" is no key: a key is a well-formed string of 1 to ${KEY_BYTES_MAX} bytes, and not __proto__`;
+        queueMicrotask(() => this.#onError(new RefusedError(reason)));
+      }
+    }
+
     this.#tell();
   }
 
@@ -75,6 +94,9 @@ export class FriendsList {
   disconnected(): void {
     clearTimeout(this.#retryTimer);
     this.#refusals = 0;
+
+    // The next connection may have other rights, and a friend who is left out would be told as offline.
+    this.#refused.clear();
   }
 
   /** @internal */
@@ -117,15 +139,52 @@ export class FriendsList {
   }
 
   async #tellKeys(): Promise<void> {
-    try {
-      await this.#client.invoke("SubscribeKeys", [...this.#keys]);
-      this.#refusals = 0;
-    } catch (error) {
-      // What the connection took with it is told on the next one.
-      if (!(error instanceof ConnectionLostError)) {
-        this.#retryTimer = setTimeout(() => this.#tell(), retryDelay(this.#refusals++, Math.random()));
+    // Each refusal costs one of the connection's calls, so it asks for only one of the refused keys.
+    this.#refused.forEach(key => this.#keys.has(key) || this.#refused.delete(key));
+    const [again] = this.#refused;
+    const told = new Set([...this.#keys].filter(key => key === again || !this.#refused.has(key)));
+    for (;;) {
+      try {
+        await this.#client.invoke("SubscribeKeys", [...told]);
+        break;
+      } catch (error) {
+        // What the connection took with it is told on the next one.
+        if (error instanceof ConnectionLostError) {
+          return;
+        }
+
+        const named = error instanceof RefusedError ? error.namedOf(told) : undefined;
+        if (named !== undefined) {
+          told.delete(named);
+          this.#refused.delete(named);
+          this.#refused.add(named);
+        }
+
+        if (named === undefined || told.size === 0) {
+          this.#tellLater();
+          this.#onError(error as Error);
+          return;
+        }
+
         this.#onError(error as Error);
       }
     }
+
+    if (again === undefined || told.has(again)) {
+      this.#refusals = 0;
+    }
+
+    told.forEach(key => this.#refused.delete(key));
+    if (this.#refused.size > 0) {
+      this.#tellLater();
+    }
+  }
+
+  #tellLater(): void {
+    this.#retryTimer = setTimeout(() => this.#tell(), retryDelay(this.#refusals++, Math.random()));
   }
 }
+
+// With the flag u, only half of a surrogate pair that stands alone is a surrogate.
+const isKey = (key: unknown): boolean =>
+  typeof key === "string" && key !== "" && key !== "__proto__" && !/\p{Surrogate}/u.test(key) && new TextEncoder().encode(key).length <= KEY_BYTES_MAX;

@@ -20,6 +20,17 @@ export class RefusedError extends Error {
     return this.message.includes("'key' is null: give one, or sign in");
   }
 
+  /** Which of the keys the reason names. The longest one alone, for a word of the reason may be a key too. @internal */
+  namedOf(keys: Iterable<string>): string | undefined {
+    const named = this.isForEverybody ? [] : [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));
+    return named.sort((one, other) => other.length - one.length)[0];
+  }
+
+  /** Whether it is beyond a limit, or has failed on the server. @internal */
+  get isForEverybody(): boolean {
+    return /\(option: |^what is sent has | of this node stays down|^An unexpected error occurred/.test(this.message);
+  }
+
   /** @internal */
   static from(error: unknown): RefusedError {
     // SignalR puts a sentence of its own and the name of the exception before what the server says.
@@ -27,3 +38,6 @@ export class RefusedError extends Error {
     return new RefusedError(/HubException: (.*)$/s.exec(message)?.[1] ?? message, { cause: error });
   }
 }
+
+// Without a lookbehind, which Safari before 16.4 does not know.
+const asWord = (text: string): RegExp => new RegExp(`(^|[^\\p{L}\\p{M}\\p{N}_])${text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(?![\\p{L}\\p{M}\\p{N}_])`, "u");

@@ -76,3 +76,74 @@ test("tells when somebody was last seen, by this computer's clock", async () => 
   assert.ok(Math.abs(Date.now() - ann) < 10_000);
   await client.stop();
 });
+
+/** Refuses the next call, and says which keys it had. */
+async function refuse(hub, reason) {
+  const call = await hub.call();
+  call.refuse(reason);
+  return call.text[1];
+}
+
+test("one whom the server refuses by name does not keep the others waiting", async () => {
+  const { hub, client, friends } = started();
+  const errors = [];
+  friends.onError(error => errors.push(error.message));
+  friends.add("a", "ad", "jü", "jürgen (admin)", "ann");
+  await refuse(hub, "jürgen (admin) is a friend of nobody");
+  assert.deepEqual(await hub.answer(), ["SubscribeKeys", ["a", "ad", "jü", "ann"]]);
+  assert.deepEqual(errors, ["jürgen (admin) is a friend of nobody"]);
+
+  // A part of a word names nobody.
+  await refuse(hub, "jürgen is the admin");
+  assert.equal((await hub.answer())[1].length, 5);
+  await client.stop();
+});
+
+test("those whom the server refuses by name are asked for again one at a time, and all at once on the next connection", async t => {
+  t.mock.method(Math, "random", () => 0);
+  const { hub, client, friends } = started();
+  friends.add("admin", "root", "ann");
+  assert.deepEqual(await refuse(hub, "not admin"), ["admin", "root", "ann"]);
+  assert.deepEqual(await refuse(hub, "not root"), ["root", "ann"]);
+  assert.deepEqual((await hub.answer())[1], ["ann"]);
+  assert.deepEqual(await refuse(hub, "not admin"), ["admin", "ann"]);
+  assert.deepEqual((await hub.answer())[1], ["ann"]);
+  const last = await hub.call();
+  assert.deepEqual(last.text[1], ["root", "ann"]);
+
+  hub.break();
+  last.lose();
+  assert.deepEqual((await hub.answer())[1], ["admin", "root", "ann"]);
+  await client.stop();
+});
+
+test("each key has its turn, also where the server has refused all by name", async t => {
+  t.mock.method(Math, "random", () => 0);
+  const { hub, client, friends } = started();
+  friends.add("ann", "bob");
+  await refuse(hub, "not ann");
+  assert.deepEqual(await refuse(hub, "not bob"), ["bob"]);
+  assert.deepEqual(await refuse(hub, "not ann"), ["ann"]);
+  assert.deepEqual((await hub.answer())[1], ["bob"]);
+  assert.deepEqual((await hub.answer())[1], ["ann", "bob"]);
+  await client.stop();
+});
+
+test("the number in a limit names no key", async () => {
+  const { hub, client, friends } = started();
+  friends.add("1", "2", "3");
+  await refuse(hub, "keys: 3 is not allowed, at most 2 is (option: KeysMax)");
+  assert.deepEqual((await hub.answer())[1], ["1", "2", "3"]);
+  await client.stop();
+});
+
+test("what can be nobody's key is told as an error, and the others are added", async () => {
+  const { hub, client, friends } = started();
+  const wrong = ["", null, undefined, 7, "__proto__", "ü".repeat(129), "\ud800"];
+  const errors = [];
+  friends.add(...wrong, "ü".repeat(128), "😀");
+  friends.onError(error => errors.push(error.name));
+  assert.deepEqual((await hub.answer())[1], ["ü".repeat(128), "😀"]);
+  assert.deepEqual(errors, wrong.map(() => "RefusedError"));
+  await client.stop();
+});
