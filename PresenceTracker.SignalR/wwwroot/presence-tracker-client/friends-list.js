@@ -2,6 +2,7 @@ import { ConnectionLostError } from "./connection-lost-error.js";
 import { RefusedError } from "./refused-error.js";
 import { reported } from "./reported.js";
 import { retryDelay } from "./retry-delay.js";
+import { SignIns } from "./sign-ins.js";
 // As on the server, where a setting may lower it.
 const KEY_BYTES_MAX = 256;
 /** Which of some keys are online, in any topic. The server is told of the keys on every connection. */
@@ -11,6 +12,9 @@ export class FriendsList {
     #online = new Set();
     // The keys that the server has refused by name on this connection; whichever was asked for last comes last.
     #refused = new Set();
+    // The connection on which the server last took any keys.
+    #acceptedOn;
+    #signIns = new SignIns();
     // Whether the server has been told of the keys on this connection.
     #isTold = true;
     #isRunning = false;
@@ -117,6 +121,7 @@ export class FriendsList {
         }
     }
     async #tellKeys() {
+        const { life } = this.#client;
         // Each refusal costs one of the connection's calls, so it asks for only one of the refused keys.
         this.#refused.forEach(key => this.#keys.has(key) || this.#refused.delete(key));
         const [again] = this.#refused;
@@ -138,12 +143,20 @@ export class FriendsList {
                     this.#refused.add(named);
                 }
                 if (named === undefined || told.size === 0) {
-                    this.#tellLater();
+                    // An earlier connection could watch, so the token may have run out since.
+                    const mayHelp = this.#acceptedOn && this.#acceptedOn !== life && this.#signIns.mayHelp(error, life);
+                    if (!(mayHelp && this.#client.trySignIn())) {
+                        this.#tellLater();
+                    }
                     this.#onError(error);
                     return;
                 }
                 this.#onError(error);
             }
+        }
+        this.#signIns.reset();
+        if (told.size > 0) {
+            this.#acceptedOn = life;
         }
         if (again === undefined || told.has(again)) {
             this.#refusals = 0;

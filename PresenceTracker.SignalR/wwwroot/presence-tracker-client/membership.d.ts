@@ -1,4 +1,5 @@
 import type { PresenceClient } from "./presence-client.js";
+import { SignIns } from "./sign-ins.js";
 /** Who awaits the server's answer. */
 export interface Waiting<T> {
     resolve(value: T): void;
@@ -18,6 +19,7 @@ export declare class Membership<TMeta extends object> {
     meta: TMeta;
     /** The latest that the server has taken; undefined before the first. */
     accepted: TMeta | undefined;
+    readonly signIns: SignIns;
     /** Whether the server has been told of `meta` on this connection. */
     isTold: boolean;
     /** Those whose answer is the next one. */

@@ -1,4 +1,5 @@
 import { RefusedError } from "./refused-error.js";
+import { SignIns } from "./sign-ins.js";
 /** What is sent, so that it is the same after a reconnect whatever becomes of the object. */
 export const copyOf = (meta) => JSON.parse(JSON.stringify(meta ?? {}));
 /** One stay of this client in a topic, from `join` to `leave`, over as many connections as it takes. */
@@ -13,6 +14,7 @@ export class Membership {
     meta;
     /** The latest that the server has taken; undefined before the first. */
     accepted;
+    signIns = new SignIns();
     /** Whether the server has been told of `meta` on this connection. */
     isTold = false;
     /** Those whose answer is the next one. */

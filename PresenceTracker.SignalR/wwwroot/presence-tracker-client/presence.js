@@ -1,6 +1,5 @@
 import { ConnectionLostError } from "./connection-lost-error.js";
 import { copyOf, Membership } from "./membership.js";
-import { RefusedError } from "./refused-error.js";
 import { reported } from "./reported.js";
 import { retryDelay } from "./retry-delay.js";
 import { TopicState } from "./topic-state.js";
@@ -289,6 +288,7 @@ export class Presence {
                 await this.#client.askForMessages("ListenToTopic", this.topic);
             }
             membership.accepted = meta;
+            membership.signIns.reset();
             this.#refusals = 0;
             if (membership === this.#membership) {
                 this.#entryEnded();
@@ -337,8 +337,8 @@ export class Presence {
             return true;
         }
         this.#entryEnded();
-        // It was let in before: its token or cookie had run out when it connected again, and may be a new one by now.
-        if (!(error instanceof RefusedError && error.isOfStranger && this.#client.trySignIn())) {
+        // It was let in before: its token or cookie may have run out when it connected again, and may be a new one by now.
+        if (!(membership.signIns.mayHelp(error, this.#client.life) && this.#client.trySignIn())) {
             this.#retryTimer = setTimeout(() => void this.#run(), retryDelay(this.#refusals++, Math.random()));
         }
         this.#onError(error);

@@ -12,7 +12,7 @@ export class RefusedError extends Error {
     static isOfNode(error) {
         return error instanceof Error && /the presence tracker has stopped|it is down after repeated crashes/.test(error.message);
     }
-    /** Whether the server does not know who this is. @internal */
+    /** Whether the server says in its own words that it does not know who this is; an authorizer says it in any. @internal */
     get isOfStranger() {
         return this.message.includes("'key' is null: give one, or sign in");
     }

@@ -3,6 +3,7 @@ import type { PresenceClient } from "./presence-client.js";
 import { RefusedError } from "./refused-error.js";
 import { reported } from "./reported.js";
 import { retryDelay } from "./retry-delay.js";
+import { SignIns } from "./sign-ins.js";
 
 // As on the server, where a setting may lower it.
 const KEY_BYTES_MAX = 256;
@@ -15,6 +16,10 @@ export class FriendsList {
 
   // The keys that the server has refused by name on this connection; whichever was asked for last comes last.
   readonly #refused = new Set<string>();
+
+  // The connection on which the server last took any keys.
+  #acceptedOn: AbortSignal | undefined;
+  readonly #signIns = new SignIns();
 
   // Whether the server has been told of the keys on this connection.
   #isTold = true;
@@ -139,6 +144,8 @@ export class FriendsList {
   }
 
   async #tellKeys(): Promise<void> {
+    const { life } = this.#client;
+
     // Each refusal costs one of the connection's calls, so it asks for only one of the refused keys.
     this.#refused.forEach(key => this.#keys.has(key) || this.#refused.delete(key));
     const [again] = this.#refused;
@@ -161,13 +168,23 @@ export class FriendsList {
         }
 
         if (named === undefined || told.size === 0) {
-          this.#tellLater();
+          // An earlier connection could watch, so the token may have run out since.
+          const mayHelp = this.#acceptedOn && this.#acceptedOn !== life && this.#signIns.mayHelp(error, life);
+          if (!(mayHelp && this.#client.trySignIn())) {
+            this.#tellLater();
+          }
+
           this.#onError(error as Error);
           return;
         }
 
         this.#onError(error as Error);
       }
+    }
+
+    this.#signIns.reset();
+    if (told.size > 0) {
+      this.#acceptedOn = life;
     }
 
     if (again === undefined || told.has(again)) {

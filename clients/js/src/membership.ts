@@ -1,5 +1,6 @@
 import type { PresenceClient } from "./presence-client.js";
 import { RefusedError } from "./refused-error.js";
+import { SignIns } from "./sign-ins.js";
 
 /** Who awaits the server's answer. */
 export interface Waiting<T> {
@@ -26,6 +27,8 @@ export class Membership<TMeta extends object> {
 
   /** The latest that the server has taken; undefined before the first. */
   accepted: TMeta | undefined;
+
+  readonly signIns = new SignIns();
 
   /** Whether the server has been told of `meta` on this connection. */
   isTold = false;

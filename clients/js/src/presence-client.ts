@@ -20,8 +20,10 @@ const ANSWER_MAX_MS = 10_000;
 // A page that was hidden for less has not slept, or not for long.
 const SLEEP_MIN_MS = 30_000;
 
-// A new sign-in may not help, and the next connection is another interruption for all rooms.
-const SIGN_IN_PAUSE_MS = 60_000;
+// A new sign-in may not help, and the next connection is another interruption for all rooms. A few of them leave more than a minute for a new token to come.
+const SIGN_IN_PAUSE_MIN_MS = 2000;
+const SIGN_IN_PAUSE_MAX_MS = 60_000;
+const SIGN_IN_PAUSE_GROWTH = 8;
 
 const PAGE_EVENTS = ["pagehide", "pageshow", "visibilitychange", "online"];
 
@@ -55,6 +57,7 @@ export class PresenceClient {
   // By the clock of the machine: the other one stands still while most machines sleep.
   #hiddenAt = Infinity;
   #signedInAt = -Infinity;
+  #signInPause = SIGN_IN_PAUSE_MIN_MS;
 
   /** @param hub As built by SignalR, not started; it may serve other calls as well. It needs no automatic reconnect of its own. */
   constructor(hub: HubConnection) {
@@ -121,15 +124,23 @@ export class PresenceClient {
     }
   }
 
-  /** Makes another connection, for the server takes this one for a stranger. Answers false if that was tried a moment ago. @internal */
+  /** Makes another connection, for the server may take this one for a stranger, and SignalR asks for a token only when it connects. Answers false if that was tried a moment ago. @internal */
   trySignIn(): boolean {
-    if (performance.now() - this.#signedInAt < SIGN_IN_PAUSE_MS) {
+    const ago = performance.now() - this.#signedInAt;
+    if (ago < this.#signInPause) {
       return false;
     }
 
+    // After so long it is another refusal.
+    this.#signInPause = ago > 2 * SIGN_IN_PAUSE_MAX_MS ? SIGN_IN_PAUSE_MIN_MS : Math.min(SIGN_IN_PAUSE_GROWTH * this.#signInPause, SIGN_IN_PAUSE_MAX_MS);
     this.#signedInAt = performance.now();
     void this.#hub.stop();
     return true;
+  }
+
+  /** Tells one connection from another. @internal */
+  get life(): AbortSignal {
+    return this.#life.signal;
   }
 
   /** @internal */

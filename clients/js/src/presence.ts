@@ -1,7 +1,6 @@
 import { ConnectionLostError } from "./connection-lost-error.js";
 import { copyOf, Membership, type Waiting } from "./membership.js";
 import type { PresenceClient } from "./presence-client.js";
-import { RefusedError } from "./refused-error.js";
 import { reported } from "./reported.js";
 import { retryDelay } from "./retry-delay.js";
 import { type Change, TopicState } from "./topic-state.js";
@@ -344,6 +343,7 @@ export class Presence<TMeta extends object = AnyMeta> {
       }
 
       membership.accepted = meta;
+      membership.signIns.reset();
       this.#refusals = 0;
       if (membership === this.#membership) {
         this.#entryEnded();
@@ -405,8 +405,8 @@ export class Presence<TMeta extends object = AnyMeta> {
 
     this.#entryEnded();
 
-    // It was let in before: its token or cookie had run out when it connected again, and may be a new one by now.
-    if (!(error instanceof RefusedError && error.isOfStranger && this.#client.trySignIn())) {
+    // It was let in before: its token or cookie may have run out when it connected again, and may be a new one by now.
+    if (!(membership.signIns.mayHelp(error, this.#client.life) && this.#client.trySignIn())) {
       this.#retryTimer = setTimeout(() => void this.#run(), retryDelay(this.#refusals++, Math.random()));
     }
 

@@ -61,7 +61,9 @@ export class FakeHub {
       text: [method, ...args],
       answer: resolve,
       lose: () => reject(new Error("a request failed")),
-      refuse: reason => reject(new Error(`An unexpected error occurred invoking '${method}' on the server. HubException: ${reason}`)),
+
+      // Without a reason it is an exception that the server keeps to itself.
+      refuse: reason => reject(new Error(`An unexpected error occurred invoking '${method}' on the server.${reason ? ` HubException: ${reason}` : ""}`)),
     };
   }
 
