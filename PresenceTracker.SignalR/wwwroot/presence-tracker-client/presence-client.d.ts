@@ -8,7 +8,7 @@ export declare class PresenceClient {
     #private;
     /** Who of some people is online, in whatever topic. */
     readonly friends: FriendsList;
-    /** @param hub As built by SignalR, not started; it may serve other calls as well. It needs no automatic reconnect of its own. */
+    /** @param hub As built by SignalR, started or not; it may serve other calls as well. It needs no automatic reconnect of its own. */
     constructor(hub: HubConnection);
     /** Called whenever there is a connection; what was joined is being joined on it. */
     onConnected(callback: () => void): void;

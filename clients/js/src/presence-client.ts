@@ -27,6 +27,9 @@ const SIGN_IN_PAUSE_GROWTH = 8;
 
 const PAGE_EVENTS = ["pagehide", "pageshow", "visibilitychange", "online"];
 
+// SignalR rejects with strings too.
+const asError = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));
+
 /**
  * Keeps a connection to a presence hub, and the presences on it: when it fails or breaks, connects again until `stop`, and joins again every
  * topic that was joined, with its latest meta.
@@ -47,6 +50,9 @@ export class PresenceClient {
   #isConnected = false;
   #lifeBegan = 0;
 
+  // Why this client has ended the connection itself.
+  #fault: Error | undefined;
+
   // Ends the wait before the next attempt to connect, if there is one.
   #endWait: () => void = () => {};
   #attempt = 0;
@@ -59,7 +65,7 @@ export class PresenceClient {
   #signedInAt = -Infinity;
   #signInPause = SIGN_IN_PAUSE_MIN_MS;
 
-  /** @param hub As built by SignalR, not started; it may serve other calls as well. It needs no automatic reconnect of its own. */
+  /** @param hub As built by SignalR, started or not; it may serve other calls as well. It needs no automatic reconnect of its own. */
   constructor(hub: HubConnection) {
     this.#hub = hub;
     hub.on("presence_state", (topic: string, state: Entries<any>) => this.#presences.get(topic)?.[0]?.takeState(state));
@@ -70,7 +76,7 @@ export class PresenceClient {
     hub.on("keys_diff", (diff: { online: string[]; offline: string[] }) => this.friends.takeDiff(diff));
     hub.onreconnecting(error => this.#lost(error));
     hub.onreconnected(() => this.#connected());
-    hub.onclose(error => this.#lost(error, { isForGood: true }));
+    hub.onclose(error => this.#lost(error ?? this.#fault, { isForGood: true }));
   }
 
   /** Called whenever there is a connection; what was joined is being joined on it. */
@@ -195,6 +201,7 @@ export class PresenceClient {
 
       if (!RefusedError.isAnswer(error, method) || RefusedError.isOfNode(error)) {
         // It was not sent, because the socket is closing, of which SignalR tells later, or a request failed; or the node stops. The next connection makes up for it.
+        this.#fault = asError(error);
         void this.#hub.stop();
         throw new ConnectionLostError("the call was not carried out", { cause: error });
       }
@@ -302,6 +309,7 @@ export class PresenceClient {
     this.#life.abort();
     this.#life = new AbortController();
     this.#isConnected = isConnected;
+    this.#fault = undefined;
     this.#lifeBegan = performance.now();
   }
 
@@ -319,12 +327,13 @@ export class PresenceClient {
 
   async #connect(stopped: AbortSignal): Promise<void> {
     try {
-      await this.#hub.start();
+      // The application may have started it. Awaited then too, so that `onConnected` may be set after `start`.
+      await (this.#isHubConnected ? undefined : this.#hub.start());
     } catch (error) {
       if (!stopped.aborted) {
         // The wait begins after the callback: one that calls `connectNow` each time would have it try without a pause.
         if (!this.#isPageLeft) {
-          this.#onDisconnected(error instanceof Error ? error : new Error(String(error)));
+          this.#onDisconnected(asError(error));
         }
 
         void this.#connectAgain(stopped);

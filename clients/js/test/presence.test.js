@@ -718,3 +718,37 @@ test("a callback that throws is told on the console, and the next message comes 
   assert.ok(errors.mock.calls[0].arguments[0] instanceof TypeError);
   await client.stop();
 });
+
+test("a connection that the application has started is used as it is", async t => {
+  ClosingSocket.sockets = [];
+  const hub = new HubConnectionBuilder()
+    .withUrl("http://hub", { skipNegotiation: true, transport: HttpTransportType.WebSockets, WebSocket: ClosingSocket })
+    .configureLogging(LogLevel.None)
+    .build();
+  await hub.start();
+  const client = new PresenceClient(hub);
+  t.after(() => client.stop());
+  client.start();
+  await new Promise((resolve, reject) => {
+    client.onConnected(resolve);
+    client.onDisconnected(reject);
+  });
+  await new Presence(client, "room").join("ann");
+  assert.deepEqual(ClosingSocket.sockets.map(socket => socket.calls), [[["Join", "room", "ann", {}]]]);
+});
+
+test("a client that ends its connection for a call that failed says why", async t => {
+  const client = clientOfSockets(t);
+  client.start();
+  const presence = new Presence(client, "room");
+  await presence.join("ann");
+  const reasons = [];
+  client.onDisconnected(error => reasons.push(error?.message));
+  ClosingSocket.sockets[0].beginToClose();
+  await presence.update({ n: 2 });
+  await new Promise(resolve => {
+    client.onConnected(resolve);
+    ClosingSocket.sockets[1].sayGoodbye();
+  });
+  assert.deepEqual(reasons, ["WebSocket is not in the OPEN state", undefined]);
+});
