@@ -42,6 +42,9 @@ internal sealed class Holds
 
     public bool Contains(Presence presence) => _byPresence.Contains(presence);
 
+    /// <summary>Why the presence was held; null if it is not.</summary>
+    public LeaveReason? ReasonOf(Presence presence) => _byPresence.TryGet(presence, out var hold) ? hold.Reason : null;
+
     public ImmutableArray<Presence> Of(NodeId process) => [.. _byDeadline.Values.Where(presence =>
         presence.Node.Address == process.Address && presence.Node.Incarnation.ProcessId == process.Incarnation.ProcessId)];
 

@@ -9,7 +9,9 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="untrackOwn">Untracks an own presence that nobody asked to end, so that the peers hear of it.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)
 {
-    // A successor whose push was lost comes with the next digest, within a second. Our guess for a busy node is twice that.
+    // How long a presence waits for its successor: its leave grace, within these bounds. The first covers a busy node, the second a push that was lost. A longer
+    // wait would show who has left, because the successor may have ended unseen. Our guesses.
+    private static readonly TimeSpan SuccessorWaitMin = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SuccessorWaitMax = TimeSpan.FromSeconds(2);
 
     private readonly ReadableState _readable = new(version);
@@ -52,7 +54,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     {
         if (_readable.GetByKey(presence.Topic, presence.Key).Count == 1 && !_superseded.Contains(presence))
         {
-            _holds.Add(presence, now + SuccessorWaitMax, LeaveReason.Replaced);
+            var wait = TimeSpan.FromTicks(Math.Clamp(presence.LeaveGrace.Ticks, SuccessorWaitMin.Ticks, SuccessorWaitMax.Ticks));
+            _holds.Add(presence, now + wait, LeaveReason.Replaced);
         }
         else
         {
@@ -126,7 +129,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <summary>The connection of the presence broke.</summary>
     public void Hold(Presence presence, MonotonicTime now) => _holds.Add(presence, now + presence.LeaveGrace, LeaveReason.ConnectionLost);
 
-    public bool IsHeld(Presence presence) => _holds.Contains(presence);
+    /// <summary>Whether it is held for its leave grace. One that waits for its successor does not count, because nothing more of its own node concerns it.</summary>
+    public bool IsHeld(Presence presence) => _holds.ReasonOf(presence) is not (null or LeaveReason.Replaced);
 
     /// <summary>What is held of a process, whatever its counter.</summary>
     public ImmutableArray<Presence> HeldOf(NodeId node) => _holds.Of(node);
@@ -149,7 +153,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         var held = _readable.GetByKey(presence.Topic, presence.Key).Where(_holds.Contains).ToList();
 
         // Another node's presence that is held and comes back under a new dot was never away. An own one is live until it is untracked.
-        if (held.Find(present => present.IsSameAs(presence) && present.Replica != self) is { } previous)
+        if (held.Find(present => present.IsSameAs(presence) && present.Replica != self && IsHeld(present)) is { } previous)
         {
             held.Remove(previous);
             Exchange(previous, presence);
@@ -160,8 +164,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
 
         // A held lease stays: its program may renew it through another node. A presence of the same process stays too: the process is back, and says itself who has left.
-        foreach (var present in held.Where(present => present.Term == 0
-            && (present.Replica == self || present.Node.Incarnation.ProcessId != presence.Node.Incarnation.ProcessId)))
+        // One that only waits for a successor has ended already, and gives way to any.
+        foreach (var present in held.Where(present => !IsHeld(present)
+            || (present.Term == 0 && (present.Replica == self || present.Node.Incarnation.ProcessId != presence.Node.Incarnation.ProcessId))))
         {
             _holds.Remove(present, out _);
             End(present, LeaveReason.Replaced);

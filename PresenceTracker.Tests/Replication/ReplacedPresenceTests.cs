@@ -33,18 +33,19 @@ public sealed class ReplacedPresenceTests
 
         var diffs = Move(before, after, isEndFirst);
 
-        Assert.Empty(diffs.SelectMany(diff => diff.KeysLeft));
-        Assert.Equal([after], diffs[^1].After);
+        Assert.Equal([PresenceEvent.Joined(after), PresenceEvent.Left(before, LeaveReason.Replaced)], diffs.SelectMany(diff => diff.Events));
     }
 
-    [Fact]
-    public void A_user_whose_successor_never_comes_leaves_after_two_seconds_whatever_the_grace()
+    [Theory]
+    [InlineData(false, 2_000)]
+    [InlineData(true, 250)]
+    public void A_presence_whose_successor_never_comes_leaves_soon_whatever_its_grace(bool isLease, int milliseconds)
     {
-        var before = Connection(PeerReplica);
+        var before = isLease ? Lease(PeerReplica, term: 1) : Connection(PeerReplica);
         Join(before);
 
         Assert.Empty(End(before, RemovalCause.Replaced));
-        Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMilliseconds(1_999))));
+        Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMilliseconds(milliseconds - 1))));
         Assert.Equal([(before, LeaveReason.Replaced)], Diffs(_core.Advance(TimeSpan.FromMilliseconds(1))).SelectMany(diff => diff.Leaves));
     }
 
@@ -69,7 +70,7 @@ public sealed class ReplacedPresenceTests
     {
         Join(before);
         List<TopicDiff> diffs = isEndFirst
-            ? [.. End(before, RemovalCause.Replaced), .. Diffs(_core.Advance(TimeSpan.FromSeconds(1))), .. Join(after)]
+            ? [.. End(before, RemovalCause.Replaced), .. Diffs(_core.Advance(TimeSpan.FromMilliseconds(200))), .. Join(after)]
             : [.. Join(after), .. End(before, RemovalCause.Replaced)];
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
         return diffs;
