@@ -84,8 +84,9 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     {
         if (!_ended.IsEmpty)
         {
+            // A presence that takes the place of another holder's held one comes as an update.
             var listed = turn.Diffs.SelectMany(diff => diff.Events)
-                .Where(change => change is { Kind: PresenceEventKind.Joined, Presence.Term: > 0 } && change.Presence.Replica != set.Self)
+                .Where(change => change is { Kind: not PresenceEventKind.Left, Presence.Term: > 0 } && change.Previous?.Node != change.Presence.Node && change.Presence.Replica != set.Self)
                 .Select(change => change.Presence);
             foreach (var ofHolder in listed.GroupBy(presence => presence.Node))
             {

@@ -237,6 +237,26 @@ public sealed class HeldPresenceTests
         Assert.Equal([("r2", LeaveReason.Replaced)], taken.SelectMany(diff => diff.Leaves).Select(leave => (leave.Presence.Ref, leave.Reason)));
     }
 
+    [Fact]
+    public void A_holder_is_told_that_a_lease_was_ended_also_where_its_presence_takes_the_place_of_a_held_one()
+    {
+        var (id, third) = (new PresenceId(Room, "carol", "lease:bot"), new NodeId("127.0.0.1:3", new Incarnation(1, 3)));
+        var core = WithPeer();
+        core.Give(new MembershipEffect.NodeUp(new NodeRecord(third, 0, [])));
+        List<ReplicationEffect> Give(NodeId node, int term)
+        {
+            var presence = new Presence(new ReplicaId(node, 0, 0), 1, id, $"r{term}", Meta.Empty, Grace, term);
+            return core.Give(new GossipEffect.DeliverDots(new Dots(presence.Replica, 0, 1, 1, 1, [presence], []), node, PushNumber: 1));
+        }
+
+        Give(Other, term: 1);
+        core.Give(new MembershipEffect.NodeDown(Other));
+        core.Advance(TimeSpan.FromMinutes(1));
+        core.Write(new WriteOperation.EndLease(id));
+
+        Assert.Equal([third], Give(third, term: 2).OfType<ReplicationEffect.RepeatEnds>().Select(repeat => repeat.Holder));
+    }
+
     /// <summary>A node that is back is shown after a second at the latest.</summary>
     private List<TopicDiff> Shown(List<TopicDiff> before) => [.. before, .. Diffs(_core.Advance(TimeSpan.FromSeconds(2)))];
 
