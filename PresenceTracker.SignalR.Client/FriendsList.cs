@@ -166,6 +166,12 @@ public sealed class FriendsList
 
                 // The others are not to wait for the one that the server names. One at a time, for a word of the reason may be a key too.
                 var named = told.Where(key => IsNamedIn(refused.Message, key)).MaxBy(key => key.Length);
+                if (named is not null)
+                {
+                    _refused.Remove(named);
+                    _refused.Add(named);
+                }
+
                 if (named is null || told.Count == 1)
                 {
                     if (_acceptedOn is { } earlier && earlier != life && _signIns.MayHelp(refused, life)) _client.TrySignIn(life);
@@ -173,8 +179,6 @@ public sealed class FriendsList
                 }
 
                 told = told.Remove(named);
-                _refused.Remove(named);
-                _refused.Add(named);
             }
         }
 

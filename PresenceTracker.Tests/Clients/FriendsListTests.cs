@@ -106,6 +106,17 @@ public sealed class FriendsListTests : HubTest
     }
 
     [Fact]
+    public async Task Those_whom_the_server_refuses_take_turns_also_where_nobody_else_is_on_the_list()
+    {
+        Friends.Add("admin", "root");
+
+        foreach (var asked in new[] { "admin root", "root", "admin", "root" })
+        {
+            Assert.Equal(asked, await _shy.Asked.Reader.ReadAsync().AsTask().InTime());
+        }
+    }
+
+    [Fact]
     public void New_sign_ins_end_where_they_do_not_help()
     {
         var signIns = new SignIns();
