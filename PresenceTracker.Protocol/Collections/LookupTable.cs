@@ -1,5 +1,6 @@
 #pragma warning disable RS0030 // The one place where hash tables are wrapped: none shows its own order, so that cannot leak.
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Protocol.Collections;
 
@@ -17,6 +18,9 @@ internal sealed class LookupTable<TKey, TValue>(IEqualityComparer<TKey>? compare
     public int Count => _items.Count;
 
     public bool TryGet(TKey key, [MaybeNullWhen(false)] out TValue value) => _items.TryGetValue(key, out value);
+
+    /// <summary>The place of the key's value, which is the default if the key is new. Good until the next change.</summary>
+    public ref TValue? PlaceOf(TKey key) => ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out _);
 
     public bool Contains(TKey key) => _items.ContainsKey(key);
 

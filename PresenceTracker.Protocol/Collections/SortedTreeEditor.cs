@@ -82,11 +82,11 @@ internal sealed class SortedTreeEditor<TValue>
         }
 
         leaf = (SortedTreeLeaf<TValue>)node;
-        index = leaf.IndexOf(key);
+        index = leaf.Find(key);
         if (index >= 0) return null;
 
         Count++;
-        index = ~index;
+        index = leaf.PlaceFor(key);
         var right = MakeRoom(ref node, ref index);
         leaf = (SortedTreeLeaf<TValue>)node;
         leaf.Insert(index, key);
@@ -124,7 +124,7 @@ internal sealed class SortedTreeEditor<TValue>
     {
         if (node is not SortedTreeBranch<TValue> branch)
         {
-            node.RemoveAt(((SortedTreeLeaf<TValue>)node).IndexOf(key));
+            node.RemoveAt(((SortedTreeLeaf<TValue>)node).Find(key));
             return;
         }
 

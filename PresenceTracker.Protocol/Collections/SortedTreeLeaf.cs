@@ -33,44 +33,41 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
 
     public bool TryGetEntry(string key, [MaybeNullWhen(false)] out TValue value)
     {
+        var index = Find(key);
+        value = index < 0 ? default : _entries[index].Value;
+        return index >= 0;
+    }
+
+    /// <summary>Mostly reads one key, where <see cref="PlaceFor"/> reads one for each halving.</summary>
+    /// <returns>Where the key is; -1 if it is not.</returns>
+    public int Find(string key)
+    {
         var tag = KeyTags.Of(key);
         var tags = Tags;
         for (var index = 0; tags[index..].IndexOf(tag) is >= 0 and var next; index++)
         {
             index += next;
-            ref var entry = ref _entries[index];
-            if (entry.Key == key)
-            {
-                value = entry.Value;
-                return true;
-            }
+            if (_entries[index].Key == key) return index;
         }
 
-        value = default;
-        return false;
+        return -1;
     }
 
-    /// <returns>Where the key is; if it is not, the complement of where it would be.</returns>
-    public int IndexOf(string key)
+    /// <summary>Where a key belongs that is not here.</summary>
+    public int PlaceFor(string key)
     {
         var (low, high) = (0, Count - 1);
 
         // Keys often come in order, and each that is read may be in no cache.
-        if (high > 0 && string.CompareOrdinal(_entries[high].Key, key) < 0) return ~Count;
+        if (high > 0 && string.CompareOrdinal(_entries[high].Key, key) < 0) return Count;
 
         while (low <= high)
         {
             var middle = (low + high) >>> 1;
-            var order = string.CompareOrdinal(_entries[middle].Key, key);
-            if (order == 0)
-            {
-                return middle;
-            }
-
-            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
+            (low, high) = string.CompareOrdinal(_entries[middle].Key, key) < 0 ? (middle + 1, high) : (low, middle - 1);
         }
 
-        return ~low;
+        return low;
     }
 
     /// <summary>Returns the value to be changed.</summary>

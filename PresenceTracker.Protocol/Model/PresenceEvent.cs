@@ -10,13 +10,18 @@ namespace PresenceTracker.Protocol.Presences;
 public readonly record struct PresenceEvent(
     PresenceEventKind Kind, Presence Presence, Presence? Previous, [property: EditorBrowsable(EditorBrowsableState.Never)] LeaveReason Reason)
 {
-    private readonly long _atTicks;
+    // Null for nearly all. Each change of each presence is an event, so its size counts.
+    private readonly Extras? _extras;
 
     /// <summary>Why it left; null for joins and updates.</summary>
     public LeaveReason? LeaveReason => Kind == PresenceEventKind.Left ? Reason : null;
 
     /// <summary>With <see cref="LeaveReason.Removed"/>, what was given as the reason; may be empty. Null otherwise.</summary>
-    public string? ReasonText { get; init; }
+    public string? ReasonText
+    {
+        get => _extras?.ReasonText;
+        init => _extras = Extras.Of(value, _extras?.Id, _extras?.AtTicks ?? 0);
+    }
 
     /// <summary>
     /// Names the event, the same on every node, so that whoever is told twice can drop the second. A presence whose node was silent may leave and return several times: those who tell each
@@ -24,8 +29,8 @@ public readonly record struct PresenceEvent(
     /// </summary>
     public string Id
     {
-        get => field ?? $"{Presence.Ref}-{Kind switch { PresenceEventKind.Joined => "joined", PresenceEventKind.Left => "left", _ => "updated" }}";
-        init;
+        get => _extras?.Id ?? $"{Presence.Ref}-{Kind switch { PresenceEventKind.Joined => "joined", PresenceEventKind.Left => "left", _ => "updated" }}";
+        init => _extras = Extras.Of(ReasonText, value, _extras?.AtTicks ?? 0);
     }
 
     /// <summary>
@@ -34,8 +39,8 @@ public readonly record struct PresenceEvent(
 #pragma warning disable RS0030 // Handlers are given it by the shell; the core has no clock.
     public DateTimeOffset? At
     {
-        get => _atTicks == 0 ? null : new DateTimeOffset(_atTicks, TimeSpan.Zero);
-        init => _atTicks = value?.UtcTicks ?? 0;
+        get => _extras is { AtTicks: not 0 and var ticks } ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
+        init => _extras = Extras.Of(ReasonText, _extras?.Id, value?.UtcTicks ?? 0);
     }
 #pragma warning restore RS0030
 
@@ -65,6 +70,13 @@ public readonly record struct PresenceEvent(
         }
 
         return true;
+    }
+
+    private sealed record Extras(string? ReasonText, string? Id, long AtTicks)
+    {
+        /// <summary>Null if there are none, so that equal events have equal fields.</summary>
+        public static Extras? Of(string? reasonText, string? id, long atTicks) =>
+            reasonText is null && id is null && atTicks == 0 ? null : new Extras(reasonText, id, atTicks);
     }
 }
 

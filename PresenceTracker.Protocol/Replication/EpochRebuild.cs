@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
@@ -74,7 +73,7 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     }
 
     /// <summary>Takes out the next write that has waited.</summary>
-    public bool TryTake([NotNullWhen(true)] out ReplicationInput.Write? write)
+    public bool TryTake(out ReplicationInput.Write write)
     {
         if (!_waiting.TryDequeue(out write))
         {

@@ -11,8 +11,8 @@ internal sealed class ReadableState(ulong version)
     // Few turns change more topics, or more in one topic. What these needed is not kept for others.
     private const int KeptMax = 1_000;
 
-    private readonly LookupTable<string, TopicView> _topics = new();
-    private readonly LookupTable<string, TopicTurn> _changedTopics = new();
+    // A TopicView, or a TopicTurn while this turn changes the topic. One table, because each look-up hashes the name again.
+    private readonly LookupTable<string, object> _topics = new();
 
     // Those of this turn in the order in which they were changed first, then others that were used before: most turns need no new ones.
     private readonly List<TopicTurn> _turns = [];
@@ -22,15 +22,10 @@ internal sealed class ReadableState(ulong version)
     public ulong Version { get; private set; } = version;
 
     /// <summary>The presences of a key in a topic, this turn's changes included.</summary>
-    public KeyPresences GetByKey(string topic, string key)
-    {
-        if (_changedTopics.TryGet(topic, out var turn))
-        {
-            return turn.Topic.GetByKey(key);
-        }
-
-        return _topics.TryGet(topic, out var view) ? view.GetByKey(key) : default;
-    }
+    public KeyPresences GetByKey(string topic, string key) =>
+        !_topics.TryGet(topic, out var known) ? default
+        : known is TopicTurn turn ? turn.Topic.GetByKey(key)
+        : ((TopicView)known).GetByKey(key);
 
     public void Join(Presence presence)
     {
@@ -85,7 +80,6 @@ internal sealed class ReadableState(ulong version)
             }
         }
 
-        _changedTopics.Clear();
         _turnCount = 0;
         _mark = new object();
         if (_turns.Count > KeptMax) _turns.RemoveRange(KeptMax, _turns.Count - KeptMax);
@@ -94,13 +88,13 @@ internal sealed class ReadableState(ulong version)
 
     private TopicTurn TurnOf(string topic)
     {
-        if (!_changedTopics.TryGet(topic, out var turn))
-        {
-            if (_turnCount == _turns.Count) _turns.Add(new TopicTurn());
-            _changedTopics[topic] = turn = _turns[_turnCount++];
-            turn.Begin(_topics.TryGet(topic, out var view) ? view : TopicView.Empty(topic, Version), _mark);
-        }
+        ref var known = ref _topics.PlaceOf(topic);
+        if (known is TopicTurn begun) return begun;
 
+        if (_turnCount == _turns.Count) _turns.Add(new TopicTurn());
+        var turn = _turns[_turnCount++];
+        turn.Begin((TopicView?)known ?? TopicView.Empty(topic, Version), _mark);
+        known = turn;
         return turn;
     }
 

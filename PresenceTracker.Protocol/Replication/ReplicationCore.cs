@@ -381,8 +381,10 @@ public sealed class ReplicationCore
         effects.AddRange(answers);
 
         // These follow the answers, because this turn may have tracked them. A presence that was tracked again has not ended.
-        foreach (var id in turn.OwnEnded.Where(id => _set.Own(id) is null))
+        foreach (var id in turn.OwnEnded)
         {
+            if (_set.Own(id) is not null) continue;
+
             _leases.Forget(id);
             effects.Add(new ReplicationEffect.OwnEnded(id));
         }

@@ -32,7 +32,7 @@ public abstract record ReplicationInput
     /// <param name="MayBeRefused">
     /// Whether <see cref="ReplicationEffect.WriteRefused"/> is an answer: not to the end of a presence whose owner is gone, which nobody asks for again.
     /// </param>
-    public sealed record Write(ulong Token, ImmutableArray<WriteOperation> Operations, bool MayBeRefused);
+    public readonly record struct Write(ulong Token, ImmutableArray<WriteOperation> Operations, bool MayBeRefused);
 
     /// <summary>Own presences of the epoch before, in answer to <see cref="ReplicationEffect.RequestReplay"/>.</summary>
     /// <param name="Epoch">That of the request. What an earlier epoch asked for is ignored: it may have been ended since.</param>

@@ -89,13 +89,22 @@ internal sealed class DiffPublisher : ReceiveActor
             }
         }
 
+        if (_ofShards.Count > 0) PublishToShards(message);
+        if (_keys.Subscriptions.Count > 0) PublishToKeys(message);
+    }
+
+    private void PublishToShards(ShardTurn message)
+    {
         var diffs = new ShardDiff(message.Turn.Diffs, Moment.Now(_runtime.Clock));
         foreach (var lagging in _ofShards.Where(subscription => subscription.Shard == message.Shard && !subscription.Offer(diffs)).ToList())
         {
             _runtime.Metrics.SubscriberLagged();
             _ofShards.Remove(lagging);
         }
+    }
 
+    private void PublishToKeys(ShardTurn message)
+    {
         foreach (var (lagging, _) in _keys.Apply(message.Shard, message.Turn.Version, message.Keys).Where(change => !change.Subscription.Offer(change.Diff)).ToList())
         {
             _runtime.Metrics.SubscriberLagged();
@@ -103,13 +112,15 @@ internal sealed class DiffPublisher : ReceiveActor
         }
     }
 
-    // A method of its own: its lambda needs an object for each diff, and most topics have no subscription.
     private void Publish(TopicDiff diff, List<Subscription> subscriptions)
     {
-        foreach (var lagging in subscriptions.Where(subscription => !subscription.Offer(diff)).ToList())
+        // Backwards, because one that lags leaves the list.
+        for (var i = subscriptions.Count - 1; i >= 0; i--)
         {
+            if (subscriptions[i].Offer(diff)) continue;
+
             _runtime.Metrics.SubscriberLagged();
-            Remove(lagging);
+            Remove(subscriptions[i]);
         }
     }
 

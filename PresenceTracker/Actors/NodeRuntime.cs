@@ -2,6 +2,7 @@ using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Reading;
 using PresenceTracker.Subscriptions;
 using PresenceTracker.Wire;
@@ -20,6 +21,7 @@ internal sealed class NodeRuntime
     private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _ending = new();
     private readonly DateTimeOffset _createdAt = DateTimeOffset.UtcNow;
+    private readonly Action<object?> _failWrite;
     private Func<TrackerStoppedException>? _fault;
     private readonly List<Task> _beforeReady = [];
     private readonly IActorRef[] _parts = [.. Enumerable.Repeat(ActorRefs.Nobody, (int)Part.Shard0)];
@@ -28,6 +30,7 @@ internal sealed class NodeRuntime
     public NodeRuntime(PresenceSettings settings, NodeId startedAs, TimeProvider? clock = null)
     {
         (Settings, StartedAs, Clock) = (settings, startedAs, clock ?? TimeProvider.System);
+        _failWrite = answer => ((TaskCompletionSource<TrackResult>)answer!).TrySetException(_fault!());
         Departed = new DepartedKeys(Clock);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(Departed))];
@@ -153,7 +156,10 @@ internal sealed class NodeRuntime
 
     /// <summary>Calls back when the node stops, at once if it has, until what it returns is disposed: so that nobody waits for a dead actor.</summary>
     public CancellationTokenRegistration WhenStopped(Action<Exception> callback) =>
-        _ending.Token.UnsafeRegister(static state => ((Waiting)state!).Fail(), new Waiting(this, callback));
+        _ending.Token.UnsafeRegister(state => ((Action<Exception>)state!)(_fault!()), callback);
+
+    /// <summary>As <see cref="WhenStopped"/>, for what each write waits for: it makes no object.</summary>
+    public CancellationTokenRegistration FailWhenStopped(TaskCompletionSource<TrackResult> answer) => _ending.Token.UnsafeRegister(_failWrite, answer);
 
     /// <exception cref="TrackerStoppedException">The node has stopped.</exception>
     public void ThrowIfStopped()
@@ -184,11 +190,5 @@ internal sealed class NodeRuntime
         _stopped.TrySetResult(fault.Reason);
         _ending.Cancel();
         Metrics.Dispose();
-    }
-
-    // Made for each call: cheaper than a closure, which would also take the caller's context with it.
-    private sealed class Waiting(NodeRuntime runtime, Action<Exception> callback)
-    {
-        public void Fail() => callback(runtime._fault!());
     }
 }

@@ -15,7 +15,7 @@ internal sealed class ShardCall(WriteOperation operation) : ShardRequest([operat
     /// <summary>Fails when the node stops, so that nobody waits for a dead actor.</summary>
     public Task<TrackResult> AskAsync(IActorRef shard, NodeRuntime runtime, CancellationToken cancellationToken)
     {
-        _end = runtime.WhenStopped(Refuse);
+        _end = runtime.FailWhenStopped(_answer);
         if (!runtime.Stopped.IsCompleted) Tell(shard);
         return _answer.Task.WaitAsync(cancellationToken);
     }
@@ -30,7 +30,7 @@ internal sealed class ShardCall(WriteOperation operation) : ShardRequest([operat
     {
         if (fault.ToException() is { } cause)
         {
-            Refuse(cause);
+            _answer.TrySetException(cause);
             _end.Unregister();
         }
     }
@@ -41,8 +41,6 @@ internal sealed class ShardCall(WriteOperation operation) : ShardRequest([operat
         if (Operations is [WriteOperation.Update { Id: var id }] && Owner.ConnectionOwner.IsId(id.Owner)) LentThread.Tell(shard, this);
         else shard.Tell(this, ActorRefs.NoSender);
     }
-
-    private void Refuse(Exception cause) => _answer.TrySetException(cause);
 }
 
 /// <summary>Tells one shard, for a caller, that an owner is gone.</summary>

@@ -121,7 +121,15 @@ internal sealed class ShardView(DepartedKeys? departed = null)
         {
             foreach (var change in diff.Events)
             {
-                if (!Put(change.Presence, diff.After, changed) && change.Kind == PresenceEventKind.Left) gone.Add(change.Presence);
+                if (diff.Events.Length == 1 && change.Kind != PresenceEventKind.Left)
+                {
+                    // No later event has ended it, so the topic needs no look-up.
+                    Put(change.Presence, changed);
+                }
+                else if (!Put(change.Presence, diff.After, changed) && change.Kind == PresenceEventKind.Left)
+                {
+                    gone.Add(change.Presence);
+                }
             }
 
             foreach (var presence in diff.Exchanged)
@@ -145,8 +153,13 @@ internal sealed class ShardView(DepartedKeys? departed = null)
     {
         if (topic.GetByKey(presence.Key) is not { Count: > 0 } listed) return false;
 
-        if (_keys.Put(listed[0])) changed.Add((presence.Key, true));
+        Put(listed[0], changed);
         return true;
+    }
+
+    private void Put(Presence listed, List<(string Key, bool IsPresent)> changed)
+    {
+        if (_keys.Put(listed)) changed.Add((listed.Key, true));
     }
 
     /// <summary>Most of what a turn changes is of one node: that is counted once.</summary>
