@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -36,6 +37,9 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
     {
         // So many take some ten microseconds, in which the next message has often come.
         private const int LooksMax = 10;
+
+        // A thread that has waited longer for its last work sleeps at once the next time: what comes that seldom does not come while it looks.
+        private static readonly TimeSpan ShortWait = TimeSpan.FromMicroseconds(500);
 
         private readonly ConcurrentQueue<IRunnable> _work = new();
         private readonly object _sleep = new();
@@ -88,17 +92,26 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
 
         private void Run()
         {
-            while (Next() is { } work)
+            var looks = false;
+            while (true)
             {
+                if (!_work.TryDequeue(out var work))
+                {
+                    var since = Stopwatch.GetTimestamp();
+                    if ((work = Await(looks)) is null) return;
+                    looks = Stopwatch.GetElapsedTime(since) < ShortWait;
+                }
+
                 CarryOut(work);
             }
         }
 
-        private IRunnable? Next()
+        /// <returns>Null once the threads are to end.</returns>
+        private IRunnable? Await(bool looks)
         {
             while (true)
             {
-                if (_work.TryDequeue(out var work) || TryAwait(out work)) return work;
+                if (_work.TryDequeue(out var work) || (looks && TryLook(out work))) return work;
 
                 lock (_sleep)
                 {
@@ -120,7 +133,7 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
             }
         }
 
-        private bool TryAwait([MaybeNullWhen(false)] out IRunnable work)
+        private bool TryLook([MaybeNullWhen(false)] out IRunnable work)
         {
             Interlocked.Increment(ref _looking);
             for (var i = 0; i < LooksMax && _work.IsEmpty; i++)
