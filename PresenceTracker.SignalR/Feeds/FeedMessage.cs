@@ -15,25 +15,21 @@ internal sealed class FeedMessage
 
     private static readonly ConditionalWeakTable<TopicMessage, FeedMessage> SaidMessages = [];
 
-    private readonly SerializedHubMessage _forHubs;
-    private readonly Lazy<SerializedHubMessage>? _forHubsWithSince;
-    private readonly Lazy<ReadOnlyMemory<byte>> _socketFrameV1;
-    private readonly Lazy<ReadOnlyMemory<byte>> _socketFrameV2;
+    private readonly Func<MetaExtras, bool, PresencePayload>? _encode;
+    private readonly bool _hasMarks;
 
-    /// <param name="forSockets">What clients of Phoenix are sent instead; null if it is the same.</param>
-    /// <param name="withSince">What clients of hubs are sent who ask since when somebody is there; null if it is the same.</param>
-    private FeedMessage(string name, string? topic, PresencePayload payload, Func<PresencePayload>? forSockets = null, Func<PresencePayload>? withSince = null)
-    {
-        Name = name;
-        Topic = topic;
-        Payload = payload;
-        _forHubs = Serialized(payload);
-        _forHubsWithSince = withSince is null ? null : new Lazy<SerializedHubMessage>(() => Serialized(withSince()));
-        _socketFrameV1 = new Lazy<ReadOnlyMemory<byte>>(() => SocketFrames.PushRest(SocketVersion.V1, name, (forSockets?.Invoke() ?? payload).Utf8));
-        _socketFrameV2 = new Lazy<ReadOnlyMemory<byte>>(() => SocketFrames.PushRest(SocketVersion.V2, name, (forSockets?.Invoke() ?? payload).Utf8));
+    // Each is made when the first client needs it, under the lock of the payload: most servers have clients of one kind.
+    private SerializedHubMessage? _forHubs;
+    private SerializedHubMessage? _forHubsWithSince;
+    private byte[]? _socketFrameV1;
+    private byte[]? _socketFrameV2;
 
-        SerializedHubMessage Serialized(PresencePayload payload) => new(new InvocationMessage(name, topic is null ? [payload] : [topic, payload]));
-    }
+    private FeedMessage(string name, string? topic, PresencePayload payload) => (Name, Topic, Payload) = (name, topic, payload);
+
+    /// <param name="encode">Encodes presences with these extras, and with or without the marks of <see cref="PrototypeNames"/>.</param>
+    /// <param name="hasMarks">Whether any key is marked for clients of Phoenix.</param>
+    private FeedMessage(string name, string topic, Func<MetaExtras, bool, PresencePayload> encode, bool hasMarks)
+        : this(name, topic, encode(MetaExtras.None, false)) => (_encode, _hasMarks) = (encode, hasMarks);
 
     public string Name { get; }
 
@@ -46,22 +42,16 @@ internal sealed class FeedMessage
 
     /// <param name="fields">By key, what stands beside its metas.</param>
     public static FeedMessage State(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
-        new(
-            StateName, view.Topic, PresencePayload.State(view, fields),
-            view.Keys.Any(PrototypeNames.Has) ? () => PresencePayload.State(view, fields, withMarks: true) : null,
-            () => PresencePayload.State(view, fields, MetaExtras.Since));
+        new(StateName, view.Topic, (extras, withMarks) => PresencePayload.State(view, fields, extras, withMarks), view.Keys.Any(PrototypeNames.Has));
 
     /// <param name="fields">By key, what stands beside its metas.</param>
     /// <returns>Null if the changes come to nothing.</returns>
-    public static FeedMessage? Diff(string topic, IEnumerable<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
+    public static FeedMessage? Diff(string topic, IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
     {
         var diff = new PhoenixDiff(changes);
         return diff.IsEmpty
             ? null
-            : new FeedMessage(
-                "presence_diff", topic, PresencePayload.Diff(diff, fields),
-                diff.Keys.Any(PrototypeNames.Has) ? () => PresencePayload.Diff(diff, fields, withMarks: true) : null,
-                () => PresencePayload.Diff(diff, fields, MetaExtras.Since));
+            : new FeedMessage("presence_diff", topic, (extras, withMarks) => PresencePayload.Diff(diff, fields, extras, withMarks), diff.HasKey(PrototypeNames.Has));
     }
 
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));
@@ -75,8 +65,29 @@ internal sealed class FeedMessage
     public static FeedMessage KeysDiff(KeyDiff diff) => new("keys_diff", null, PresencePayload.Keys(diff));
 
     /// <param name="withSince">Whether the client asks since when somebody is there.</param>
-    public SerializedHubMessage ForHubs(bool withSince) => withSince && _forHubsWithSince is not null ? _forHubsWithSince.Value : _forHubs;
+    public SerializedHubMessage ForHubs(bool withSince)
+    {
+        withSince &= _encode is not null;
+        ref var message = ref withSince ? ref _forHubsWithSince : ref _forHubs;
+        if (Volatile.Read(ref message) is { } made) return made;
+
+        lock (Payload)
+        {
+            return message ??= Serialized(withSince ? _encode!(MetaExtras.Since, false) : Payload);
+        }
+    }
 
     /// <summary>What follows the start of a push to one channel; all sockets of the version share it.</summary>
-    public ReadOnlyMemory<byte> ForSockets(SocketVersion version) => (version == SocketVersion.V1 ? _socketFrameV1 : _socketFrameV2).Value;
+    public ReadOnlyMemory<byte> ForSockets(SocketVersion version)
+    {
+        ref var frame = ref version == SocketVersion.V1 ? ref _socketFrameV1 : ref _socketFrameV2;
+        if (Volatile.Read(ref frame) is { } made) return made;
+
+        lock (Payload)
+        {
+            return frame ??= SocketFrames.PushRest(version, Name, (_hasMarks ? _encode!(MetaExtras.None, true) : Payload).Utf8);
+        }
+    }
+
+    private SerializedHubMessage Serialized(PresencePayload payload) => new(new InvocationMessage(Name, Topic is null ? [payload] : [Topic, payload]));
 }

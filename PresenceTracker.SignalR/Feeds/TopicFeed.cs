@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Threading.Channels;
 using PresenceTracker.SignalR.Enrichment;
@@ -20,7 +19,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
     // Writing to one member takes some ten microseconds. Several threads share the work if there are at least this many members.
     private const int SharedMembersMin = 100;
 
-    private readonly ConcurrentDictionary<TopicMember, bool> _members = new();
+    private readonly TopicMembers _members = new();
     private readonly Channel<TopicMember> _joining = Channel.CreateUnbounded<TopicMember>(new UnboundedChannelOptions { SingleReader = true });
     private readonly CancellationTokenSource _end = new();
 
@@ -41,7 +40,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
     public FeedMetrics Metrics => metrics;
 
     /// <summary>How many messages wait for the slowest member.</summary>
-    public int LongestQueue => _members.Select(member => member.Key.Queued).DefaultIfEmpty().Max();
+    public int LongestQueue => _members.All.Select(member => member.Queued).DefaultIfEmpty().Max();
 
     private TimeSpan Window
     {
@@ -83,7 +82,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
     public Task RemoveAsync(TopicMember member)
     {
         var closing = member.CloseAsync();
-        _members.TryRemove(member, out _);
+        _members.Remove(member);
         return closing;
     }
 
@@ -156,7 +155,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
             {
                 if (!await TakeAsync()) return;
 
-                await PublishAsync(changes);
+                await (_ahead.Count == 0 ? PublishAsync(changes) : PublishByVersionAsync(changes));
             }
             finally
             {
@@ -201,7 +200,15 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
     private Task WaitAsync(long since, TimeSpan window) =>
         since > 0 && window - Stopwatch.GetElapsedTime(since) is var left && left > TimeSpan.Zero ? Task.Delay(left, _end.Token) : Task.CompletedTask;
 
+    /// <summary>For when all members have seen the same, as they have nearly always.</summary>
     private async Task PublishAsync(List<TopicDiff> changes)
+    {
+        var (view, unseen) = (changes[^1].After, Unseen(changes, View));
+        var message = Diff(unseen, await enricher.FetchAsync(Topic, unseen));
+        Offer(view, _ => message);
+    }
+
+    private async Task PublishByVersionAsync(List<TopicDiff> changes)
     {
         // Members that were admitted with a newer state than the others had miss the changes before that, and nearly all share one message.
         var view = changes[^1].After;
@@ -215,12 +222,8 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
         }
 
         var fields = await enricher.FetchAsync(Topic, unseen.Values.SelectMany(events => events));
-        Volatile.Write(ref _view, view);
-        metrics.Published();
-
         var messages = new Dictionary<ulong, FeedMessage?>();
-        Func<ulong, FeedMessage?> since = Since;
-        TellEach(_members.Select(member => member.Key), _members.Count, member => member.Offer(view, since));
+        Offer(view, Since);
 
         // A dictionary lets go of what is enumerated.
         foreach (var version in _ahead.Keys)
@@ -243,6 +246,14 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
         }
     }
 
+    /// <inheritdoc cref="TopicMember.Offer"/>
+    private void Offer(TopicView view, Func<ulong, FeedMessage?> since)
+    {
+        Volatile.Write(ref _view, view);
+        metrics.Published();
+        TellEach(_members.All, member => member.Offer(view, since));
+    }
+
     /// <summary>What leads a reader from what it has seen to the last of the changes.</summary>
     private static IReadOnlyList<PresenceEvent> Unseen(List<TopicDiff> changes, TopicView seen)
     {
@@ -259,7 +270,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
         return unseen.SelectMany(change => change.Events).ToList();
     }
 
-    private FeedMessage? Diff(IEnumerable<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
+    private FeedMessage? Diff(IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
     {
         var message = FeedMessage.Diff(Topic, changes, fields);
         if (message is not null)
@@ -276,7 +287,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
         var joiners = new List<TopicMember>();
         while (_joining.Reader.TryRead(out var member))
         {
-            _members[member] = true;
+            _members.Add(member);
             joiners.Add(member);
         }
 
@@ -290,19 +301,19 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
 
         var state = FeedMessage.State(view, await enricher.FetchAsync(Topic, view.Keys));
         metrics.Encoded(state);
-        TellEach(joiners, joiners.Count, member =>
+        TellEach([.. joiners], member =>
         {
             member.Begin(state, view);
             if (member.IsClosed)
             {
-                _members.TryRemove(member, out _);
+                _members.Remove(member);
             }
         });
     }
 
-    private static void TellEach(IEnumerable<TopicMember> members, int count, Action<TopicMember> tell)
+    private static void TellEach(TopicMember[] members, Action<TopicMember> tell)
     {
-        if (count >= SharedMembersMin)
+        if (members.Length >= SharedMembersMin)
         {
             Parallel.ForEach(members, tell);
             return;
@@ -322,7 +333,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
             member.Abort();
         }
 
-        foreach (var (member, _) in _members)
+        foreach (var member in _members.All)
         {
             member.Abort();
         }

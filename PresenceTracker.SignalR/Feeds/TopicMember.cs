@@ -147,3 +147,44 @@ internal sealed class TopicMember(TopicFeeds feeds, TopicFeed feed, IPresenceCli
         }
     }
 }
+
+/// <summary>The members of one feed. Each change goes through all of them, and an array is quickest for that. Thread-safe.</summary>
+internal sealed class TopicMembers
+{
+    private readonly HashSet<TopicMember> _members = [];
+    private volatile TopicMember[]? _all;
+
+    public int Count => _all?.Length ?? CountAnew();
+
+    /// <summary>Later changes do not touch it.</summary>
+    public TopicMember[] All
+    {
+        get
+        {
+            if (_all is { } all) return all;
+
+            lock (_members) return _all ??= [.. _members];
+        }
+    }
+
+    public void Add(TopicMember member)
+    {
+        lock (_members)
+        {
+            if (_members.Add(member)) _all = null;
+        }
+    }
+
+    public void Remove(TopicMember member)
+    {
+        lock (_members)
+        {
+            if (_members.Remove(member)) _all = null;
+        }
+    }
+
+    private int CountAnew()
+    {
+        lock (_members) return _members.Count;
+    }
+}

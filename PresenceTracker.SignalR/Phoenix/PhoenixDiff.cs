@@ -6,57 +6,59 @@ namespace PresenceTracker.SignalR.Phoenix;
 /// </summary>
 internal sealed class PhoenixDiff
 {
-    private readonly Dictionary<(string Key, string Ref), PhoenixJoin> _joins = [];
-    private readonly Dictionary<(string Key, string Ref), Presence> _leaves = [];
-
     /// <param name="changes">Of one topic, in order.</param>
-    public PhoenixDiff(IEnumerable<PresenceEvent> changes)
+    public PhoenixDiff(IReadOnlyList<PresenceEvent> changes) => (Joins, Leaves) = changes switch
     {
+        // Most diffs of small rooms have one change, which needs no tables.
+        [{ Kind: PresenceEventKind.Joined } joined] => ([new(joined.Presence)], []),
+        [{ Kind: PresenceEventKind.Left } left] => ([], [new(left.Presence)]),
+        [{ Previous: { } previous } updated] when !previous.RefUtf8.Span.SequenceEqual(updated.Presence.RefUtf8.Span) =>
+            ([new(updated.Presence, previous)], [new(previous)]),
+        _ => Merged(changes),
+    };
+
+    /// <summary>Those of one key stand side by side.</summary>
+    public PhoenixMeta[] Joins { get; }
+
+    /// <inheritdoc cref="Joins"/>
+    public PhoenixMeta[] Leaves { get; }
+
+    public bool IsEmpty => Joins.Length == 0 && Leaves.Length == 0;
+
+    public bool HasKey(Func<string, bool> isMeant) =>
+        Array.Exists(Joins, meta => isMeant(meta.Presence.Key)) || Array.Exists(Leaves, meta => isMeant(meta.Presence.Key));
+
+    private static (PhoenixMeta[] Joins, PhoenixMeta[] Leaves) Merged(IReadOnlyList<PresenceEvent> changes)
+    {
+        Dictionary<(string Key, string Ref), PhoenixMeta> joins = [], leaves = [];
         foreach (var change in changes)
         {
-            switch (change.Kind)
-            {
-                case PresenceEventKind.Joined:
-                    Join(change.Presence, previousRef: null);
-                    break;
-                case PresenceEventKind.Left:
-                    Leave(change.Presence);
-                    break;
-                default:
-                    Join(change.Presence, Leave(change.Previous!));
-                    break;
-            }
+            if (change.Kind == PresenceEventKind.Left) Leave(change.Presence);
+            else Join(change.Presence, change.Previous is { } previous ? Leave(previous) : null);
         }
-    }
 
-    public bool IsEmpty => _joins.Count == 0 && _leaves.Count == 0;
+        return (ByKey(joins.Values), ByKey(leaves.Values));
 
-    /// <summary>Those that it names, some twice.</summary>
-    public IEnumerable<string> Keys => _joins.Keys.Concat(_leaves.Keys).Select(id => id.Key);
-
-    public IEnumerable<IGrouping<string, PhoenixJoin>> Joins => _joins.Values.GroupBy(join => join.Presence.Key, StringComparer.Ordinal);
-
-    public IEnumerable<IGrouping<string, Presence>> Leaves => _leaves.Values.GroupBy(presence => presence.Key, StringComparer.Ordinal);
-
-    private void Join(Presence presence, string? previousRef)
-    {
-        var id = (presence.Key, presence.Ref);
-        if (!_leaves.Remove(id))
+        void Join(Presence presence, Presence? previous)
         {
-            _joins[id] = new PhoenixJoin(presence, previousRef);
+            var id = (presence.Key, presence.Ref);
+            if (!leaves.Remove(id)) joins[id] = new PhoenixMeta(presence, previous);
         }
-    }
 
-    /// <returns>The latest ref of the presence that readers of the diff have seen; null if they have seen none.</returns>
-    private string? Leave(Presence presence)
-    {
-        var id = (presence.Key, presence.Ref);
-        if (_joins.Remove(id, out var join))
+        // Returns the latest state of the presence that readers of the diff have seen; null if they have seen none.
+        Presence? Leave(Presence presence)
         {
-            return join.PreviousRef;
-        }
+            var id = (presence.Key, presence.Ref);
+            if (joins.Remove(id, out var join)) return join.Previous;
 
-        _leaves[id] = presence;
-        return presence.Ref;
+            leaves[id] = new PhoenixMeta(presence);
+            return presence;
+        }
     }
+
+    private static PhoenixMeta[] ByKey(IEnumerable<PhoenixMeta> metas) => [.. metas.GroupBy(meta => meta.Presence.Key, StringComparer.Ordinal).SelectMany(ofKey => ofKey)];
 }
+
+/// <summary>An item of a key's <c>metas</c>.</summary>
+/// <param name="Previous">The state of the presence that readers had before; null if it is new to them, or leaves.</param>
+internal readonly record struct PhoenixMeta(Presence Presence, Presence? Previous = null);

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Phoenix;
@@ -15,8 +14,8 @@ internal static class PhoenixJson
     private const string NodeName = "phx_node";
     private const string SinceName = "phx_since";
 
-    // What is written beside the members of a meta is seldom longer.
-    private const int RefBytesGuess = 96;
+    // The names of both refs, with their quotes and commas.
+    private const int RefNamesBytesMax = 40;
 
     private static readonly SearchValues<byte> WhiteSpace = SearchValues.Create(" \t\r\n"u8);
 
@@ -27,16 +26,8 @@ internal static class PhoenixJson
     /// <param name="fields">By key, what stands beside its metas.</param>
     /// <param name="withMarks">Whether keys are written as clients of Phoenix can take them: <see cref="PrototypeNames.Marked"/>.</param>
     public static void WriteState(
-        Utf8JsonWriter json, TopicView view, MetaExtras extras = MetaExtras.None, IReadOnlyDictionary<string, Meta>? fields = null, bool withMarks = false)
-    {
-        json.WriteStartObject();
-        foreach (var key in view.Keys)
-        {
-            WriteKey(json, key, withMarks, fields, view.GetByKey(key), presence => WriteMeta(json, presence, previousRef: null, extras));
-        }
-
-        json.WriteEndObject();
-    }
+        Utf8JsonWriter json, TopicView view, MetaExtras extras = MetaExtras.None, IReadOnlyDictionary<string, Meta>? fields = null, bool withMarks = false) =>
+        WriteKeys(json, view.Select(presence => new PhoenixMeta(presence)), extras, fields, withMarks);
 
     /// <summary>What changed: <c>{"joins": state, "leaves": state}</c>, both always present.</summary>
     /// <inheritdoc cref="WriteState"/>
@@ -44,33 +35,37 @@ internal static class PhoenixJson
         Utf8JsonWriter json, PhoenixDiff diff, MetaExtras extras = MetaExtras.None, IReadOnlyDictionary<string, Meta>? fields = null, bool withMarks = false)
     {
         json.WriteStartObject();
-        json.WriteStartObject("joins");
-        foreach (var joins in diff.Joins)
-        {
-            WriteKey(json, joins.Key, withMarks, fields, joins, join => WriteMeta(json, join.Presence, join.PreviousRef, extras));
-        }
-
-        json.WriteEndObject();
-        json.WriteStartObject("leaves");
-        foreach (var leaves in diff.Leaves)
-        {
-            WriteKey(json, leaves.Key, withMarks, fields, leaves, presence => WriteMeta(json, presence, previousRef: null, extras));
-        }
-
-        json.WriteEndObject();
+        json.WritePropertyName("joins"u8);
+        WriteKeys(json, diff.Joins, extras, fields, withMarks);
+        json.WritePropertyName("leaves"u8);
+        WriteKeys(json, diff.Leaves, extras, fields, withMarks);
         json.WriteEndObject();
     }
 
-    private static void WriteKey<T>(
-        Utf8JsonWriter json, string key, bool withMarks, IReadOnlyDictionary<string, Meta>? fields, IEnumerable<T> presences, Action<T> writeMeta)
+    /// <param name="metas">Those of one key stand side by side.</param>
+    private static void WriteKeys(Utf8JsonWriter json, IEnumerable<PhoenixMeta> metas, MetaExtras extras, IReadOnlyDictionary<string, Meta>? fields, bool withMarks)
     {
-        json.WriteStartObject(withMarks ? PrototypeNames.Marked(key) : key);
-        json.WriteStartArray(MetasName);
-        foreach (var presence in presences)
+        json.WriteStartObject();
+        string? key = null;
+        foreach (var (presence, previous) in metas)
         {
-            writeMeta(presence);
+            if (presence.Key != key)
+            {
+                if (key is not null) EndKey(json, key, fields);
+                key = presence.Key;
+                json.WriteStartObject(withMarks ? PrototypeNames.Marked(key) : key);
+                json.WriteStartArray(MetasName);
+            }
+
+            WriteMeta(json, presence, previous, extras);
         }
 
+        if (key is not null) EndKey(json, key, fields);
+        json.WriteEndObject();
+    }
+
+    private static void EndKey(Utf8JsonWriter json, string key, IReadOnlyDictionary<string, Meta>? fields)
+    {
         json.WriteEndArray();
         if (fields?.GetValueOrDefault(key) is { } beside)
         {
@@ -84,11 +79,11 @@ internal static class PhoenixJson
         json.WriteEndObject();
     }
 
-    private static void WriteMeta(Utf8JsonWriter json, Presence presence, string? previousRef, MetaExtras extras)
+    private static void WriteMeta(Utf8JsonWriter json, Presence presence, Presence? previous, MetaExtras extras)
     {
-        if (extras == MetaExtras.None && IsWrittenAlike(presence.Meta.Utf8.Span) && WriterOptions.Encoder!.FindFirstCharacterToEncodeUtf8(presence.RefUtf8.Span) < 0)
+        if (extras == MetaExtras.None && IsWrittenAlike(presence.Meta.Utf8.Span) && HasPlainRef(presence) && (previous is null || HasPlainRef(previous)))
         {
-            WriteAsItIs(json, presence, previousRef);
+            WriteAsItIs(json, presence, previous);
             return;
         }
 
@@ -106,9 +101,9 @@ internal static class PhoenixJson
         }
 
         json.WriteString(RefName, presence.Ref);
-        if (previousRef is not null)
+        if (previous is not null)
         {
-            json.WriteString(PreviousRefName, previousRef);
+            json.WriteString(PreviousRefName, previous.Ref);
         }
 
         if (extras.HasFlag(MetaExtras.Node))
@@ -126,24 +121,32 @@ internal static class PhoenixJson
     }
 
     /// <summary>Copies the text of the meta instead of taking it apart: that would be most of the work for the state of a large room.</summary>
-    private static void WriteAsItIs(Utf8JsonWriter json, Presence presence, string? previousRef)
+    private static void WriteAsItIs(Utf8JsonWriter json, Presence presence, Presence? previous)
     {
-        // Not by a collection expression, which copies such a text byte by byte.
-        var members = presence.Meta.Utf8.Span[1..^1];
-        var text = new ArrayBufferWriter<byte>(members.Length + RefBytesGuess);
-        text.Write("{"u8);
-        text.Write(members);
-        text.Write(members.IsEmpty ? "\"phx_ref\":\""u8 : ",\"phx_ref\":\""u8);
-        text.Write(presence.RefUtf8.Span);
-        text.Write("\""u8);
-        if (previousRef is not null)
+        var members = presence.Meta.Utf8.Span[..^1];
+        var text = ArrayPool<byte>.Shared.Rent(members.Length + presence.RefUtf8.Length + (previous?.RefUtf8.Length ?? 0) + RefNamesBytesMax);
+        var length = 0;
+        Append(members);
+        Append(members.Length == 1 ? "\"phx_ref\":\""u8 : ",\"phx_ref\":\""u8);
+        Append(presence.RefUtf8.Span);
+        if (previous is not null)
         {
-            text.Write(Encoding.UTF8.GetBytes($",\"{PreviousRefName}\":\"{WriterOptions.Encoder!.Encode(previousRef)}\""));
+            Append("\",\"phx_ref_prev\":\""u8);
+            Append(previous.RefUtf8.Span);
         }
 
-        text.Write("}"u8);
-        json.WriteRawValue(text.WrittenSpan, skipInputValidation: true);
+        Append("\"}"u8);
+        json.WriteRawValue(text.AsSpan(0, length), skipInputValidation: true);
+        ArrayPool<byte>.Shared.Return(text);
+
+        void Append(ReadOnlySpan<byte> part)
+        {
+            part.CopyTo(text.AsSpan(length));
+            length += part.Length;
+        }
     }
+
+    private static bool HasPlainRef(Presence presence) => WriterOptions.Encoder!.FindFirstCharacterToEncodeUtf8(presence.RefUtf8.Span) < 0;
 
     /// <summary>Whether the text is as the writer would write it: without escapes, and without white space between values.</summary>
     private static bool IsWrittenAlike(ReadOnlySpan<byte> json)
@@ -160,9 +163,6 @@ internal static class PhoenixJson
         return true;
     }
 }
-
-/// <param name="PreviousRef">The ref that this presence had before; null if it is new.</param>
-internal readonly record struct PhoenixJoin(Presence Presence, string? PreviousRef);
 
 /// <summary>What the server tells beside the <c>phx_ref</c> of each meta, to those who ask for it.</summary>
 [Flags]

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using PresenceTracker.SignalR.Phoenix;
@@ -45,16 +44,14 @@ internal static class SocketFrames
     }
 
     /// <param name="payload">JSON.</param>
-    public static ReadOnlyMemory<byte> PushRest(SocketVersion version, string name, ReadOnlySpan<byte> payload)
+    public static byte[] PushRest(SocketVersion version, string name, ReadOnlySpan<byte> payload)
     {
-        var text = Encoding.UTF8.GetBytes($"\"{PhoenixJson.WriterOptions.Encoder!.Encode(name)}\"");
-        var rest = new ArrayBufferWriter<byte>(payload.Length + text.Length + 32);
-        rest.Write(version == SocketVersion.V2 ? ""u8 : "\"event\":"u8);
-        rest.Write(text);
-        rest.Write(version == SocketVersion.V2 ? ","u8 : ",\"payload\":"u8);
-        rest.Write(payload);
-        rest.Write(version == SocketVersion.V2 ? "]"u8 : ",\"ref\":null}"u8);
-        return rest.WrittenMemory;
+        var text = PhoenixJson.WriterOptions.Encoder!.Encode(name);
+        var (before, after) = version == SocketVersion.V2 ? ($"\"{text}\",", "]") : ($"\"event\":\"{text}\",\"payload\":", ",\"ref\":null}");
+        var rest = new byte[Encoding.UTF8.GetByteCount(before) + payload.Length + after.Length];
+        payload.CopyTo(rest.AsSpan(Encoding.UTF8.GetBytes(before, rest)));
+        Encoding.UTF8.GetBytes(after, rest.AsSpan(^after.Length));
+        return rest;
     }
 
     private static byte[] Reply(SocketVersion version, SocketFrame request, string status, Action<Utf8JsonWriter>? writeMembers) =>

@@ -22,8 +22,8 @@ public sealed class PhoenixDiffTests
     {
         var diff = DiffOf(PresenceEvent.Updated(A1, A2), PresenceEvent.Updated(A2, A3));
 
-        Assert.Equal(new PhoenixJoin(A3, "1"), Assert.Single(Assert.Single(diff.Joins)));
-        Assert.Same(A1, Assert.Single(Assert.Single(diff.Leaves)));
+        Assert.Equal(new PhoenixMeta(A3, A1), Assert.Single(diff.Joins));
+        Assert.Same(A1, Assert.Single(diff.Leaves).Presence);
     }
 
     [Fact]
@@ -31,7 +31,7 @@ public sealed class PhoenixDiffTests
     {
         var diff = DiffOf(PresenceEvent.Joined(A1), PresenceEvent.Updated(A1, A2));
 
-        Assert.Equal(new PhoenixJoin(A2, null), Assert.Single(Assert.Single(diff.Joins)));
+        Assert.Equal(new PhoenixMeta(A2), Assert.Single(diff.Joins));
         Assert.Empty(diff.Leaves);
     }
 
@@ -40,7 +40,7 @@ public sealed class PhoenixDiffTests
     {
         var diff = DiffOf(PresenceEvent.Joined(A1), PresenceEvent.Joined(Of("b", "9")), PresenceEvent.Joined(A2));
 
-        Assert.Equal([("a", 2), ("b", 1)], diff.Joins.Select(key => (key.Key, key.Count())));
+        Assert.Equal(["a", "a", "b"], diff.Joins.Select(meta => meta.Presence.Key));
     }
 
     private static PhoenixDiff DiffOf(params ImmutableArray<PresenceEvent> events) => new(events);
