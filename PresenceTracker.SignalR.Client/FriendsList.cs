@@ -20,6 +20,7 @@ public sealed class FriendsList
 
     // The keys that were refused by name; whichever was asked for last comes last.
     private readonly List<string> _refused = [];
+    private CancellationToken _refusedOn;
     private ImmutableSortedSet<string> _keys = None;
     private ImmutableSortedSet<string> _online = None;
 
@@ -145,6 +146,13 @@ public sealed class FriendsList
 
     private async Task TellAsync(ImmutableSortedSet<string> keys, CancellationToken life)
     {
+        if (_refusedOn != life)
+        {
+            // A new connection may have a new token. Keys that are left out would be told as offline.
+            _refused.Clear();
+            (_refusedOn, _refusals) = (life, 0);
+        }
+
         // Each refusal costs a call, of which a connection has so many.
         _refused.RemoveAll(key => !keys.Contains(key));
         var again = _refused.FirstOrDefault();

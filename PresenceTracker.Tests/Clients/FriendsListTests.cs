@@ -117,6 +117,19 @@ public sealed class FriendsListTests : HubTest
     }
 
     [Fact]
+    public async Task A_new_connection_asks_for_all_that_were_refused_because_it_may_have_a_new_token()
+    {
+        await App.Tracker.TrackAsync("room:1", "ann", Lease);
+        Friends.Add("admin", "root", "ann");
+        Assert.Equal("admin ann root", await _shy.Asked.Reader.ReadAsync().AsTask().InTime());
+        Assert.Equal(("ann", true), await NextAsync());
+
+        await _connection.StopAsync();
+
+        Assert.True(await _shy.Asked.Reader.ReadAllAsync().ContainsAsync("admin ann root").AsTask().InTime());
+    }
+
+    [Fact]
     public void New_sign_ins_end_where_they_do_not_help()
     {
         var signIns = new SignIns();
