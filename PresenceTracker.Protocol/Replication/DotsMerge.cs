@@ -11,7 +11,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// </remarks>
 internal static class DotsMerge
 {
-    public static void Apply(ReplicaState replica, Dots dots, Listing listing, MonotonicTime now)
+    public static void Apply(ReplicaState replica, Dots dots, Listing listing, MonotonicTime? now)
     {
         var fresh = replica.Known.OlderThan(dots.From, dots.To, dots.AsOf);
         replica.Horizon = Math.Max(replica.Horizon, Math.Max(dots.Horizon, dots.AsOf));
@@ -34,7 +34,7 @@ internal static class DotsMerge
     /// Operations are applied by rising sequence, so that an update whose entry is missing (it died before V) still links the presence that
     /// readers have to what happened to it next.
     /// </summary>
-    private static void ApplyInOrder(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh, Listing listing, MonotonicTime now)
+    private static void ApplyInOrder(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh, Listing listing, MonotonicTime? now)
     {
         var removals = dots.IsDelta ? dots.Removals : [];
         var removal = 0;
@@ -63,7 +63,7 @@ internal static class DotsMerge
         }
     }
 
-    private static void ApplyRemoval(ReplicaState replica, Removal removal, Listing listing, MonotonicTime now)
+    private static void ApplyRemoval(ReplicaState replica, Removal removal, Listing listing, MonotonicTime? now)
     {
         Presence presence;
         bool isShown;
@@ -88,9 +88,9 @@ internal static class DotsMerge
             return;
         }
 
-        if (isShown && removal.Cause == RemovalCause.Replaced)
+        if (isShown && removal.Cause == RemovalCause.Replaced && now is not null)
         {
-            listing.LeaveForSuccessor(presence, now);
+            listing.LeaveForSuccessor(presence, now.Value);
         }
         else if (isShown || listing.IsHeld(presence))
         {

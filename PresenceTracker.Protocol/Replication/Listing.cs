@@ -9,8 +9,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="untrackOwn">Untracks an own presence that nobody asked to end, so that the peers hear of it.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)
 {
-    // How long a presence waits for its successor: its leave grace, within these bounds. The first covers a busy node, the second a push that was lost. A longer
-    // wait would show who has left, because the successor may have ended unseen. Our guesses.
+    // A presence waits for its successor for its leave grace, within these bounds. We guess that the minimum covers a busy node, and the maximum a lost push. A longer
+    // wait would list people who have left, because the successor may have ended unseen.
     private static readonly TimeSpan SuccessorWaitMin = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SuccessorWaitMax = TimeSpan.FromSeconds(2);
 
@@ -24,7 +24,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     public MonotonicTime? NextHoldDeadline => _holds.NextDeadline;
 
-    /// <summary>Lists a presence; what is held for the same topic and key gives way to it, except leases and what the same process held.</summary>
+    /// <summary>Lists a presence. What is held for the same topic and key gives way to it, except leases and presences of the same process that are in their leave grace.</summary>
     public void Join(Presence presence)
     {
         if (_holds.CountOf(presence.Topic, presence.Key) == 0)
@@ -165,7 +165,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         // A held lease stays: its program may renew it through another node. A presence of the same process stays too: the process is back, and says itself who has left.
         // One that only waits for a successor has ended already, and gives way to any.
-        foreach (var present in held.Where(present => !IsHeld(present)
+        foreach (var present in held.Where(present => _holds.ReasonOf(present) == LeaveReason.Replaced
             || (present.Term == 0 && (present.Replica == self || present.Node.Incarnation.ProcessId != presence.Node.Incarnation.ProcessId))))
         {
             _holds.Remove(present, out _);

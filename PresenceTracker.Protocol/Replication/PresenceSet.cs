@@ -180,8 +180,8 @@ public sealed class PresenceSet
     public void ExpireHolds(MonotonicTime now) => _listing.ExpireHolds(now);
 
     /// <summary>Takes in a message of another node's dots.</summary>
-    /// <param name="now">A presence that was replaced waits for its successor from this time on, until <see cref="ExpireHolds"/> ends it.</param>
-    public ApplyVerdict Apply(Dots dots, MonotonicTime now = default)
+    /// <param name="now">A presence that was replaced waits for its successor from this time on, until <see cref="ExpireHolds"/> ends it. With null it leaves at once.</param>
+    public ApplyVerdict Apply(Dots dots, MonotonicTime? now = null)
     {
         if (dots.Replica == Self)
         {
