@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Presences;
 public readonly record struct PresenceEvent(
     PresenceEventKind Kind, Presence Presence, Presence? Previous, [property: EditorBrowsable(EditorBrowsableState.Never)] LeaveReason Reason)
 {
-    // Null for nearly all. Each change of each presence is an event, so its size counts.
+    // It is null for most events, which keeps the struct small.
     private readonly Extras? _extras;
 
     /// <summary>Why it left; null for joins and updates.</summary>

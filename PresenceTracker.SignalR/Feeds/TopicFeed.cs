@@ -200,7 +200,7 @@ internal sealed class TopicFeed(string topic, Tracker tracker, EnricherCalls enr
     private Task WaitAsync(long since, TimeSpan window) =>
         since > 0 && window - Stopwatch.GetElapsedTime(since) is var left && left > TimeSpan.Zero ? Task.Delay(left, _end.Token) : Task.CompletedTask;
 
-    /// <summary>For when all members have seen the same, as they have nearly always.</summary>
+    /// <summary>Publishes one diff, because all members have seen the same version. That is the usual case.</summary>
     private async Task PublishAsync(List<TopicDiff> changes)
     {
         var (view, unseen) = (changes[^1].After, Unseen(changes, View));

@@ -158,7 +158,7 @@ internal sealed class NodeRuntime
     public CancellationTokenRegistration WhenStopped(Action<Exception> callback) =>
         _ending.Token.UnsafeRegister(state => ((Action<Exception>)state!)(_fault!()), callback);
 
-    /// <summary>As <see cref="WhenStopped"/>, for what each write waits for: it makes no object.</summary>
+    /// <summary>Fails the answer when the node stops. Each write calls it, so it needs no closure as <see cref="WhenStopped"/> does.</summary>
     public CancellationTokenRegistration FailWhenStopped(TaskCompletionSource<TrackResult> answer) => _ending.Token.UnsafeRegister(_failWrite, answer);
 
     /// <exception cref="TrackerStoppedException">The node has stopped.</exception>

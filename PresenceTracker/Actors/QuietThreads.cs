@@ -38,7 +38,7 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
         // So many take some ten microseconds, in which the next message has often come.
         private const int LooksMax = 10;
 
-        // A thread that has waited longer for its last work sleeps at once the next time: what comes that seldom does not come while it looks.
+        // A thread that has waited longer for its last work sleeps at once the next time, because rare work is unlikely to arrive while it looks.
         private static readonly TimeSpan ShortWait = TimeSpan.FromMicroseconds(500);
 
         private readonly ConcurrentQueue<IRunnable> _work = new();

@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace PresenceTracker.Reading;
 
 /// <summary>
-/// In which topics each key is. One thread writes; any reads, without a lock. A key that is in one topic, as most are, costs a place for one of its presences
-/// there, where a <c>ConcurrentDictionary</c> makes an object for each.
+/// In which topics each key is. One thread writes; any reads, without a lock. A key that is in one topic, as most are, takes one entry, which points to one of its
+/// presences, where a <c>ConcurrentDictionary</c> makes an object for each.
 /// </summary>
 internal sealed class TopicsByKey
 {

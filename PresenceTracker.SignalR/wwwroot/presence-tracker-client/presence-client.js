@@ -108,7 +108,7 @@ export class PresenceClient {
         if (ago < this.#signInPause) {
             return false;
         }
-        // After so long it is another refusal.
+        // After two minutes the pause starts again at its minimum.
         this.#signInPause = ago > 2 * SIGN_IN_PAUSE_MAX_MS ? SIGN_IN_PAUSE_MIN_MS : Math.min(SIGN_IN_PAUSE_GROWTH * this.#signInPause, SIGN_IN_PAUSE_MAX_MS);
         this.#signedInAt = performance.now();
         void this.#hub.stop();

@@ -9,7 +9,7 @@ export class SignIns {
     #refusedConnections = 0;
     /** @param life The connection on which it is refused. */
     mayHelp(error, life) {
-        // Only whom the server knows can be banned.
+        // A ban shows that the server knows the user.
         if (!(error instanceof RefusedError) || error.isForEverybody || error.message.startsWith("banned ")) {
             return false;
         }

@@ -12,7 +12,7 @@ export class SignIns {
 
   /** @param life The connection on which it is refused. */
   mayHelp(error: unknown, life: AbortSignal): boolean {
-    // Only whom the server knows can be banned.
+    // A ban shows that the server knows the user.
     if (!(error instanceof RefusedError) || error.isForEverybody || error.message.startsWith("banned ")) {
       return false;
     }
