@@ -159,11 +159,11 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
         using (var first = await ConnectAsync())
         {
             await JoinAsync(first, "1", "ann", "{\"tab\":1}", """{"ann":{"metas":[{"tab":1,"phx_ref":"*"}]}}""");
+            await watcher.ExpectAsync(Diff("""{"ann":{"metas":[{"tab":1,"phx_ref":"*"}]}}""", "{}"));
         }
 
         using var second = await ConnectAsync();
         await second.AskAsync(Frame("1", "1", "phx_join", """{"key":"ann","meta":{"tab":2}}"""), Ok("1", "1"));
-        await watcher.ExpectAsync(Diff("""{"ann":{"metas":[{"tab":1,"phx_ref":"*"}]}}""", "{}"));
         var next = await watcher.ReadAsync();
         Assert.StartsWith($$$"""["1",null,"{{{Topic}}}","presence_diff",{"joins":{"ann":{"metas":[{"tab":2""", next, StringComparison.Ordinal);
         if (!next!.Contains("tab\":1", StringComparison.Ordinal))
