@@ -1,12 +1,19 @@
 using System.Threading.Channels;
 using Akka.Serialization;
+using PresenceTracker.Actors;
 
 namespace PresenceTracker.Tests.Configuration;
 
-/// <summary>Code that blocks the thread pool must not keep probes and their answers from being sent, carried and heard.</summary>
+/// <summary>Which threads run the actors. Neither a blocked thread pool nor a long turn of an actor may hold up probes.</summary>
 public sealed class DispatcherTests : IAsyncLifetime
 {
+    private const string OfRemoting = "akka.remote.default-remote-dispatcher";
+    private const string OfTracker = "presence.dispatcher";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+
+    // Work that comes after such a pause counts as rare.
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly ActorSystem _one = ActorSystem.Create("node", Ours());
     private readonly ActorSystem _other = ActorSystem.Create("node", Ours());
@@ -32,7 +39,7 @@ public sealed class DispatcherTests : IAsyncLifetime
     public async Task No_thread_of_the_pool_carries_a_message_from_one_node_to_another()
     {
         var arrived = Channel.CreateUnbounded<Threads>();
-        _other.ActorOf(Props.Create(() => new Arrival(arrived.Writer)).WithDispatcher("presence.dispatcher"), "arrival");
+        _other.ActorOf(Props.Create(() => new Arrival(arrived.Writer)).WithDispatcher(OfTracker), "arrival");
         var address = ((ExtendedActorSystem)_other).Provider.DefaultAddress;
         var remote = ((ExtendedActorSystem)_one).Provider.ResolveActorRef($"{address}/user/arrival");
 
@@ -41,6 +48,52 @@ public sealed class DispatcherTests : IAsyncLifetime
         using var timeout = new CancellationTokenSource(Patience);
         Assert.Equal(new Threads(Written: false, Read: false, Handled: false), await arrived.Reader.ReadAsync(timeout.Token));
     }
+
+    [Fact]
+    public async Task A_thread_that_wakes_for_rare_work_also_does_what_follows_on_another_dispatcher()
+    {
+        var sameThread = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var second = Start(OfTracker, first =>
+        {
+            if (first == Thread.CurrentThread) sameThread.TrySetResult();
+        });
+        var first = Start(OfRemoting, _ => second.Tell(Thread.CurrentThread));
+
+        _one.Scheduler.ScheduleTellRepeatedly(Pause, Pause, first, "go", ActorRefs.NoSender);
+
+        Assert.Null(await Record.ExceptionAsync(() => sameThread.Task.WaitAsync(Patience)));
+    }
+
+    [Fact]
+    public async Task Another_thread_does_what_an_actor_hands_over_before_a_long_turn()
+    {
+        Assert.True(await IsAnsweredDuringATurnAsync(QuietThreads.HandOverFollowUps));
+    }
+
+    [Fact]
+    public async Task Any_other_work_of_a_dispatcher_frees_what_waits_behind_a_blocked_actor()
+    {
+        var bystander = Start(OfTracker, _ => { });
+
+        Assert.True(await IsAnsweredDuringATurnAsync(() => _one.Scheduler.ScheduleTellOnce(Pause, bystander, "go", ActorRefs.NoSender)));
+    }
+
+    private Task<bool> IsAnsweredDuringATurnAsync(Action beforeBlocking)
+    {
+        var result = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var answered = new TaskCompletionSource();
+        var second = Start(OfTracker, _ => answered.SetResult());
+        var first = Start(OfTracker, _ =>
+        {
+            second.Tell("go");
+            beforeBlocking();
+            result.SetResult(answered.Task.Wait(Patience));
+        });
+        _one.Scheduler.ScheduleTellOnce(Pause, first, "go", ActorRefs.NoSender);
+        return result.Task;
+    }
+
+    private IActorRef Start(string dispatcher, Action<object> receive) => _one.ActorOf(Props.Create(() => new Doing(receive)).WithDispatcher(dispatcher));
 
     private static Config Ours() => PresenceConfig.ForNewSystem(
         new RemotingAddress("127.0.0.1", 0), ConfigurationFactory.ParseString("akka { stdout-loglevel = OFF, loggers = [] }"));
@@ -58,6 +111,11 @@ public sealed class DispatcherTests : IAsyncLifetime
 
         public override object FromBinary(byte[] bytes, string manifest) =>
             new Threads(Convert.ToBoolean(bytes[0]), Thread.CurrentThread.IsThreadPoolThread, null);
+    }
+
+    private sealed class Doing(Action<object> receive) : UntypedActor
+    {
+        protected override void OnReceive(object message) => receive(message);
     }
 
     private sealed class Arrival(ChannelWriter<Threads> arrived) : UntypedActor

@@ -10,15 +10,35 @@ namespace PresenceTracker.Actors;
 /// What a dispatcher names as its <c>executor</c> to have threads of its own that soon sleep when there is nothing to do. It goes by the settings of <c>fork-join-executor</c>, whose threads look for work a
 /// hundred times first: that took more processor time than small messages did.
 /// </summary>
+/// <remarks>
+/// To wake a thread takes longer than most actors need for a message. So a thread that wakes for rare work wakes no others for the work that follows from it, and does that itself, also
+/// for another dispatcher. That work stands in its usual queue meanwhile, so any other thread that wakes may take it.
+/// </remarks>
 internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prerequisites) : ExecutorServiceConfigurator(config, prerequisites)
 {
     public const string Name = "PresenceTracker.Actors.QuietThreads, PresenceTracker";
+
+    // The publisher, the owners, the gossip, and the three actors of Akka.Remote that write to a peer. Other threads write to further peers meanwhile.
+    private const int FollowUpsMax = 6;
+
+    // One entry for each piece of work that this thread has queued without waking anybody.
+    [ThreadStatic]
+    private static Queue<Threads>? _followUps;
+
+    [ThreadStatic]
+    private static int _followUpsLeft;
 
     public override ExecutorService Produce(string id)
     {
         var threads = Config.GetConfig("fork-join-executor");
         var count = ThreadPoolConfig.ScaledPoolSize(threads.GetInt("parallelism-min"), threads.GetDouble("parallelism-factor", 1), threads.GetInt("parallelism-max"));
         return new Threads(id, count);
+    }
+
+    /// <summary>An actor calls this before work that may take long, so that no probe waits behind it. Other threads then do what this thread has put off.</summary>
+    public static void HandOverFollowUps()
+    {
+        while (_followUps?.TryDequeue(out var threads) == true) threads.WakeOne();
     }
 
     public static void CarryOut(IRunnable work)
@@ -62,7 +82,18 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
             if (LentThread.Takes(this, run)) return;
 
             _work.Enqueue(run);
+            if (_followUpsLeft == 0)
+            {
+                WakeOne();
+                return;
+            }
 
+            _followUpsLeft--;
+            _followUps!.Enqueue(this);
+        }
+
+        public void WakeOne()
+        {
             // The work is seen before the threads are counted, and a thread that stops looking, or falls asleep, looks once more after it has said so: one of the two sees the other.
             Interlocked.MemoryBarrier();
             if (Volatile.Read(ref _sleeping) == 0) return;
@@ -93,6 +124,7 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
         private void Run()
         {
             var looks = false;
+            var followUps = _followUps = new Queue<Threads>(FollowUpsMax);
             while (true)
             {
                 if (!_work.TryDequeue(out var work))
@@ -100,9 +132,18 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
                     var since = Stopwatch.GetTimestamp();
                     if ((work = Await(looks)) is null) return;
                     looks = Stopwatch.GetElapsedTime(since) < ShortWait;
+
+                    // The last free thread stays with its own dispatcher.
+                    if (!looks && Volatile.Read(ref _sleeping) > 0) _followUpsLeft = FollowUpsMax;
                 }
 
                 CarryOut(work);
+                while (followUps.TryDequeue(out var threads))
+                {
+                    if (threads._work.TryDequeue(out work)) CarryOut(work);
+                }
+
+                _followUpsLeft = 0;
             }
         }
 

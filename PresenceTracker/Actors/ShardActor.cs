@@ -26,7 +26,11 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
 
     protected override void PreStart() => part.Start(this);
 
-    protected override void OnReceive(object message) => part.Receive(message, this);
+    protected override void OnReceive(object message)
+    {
+        QuietThreads.HandOverFollowUps();
+        part.Receive(message, this);
+    }
 
     // Does not call the base, which calls PostStop: the node goes on.
     protected override void PreRestart(Exception reason, object message) => part.Crashed(reason, this);
