@@ -67,18 +67,22 @@ public sealed class DispatcherTests : IAsyncLifetime
     [Fact]
     public async Task Another_thread_does_what_an_actor_hands_over_before_a_long_turn()
     {
-        Assert.True(await IsAnsweredDuringATurnAsync(QuietThreads.HandOverFollowUps));
+        Assert.True(await IsAnsweredDuringATurnAsync(QuietThreads.HandOverFollowUps, Task.CompletedTask));
     }
 
-    [Fact]
-    public async Task Any_other_work_of_a_dispatcher_frees_what_waits_behind_a_blocked_actor()
+    [Theory]
+    [InlineData(OfRemoting)]
+    [InlineData("akka.actor.default-dispatcher")]
+    public async Task A_message_for_an_idle_actor_is_handled_and_frees_what_waits_behind_a_blocked_one(string dispatcherOfSender)
     {
-        var bystander = Start(OfTracker, _ => { });
+        var handled = new TaskCompletionSource();
+        var idle = Start(OfTracker, _ => handled.SetResult());
+        var sender = Start(dispatcherOfSender, message => idle.Tell(message));
 
-        Assert.True(await IsAnsweredDuringATurnAsync(() => _one.Scheduler.ScheduleTellOnce(Pause, bystander, "go", ActorRefs.NoSender)));
+        Assert.True(await IsAnsweredDuringATurnAsync(() => _one.Scheduler.ScheduleTellOnce(Pause, sender, "go", ActorRefs.NoSender), handled.Task));
     }
 
-    private Task<bool> IsAnsweredDuringATurnAsync(Action beforeBlocking)
+    private Task<bool> IsAnsweredDuringATurnAsync(Action beforeBlocking, Task alsoAwaited)
     {
         var result = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         var answered = new TaskCompletionSource();
@@ -87,7 +91,7 @@ public sealed class DispatcherTests : IAsyncLifetime
         {
             second.Tell("go");
             beforeBlocking();
-            result.SetResult(answered.Task.Wait(Patience));
+            result.SetResult(Task.WhenAll(answered.Task, alsoAwaited).Wait(Patience));
         });
         _one.Scheduler.ScheduleTellOnce(Pause, first, "go", ActorRefs.NoSender);
         return result.Task;

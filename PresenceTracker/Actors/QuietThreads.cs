@@ -7,12 +7,12 @@ using Akka.Dispatch;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// What a dispatcher names as its <c>executor</c> to have threads of its own that soon sleep when there is nothing to do. It goes by the settings of <c>fork-join-executor</c>, whose threads look for work a
-/// hundred times first: that took more processor time than small messages did.
+/// An <c>executor</c> for a dispatcher, whose threads soon sleep when they have no work. It reads the settings of <c>fork-join-executor</c>. The threads of that
+/// executor look for work a hundred times first, which took more processor time than small messages did.
 /// </summary>
 /// <remarks>
-/// To wake a thread takes longer than most actors need for a message. So a thread that wakes for rare work wakes no others for the work that follows from it, and does that itself, also
-/// for another dispatcher. That work stands in its usual queue meanwhile, so any other thread that wakes may take it.
+/// Waking a thread takes longer than most actors need for a message. So a thread that wakes for rare work also does the follow-up work, even that of another
+/// dispatcher, and wakes nobody for it. The follow-up work stays in its usual queue meanwhile, so any other thread may take it.
 /// </remarks>
 internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prerequisites) : ExecutorServiceConfigurator(config, prerequisites)
 {
@@ -49,13 +49,13 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
         }
         catch (Exception)
         {
-            // The faults of actors go to their supervisors. What is left is Akka's own, and ends none of its threads either.
+            // The faults of actors go to their supervisors. Any other fault is Akka's own, and Akka's threads survive those too.
         }
     }
 
     private sealed class Threads : ExecutorService
     {
-        // So many take some ten microseconds, in which the next message has often come.
+        // Ten looks take some ten microseconds, and the next message often arrives in that time.
         private const int LooksMax = 10;
 
         // A thread that has waited longer for its last work sleeps at once the next time, because rare work is unlikely to arrive while it looks.
@@ -94,11 +94,12 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
 
         public void WakeOne()
         {
-            // The work is seen before the threads are counted, and a thread that stops looking, or falls asleep, looks once more after it has said so: one of the two sees the other.
+            // The caller has queued the work before it counts the threads. A thread that stops looking, or falls asleep, says so first and then looks once more.
+            // So one of the two sees the other.
             Interlocked.MemoryBarrier();
             if (Volatile.Read(ref _sleeping) == 0) return;
 
-            // Counted first: a thread that has taken some of it since does not look any more.
+            // The work is counted first, because a thread that has taken some of it since does not look any more.
             var waiting = _work.Count;
             if (Volatile.Read(ref _looking) >= waiting) return;
 
@@ -111,7 +112,7 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
             }
         }
 
-        /// <summary>What waits already is done before the threads end.</summary>
+        /// <summary>The threads finish the queued work before they end.</summary>
         public override void Shutdown()
         {
             lock (_sleep)
@@ -138,13 +139,22 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
                 }
 
                 CarryOut(work);
-                while (followUps.TryDequeue(out var threads))
-                {
-                    if (threads._work.TryDequeue(out work)) CarryOut(work);
-                }
-
-                _followUpsLeft = 0;
+                DoFollowUps(followUps);
             }
+        }
+
+        private static void DoFollowUps(Queue<Threads> followUps)
+        {
+            while (followUps.TryDequeue(out var threads))
+            {
+                if (!threads._work.TryDequeue(out var work)) continue;
+
+                // More work waits than this thread has queued. Another thread may have put it off, and may be stuck in a long turn.
+                if (!threads._work.IsEmpty && !followUps.Contains(threads)) threads.WakeOne();
+                CarryOut(work);
+            }
+
+            _followUpsLeft = 0;
         }
 
         /// <returns>Null once the threads are to end.</returns>
@@ -167,7 +177,7 @@ internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prere
                     }
                     else
                     {
-                        // Who wakes a thread counts it as awake.
+                        // The waking thread counts this one as awake.
                         Monitor.Wait(_sleep);
                     }
                 }

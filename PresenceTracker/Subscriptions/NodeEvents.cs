@@ -1,4 +1,5 @@
 using Akka.Event;
+using PresenceTracker.Actors;
 using PresenceTracker.Moderation;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Leases;
@@ -60,6 +61,8 @@ internal sealed class NodeEvents
 
         foreach (var change in turn.Diffs.SelectMany(diff => diff.Events).Where(IsRefresh))
         {
+            // The application's handlers may take their time.
+            QuietThreads.HandOverFollowUps();
             foreach (var handler in Delegate.EnumerateInvocationList(told))
             {
                 try
