@@ -5,8 +5,10 @@ using PresenceTracker.Protocol.Topology;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Starts the parts of a node once its identity is final, tells them what the membership decides, and has crashed shards go on in their next epoch.</summary>
-/// <param name="directory">Only this part writes to it.</param>
+/// <summary>
+/// Starts the parts of a node once its identity is final, forwards membership decisions to them, and lets crashed shards restart in their next epoch.
+/// </summary>
+/// <param name="directory">Only this part writes to the directory.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 {
@@ -44,7 +46,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    /// <summary>Must be called before the shard begins its next epoch. The shard stays down instead if it has crashed too often.</summary>
+    /// <summary>Records a crash. Call this before the shard begins its next epoch. A shard that has crashed too often stays down instead.</summary>
     public void ShardCrashed(int shard, IPartContext context)
     {
         var identity = _shards[shard];
@@ -55,7 +57,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         {
             context.Carry(new CoordinatorEffect.ShardStaysDown(shard));
 
-            // Nothing ends the presences of this shard any more. An empty next epoch has peers list them no longer.
+            // This shard can no longer end its presences. Announcing an empty next epoch makes peers stop listing them.
             var last = identity.BeginEpoch();
             context.Tell(Part.Monitor, new MembershipInput.ShardEpochCompleted(new ShardEpoch(last.Shard, last.Epoch, CompleteAt: 0)));
         }
@@ -68,8 +70,8 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         context.Tell(Part.Delivery, effect);
         if (effect is MembershipEffect.Announceable announceable) Start(announceable.Self, context);
 
-        // LeasesPart hears this after the shards have started, because they carry out what other nodes ask. It hears it before the shards do, because they may
-        // then ask it to repeat an end.
+        // LeasesPart gets the effect after the shards have started, because they carry out the requests of other nodes. It gets the effect before the shards
+        // do, because they may then ask it to resend the end of a lease.
         context.Tell(Part.Leases, effect);
         if (_shards.IsEmpty)
         {
@@ -111,7 +113,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    /// <summary>This node goes on under a higher incarnation: every shard begins an epoch in it.</summary>
+    /// <summary>This node has taken a higher incarnation, so every shard begins a new epoch under it.</summary>
     private void Raise(MembershipEffect.SelfRaised raised, IPartContext context)
     {
         context.Tell(Part.Heartbeat, raised);
@@ -133,7 +135,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     }
 }
 
-/// <summary>A message to the coordinator, which also takes effects of the cores. Closed.</summary>
+/// <summary>A message to the coordinator. The coordinator also accepts effects of the cores. Closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CoordinatorMessage
 {
@@ -141,14 +143,14 @@ public abstract record CoordinatorMessage
     {
     }
 
-    /// <summary>A shard begins an epoch, and knows nobody yet.</summary>
+    /// <summary>A shard begins an epoch and knows no nodes yet.</summary>
     public sealed record IntroductionRequested(int Shard) : CoordinatorMessage;
 
-    /// <summary>Every peer has been told that this node leaves; it stops now.</summary>
+    /// <summary>This node has told every peer that it is leaving, and stops now.</summary>
     public sealed record LeaveSent : CoordinatorMessage;
 }
 
-/// <summary>An order of the coordinator to its context. Closed.</summary>
+/// <summary>A command from the coordinator to its context. Closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CoordinatorEffect
 {
@@ -159,13 +161,13 @@ public abstract record CoordinatorEffect
     /// <summary>The node's identity is final: start heartbeat, overlay and shards.</summary>
     public sealed record StartParts(NodeId Self, ImmutableArray<ShardIdentity> Shards) : CoordinatorEffect;
 
-    /// <summary>End the epoch of the shard as by a crash, and have it begin the next one, before anything that waits in its mailbox.</summary>
+    /// <summary>End the shard's epoch as a crash would. The shard begins the next epoch before it handles any message in its mailbox.</summary>
     public sealed record RestartShard(int Shard, Exception Cause) : CoordinatorEffect;
 
     /// <summary>The shard has crashed too often: the node is not ready any more.</summary>
     public sealed record ShardStaysDown(int Shard) : CoordinatorEffect;
 }
 
-/// <summary>Not a fault: the reason for which a shard begins its next epoch when its node goes on under a higher incarnation.</summary>
+/// <summary>Makes a shard begin its next epoch when its node takes a higher incarnation. This is not a fault.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class IncarnationRaisedException(NodeId node) : Exception($"the node goes on as {node}");

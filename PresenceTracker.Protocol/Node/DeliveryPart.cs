@@ -3,9 +3,9 @@ using PresenceTracker.Protocol.Messages;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Brings callers' messages to other nodes, and follows the membership for that.</summary>
-/// <param name="self">This node, with the counter with which it began.</param>
-/// <param name="hasLinkFrom">Whether messages of that node come by a connection of their own, on which they may be later than the news that the node has left.</param>
+/// <summary>Delivers callers' messages to other nodes, and follows the membership to know which nodes are reachable.</summary>
+/// <param name="self">This node, with its initial start counter.</param>
+/// <param name="hasLinkFrom">Whether a node sends its messages over a separate connection. They may then arrive after the news that the node has left.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryPart(DeliveryOptions options, NodeId self, Func<NodeId, bool> hasLinkFrom)
 {
@@ -17,11 +17,12 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self, Func<Node
     private readonly TokenSource _tokens = new();
     private bool _willFlush;
 
-    // A peer's answer to an earlier process at this address may come to this one. That process numbered its streams from elsewhere, so this one ignores the answer.
+    // This process may receive a peer's answer to an earlier process at this address. Each process starts its stream numbers at a different value, so this
+    // process ignores such an answer.
     public DeliveryCore Core { get; } = new(options, lastStream: (self.Incarnation.ProcessId & 0xffff) << 12);
 
     /// <summary>
-    /// The name under which this node sends. It stays the same until the streams begin anew. Under another name, a peer would take repeated messages for new ones.
+    /// The name under which this node sends. It changes only when the streams restart, because under another name a peer would treat resent messages as new.
     /// </summary>
     public NodeId Self { get; private set; } = self;
 
@@ -85,7 +86,9 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self, Func<Node
         if (_reachable.Add(node.Node)) context.Carry(new ReachabilityChanged(node.Node, IsReachable: true));
     }
 
-    /// <summary>The last messages of a node may still be on their way when it has left. Nobody waits for the node meanwhile.</summary>
+    /// <summary>
+    /// Messages may still be in flight from a node that has left. This part still accepts them for a while, but senders no longer wait for the node.
+    /// </summary>
     private void Remove(NodeId peer, IPartContext context)
     {
         Handle(new DeliveryInput.PeerDoubted(peer), context);
@@ -97,7 +100,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self, Func<Node
         }
         else
         {
-            // All of its messages have come, but some may stand in the mailbox behind this one.
+            // All messages from the node have arrived, but some may still wait in the mailbox.
             context.Tell(Part.Delivery, over);
         }
     }
@@ -117,7 +120,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self, Func<Node
         }
         else if (!_willFlush && input is DeliveryInput.Send or DeliveryInput.Join or DeliveryInput.Find)
         {
-            // What others ask meanwhile stands in the mailbox before it, and leaves together.
+            // Requests that reach the mailbox before the flush are sent together.
             _willFlush = true;
             context.Tell(Part.Delivery, new DeliveryInput.Flush());
         }
@@ -139,7 +142,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self, Func<Node
                 context.Schedule(new DeliveryInput.Beat(), after);
                 break;
             case DeliveryEffect.Interrupted(var peer) when !_reachable.Contains(peer):
-                // Callers that waited for an answer of that node heard of it when the node was lost.
+                // Callers that waited for an answer from that node were already told when the node was lost.
                 break;
             default:
                 context.Carry(effect);
@@ -151,6 +154,6 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self, Func<Node
     private sealed record LastMessagesOver(NodeId Peer, ulong Token);
 }
 
-/// <summary>Says whether callers can send to that node from now on. Its connections depend on this, and so does whoever waits for its answers.</summary>
+/// <summary>Says whether callers can now send to that node. This affects the connections to the node and the callers that wait for its answers.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReachabilityChanged(NodeId Peer, bool IsReachable);

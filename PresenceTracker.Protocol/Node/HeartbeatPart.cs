@@ -11,7 +11,7 @@ public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
 
     public GossipCore Core { get; } = new(options, self, prng);
 
-    /// <summary>The node under its present incarnation.</summary>
+    /// <summary>This node, with its current incarnation.</summary>
     public NodeId Self { get; private set; } = self;
 
     public void Receive(object message, IPartContext context)

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Everything outside that a part of a node uses. In production this is an actor with a mailbox and a thread of its own, in a simulator a mailbox on virtual
-/// time. A part handles one message at a time, and messages from one part to another keep their order.
+/// A part's only access to the outside. In production the context is an actor, which has its own mailbox and shares the threads of a dispatcher. In the
+/// simulator it is a mailbox on virtual time. A part handles one message at a time, and messages from one part to another keep their order.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPartContext
@@ -11,10 +11,10 @@ public interface IPartContext
 
     void Tell(Part part, object message);
 
-    /// <summary>Gives the message to the part itself after that time. Nothing cancels it, but a crash of the part may lose it.</summary>
+    /// <summary>Sends the message to the part itself after the delay. The timer cannot be cancelled, but it may be lost if the part crashes.</summary>
     void Schedule(object message, TimeSpan after);
 
-    /// <summary>Tells the part by <see cref="OwnerMessage.ActorStopped"/> once the actor stops, also if it has stopped already.</summary>
+    /// <summary>Sends <see cref="OwnerMessage.ActorStopped"/> to the part when the actor stops, or if it has already stopped.</summary>
     /// <param name="actor">As in <see cref="Replication.WriteOperation.Track"/>.</param>
     void Watch(object actor);
 
@@ -28,13 +28,13 @@ public interface IPartContext
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum Part
 {
-    /// <summary>Starts the others, and tells them what the membership decides.</summary>
+    /// <summary>Starts the other parts, and forwards membership decisions to them.</summary>
     Coordinator,
 
     /// <summary>Knows who is in the cluster.</summary>
     Monitor,
 
-    /// <summary>Asks other nodes about the leases that they hold, and answers what they ask.</summary>
+    /// <summary>Asks other nodes about the leases that they hold, and answers their requests.</summary>
     Leases,
 
     /// <summary>Runs the gossip, which brings changes to other nodes.</summary>
@@ -49,7 +49,7 @@ public enum Part
     /// <summary>Knows the neighbours in a large cluster, and broadcasts along them.</summary>
     Overlay,
 
-    /// <summary>Brings callers' messages to other nodes.</summary>
+    /// <summary>Delivers callers' messages to other nodes.</summary>
     Delivery,
 
     Shard0,

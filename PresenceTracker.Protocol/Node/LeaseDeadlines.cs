@@ -1,14 +1,14 @@
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>The leases of this node by the time at which they run out. Those that were tracked or renewed together mostly run out together.</summary>
+/// <summary>The leases of this node, ordered by expiry time. Leases that were tracked or renewed together usually expire together.</summary>
 internal sealed class LeaseDeadlines
 {
     private readonly SortedDictionary<MonotonicTime, LeaseDeadline> _byTime = [];
 
-    /// <summary>When the first lease runs out; null if there is none.</summary>
+    /// <summary>When the first lease expires; null if there are no leases.</summary>
     public MonotonicTime? Next { get; private set; }
 
-    /// <summary>Gives the presence this deadline, in place of any other.</summary>
+    /// <summary>Sets the deadline of the presence, replacing any earlier one.</summary>
     public void Set(OwnedPresence owned, MonotonicTime at)
     {
         Remove(owned);
@@ -27,7 +27,7 @@ internal sealed class LeaseDeadlines
     {
         if (owned.Deadline is not { } deadline) return;
 
-        // The last one takes its place.
+        // The last lease in the list fills the gap.
         var leases = deadline.Leases;
         var last = leases[^1];
         leases[owned.DeadlineIndex] = last;
@@ -37,7 +37,7 @@ internal sealed class LeaseDeadlines
         if (leases.Count == 0) Remove(deadline);
     }
 
-    /// <summary>Takes out the leases that have run out. Their presences end when the shard says so.</summary>
+    /// <summary>Removes and returns the expired leases. The shard decides whether their presences end.</summary>
     public List<PresenceId> TakeExpired(MonotonicTime now)
     {
         List<PresenceId> expired = [];
@@ -70,7 +70,7 @@ internal sealed class LeaseDeadlines
     }
 }
 
-/// <summary>Leases that run out at the same time.</summary>
+/// <summary>Leases that expire at the same time.</summary>
 internal sealed class LeaseDeadline(MonotonicTime at)
 {
     public MonotonicTime At { get; } = at;

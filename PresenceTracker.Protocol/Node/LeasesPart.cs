@@ -5,10 +5,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Brings callers' requests about leases, and about presences with any owner, to the nodes that hold them. Has this node's shards carry out the requests of
-/// other nodes.
+/// Forwards callers' requests about leases, or about presences with any owner, to the nodes that hold them. Passes the requests of other nodes to this node's
+/// shards.
 /// </summary>
-/// <param name="self">This node, whatever its counter.</param>
+/// <param name="self">This node. Its start counter does not matter.</param>
 /// <param name="nextRef">Returns a ref that no presence has yet.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount, Func<string> nextRef)
@@ -59,7 +59,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         _core.Handle(input, context.Now, _effects);
         if (_isCarrying)
         {
-            // An answer was just given, and its caller has asked for more at once. The loop below carries out these effects after the others.
+            // Re-entrant call: the callback for an answer has made another request. The loop below carries out the new effects after the earlier ones.
             return;
         }
 
@@ -121,7 +121,10 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         Handle(order is null ? new LeaseInput.Asked(_lastNumber, holder, calls) : new LeaseInput.HolderAsked(_lastNumber, holder, order), context);
     }
 
-    /// <summary>Asks all holders at once, but sends each holder one message at a time, so that none is flooded. A holder that does not answer one gets no more.</summary>
+    /// <summary>
+    /// Asks all holders in parallel, but sends each holder one message at a time to avoid flooding it. A holder that does not answer gets no further messages
+    /// for this step.
+    /// </summary>
     private void Forward(ForwardedStep forwarded, IPartContext context)
     {
         var step = forwarded.Step;
@@ -129,7 +132,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         var (waiting, isRefused) = (byHolder.Count, false);
         foreach (var ofHolder in byHolder)
         {
-            // This node sends itself no message, so nothing is split: a connection is told once, when all of its presences have ended.
+            // A local order needs no message, so it is not split. A connection is then told only once, after all of its presences have ended.
             var calls = ofHolder.Select(index => step.Calls[index].Call);
             var messages = step.Order is not null && ofHolder.Key.Address == self.Address ? [[.. calls]] : LeaseCore.Split(calls, options);
             AskNext(ofHolder.Key, new Queue<ImmutableArray<LeaseCall>>(messages), new Queue<int>(ofHolder));
@@ -171,7 +174,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     {
         if (!_haveShardsStarted && serving.From.Address != self.Address)
         {
-            // The asking node takes this process for the one that was here before. With this answer it tracks the lease itself.
+            // The sender mistakes this process for the previous one at this address. This answer makes the sender track the lease itself.
             serving.Answer([.. serving.Operations.Select(_ => new TrackResult(TrackStatus.NotTracked, null))]);
             return;
         }
@@ -201,7 +204,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         }
         else if (serving.Disconnects is { } call)
         {
-            // Only now, or each connection would be told of its own leave.
+            // Disconnect only after all shards have answered. Otherwise each connection would be told of its own leave.
             context.Carry(new OwnersDisconnected(call));
         }
 
@@ -209,8 +212,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     }
 
     /// <summary>A request that the shards of this node are carrying out.</summary>
-    /// <param name="from">The node that asks; this one, if a caller of its own does.</param>
-    /// <param name="answer">Given the results in the order of the operations; default if a shard has failed.</param>
+    /// <param name="from">The node that made the request; this node if the caller is local.</param>
+    /// <param name="answer">Receives the results in the order of the operations, or default if a shard has failed.</param>
     private sealed class Serving(NodeId from, ImmutableArray<WriteOperation> operations, Action<ImmutableArray<TrackResult>> answer)
     {
         public NodeId From { get; } = from;
@@ -221,7 +224,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
         public TrackResult[] Results { get; } = new TrackResult[operations.Length];
 
-        /// <summary>The call, if it ends connections as well.</summary>
+        /// <summary>The call, if it also closes connections; otherwise null.</summary>
         public HolderCall? Disconnects { get; init; }
 
         /// <summary>How many shards have yet to answer.</summary>
@@ -230,7 +233,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         public RequestFault? Fault { get; set; }
     }
 
-    /// <summary>The operations of that request that one shard carries out.</summary>
+    /// <summary>One shard's share of the operations of a request.</summary>
     private sealed class ServedRequest(Serving serving, ImmutableArray<int> indexes) : ShardRequest([.. indexes.Select(index => serving.Operations[index])], mayBeRefused: true)
     {
         public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) =>
@@ -245,26 +248,28 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private sealed record ShardServed(Serving Serving, ImmutableArray<int> Indexes, ImmutableArray<WriteResult> Results, RequestFault? Fault);
 }
 
-/// <summary>A step of a caller's request. <see cref="LeasesPart"/> sets its answers and says so once, on its own thread.</summary>
+/// <summary>
+/// A step of a caller's request. <see cref="LeasesPart"/> fills in the answers, then completes or refuses the step once, while it handles a message.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ForwardedStep(WriteStep.AtHolders step)
 {
     public WriteStep.AtHolders Step { get; } = step;
 
-    /// <summary>Whether the caller still waits. If not, what was not sent yet is not sent any more.</summary>
+    /// <summary>Whether the caller is still waiting. If not, the remaining calls are not sent.</summary>
     public virtual bool IsAwaited => true;
 
     public abstract void Complete();
 
-    /// <summary>So many requests wait for other nodes already that some of these were not sent.</summary>
+    /// <summary>Reports that some calls were not sent, because too many requests already wait for other nodes.</summary>
     public abstract void Refuse(int waitingMax);
 }
 
-/// <summary>A request about so many presences of this node is not answered, because a shard has failed.</summary>
-/// <param name="From">The node that has asked; this one, if a caller of its own has.</param>
+/// <summary>A request about this number of local presences gets no answer, because a shard has failed.</summary>
+/// <param name="From">The node that made the request; this node if the caller is local.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CallsUnserved(NodeId From, int Count, RequestFault Fault);
 
-/// <summary>Somebody has had presences of this node ended, and the connections that own them are to end too.</summary>
+/// <summary>A caller has ended presences of this node, and the connections that own them must close too.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OwnersDisconnected(HolderCall Call);

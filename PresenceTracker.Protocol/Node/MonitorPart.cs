@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Runs the membership, and tells the coordinator what it decides.</summary>
+/// <summary>Runs the membership core, and passes its decisions to the coordinator.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prng)
 {

@@ -5,10 +5,11 @@ using PresenceTracker.Protocol.Topology;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Runs the topology, tells gossip and membership whom to speak to, and takes what they broadcast to all nodes.</summary>
-/// <param name="encode">Makes bytes of what this node broadcasts: <see cref="Dots"/> or a <see cref="MembershipMessage.Announcement"/>.</param>
+/// <summary>Runs the topology core, tells gossip and membership who the neighbours are, and broadcasts their messages to all nodes.</summary>
+/// <param name="encode">Encodes a broadcast of this node: <see cref="Dots"/> or a <see cref="MembershipMessage.Announcement"/>.</param>
 /// <param name="decode">
-/// Gives the <see cref="Dots"/>, or the announcement as the monitor gets the messages of other nodes. Null if it is neither, which is then up to the context.
+/// Returns the <see cref="Dots"/>, or the announcement in the form in which the monitor receives messages from other nodes. Returns null for anything else, and
+/// the context must deal with that case.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OverlayPart(

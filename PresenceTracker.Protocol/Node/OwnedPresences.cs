@@ -3,17 +3,21 @@ using System.Text;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>The presences of this node by owner, as the shards last reported them. They end with their owners, and a crashed shard gets them back from here.</summary>
+/// <summary>
+/// The presences of this node by owner, as the shards last reported them. Used to end presences with their owners and to restore a crashed shard.
+/// </summary>
 internal sealed class OwnedPresences(int shardCount)
 {
-    // An entry is all that one owner has in one shard: mostly one presence, else a Several. The table reads owner and shard from the presence itself, so that
-    // nothing is stored twice. The owner's id is the key, because a lease may be renewed for another duration. A presence is stored as it is, or as an
-    // OwnedPresence if there is more to know of it: there may be millions.
+    // An entry holds all presences of one owner in one shard: usually a single presence, otherwise a Several. The table reads owner and shard from the
+    // presence, so nothing is stored twice. The key is the owner's id, because a lease may be renewed with a different duration. There may be millions of
+    // presences, so a presence is wrapped in an OwnedPresence only if it needs extra state.
     private readonly LookupSet<object> _places = new(new PlaceComparer());
 
     public bool Has(string owner) => Enumerable.Range(0, shardCount).Any(shard => At(new Place(owner, shard)) is not null);
 
-    /// <summary>Returns the presences in the order in which the shard has tracked or updated them. A change to one of these objects may be lost.</summary>
+    /// <summary>
+    /// Returns the presences in the order in which the shard tracked or updated them. Some are temporary wrappers, so changes to them may be lost.
+    /// </summary>
     public List<OwnedPresence> OfShard(int shard) => _places.Sorted(
         place => PlaceOf(place).Shard == shard ? AllIn(place).Select(Owned) : [], owned => Order(owned.Presence));
 
@@ -22,17 +26,17 @@ internal sealed class OwnedPresences(int shardCount)
 
     public List<PresenceId> Of(string owner) => [.. Enumerable.Range(0, shardCount).SelectMany(shard => Of(owner, shard))];
 
-    /// <summary>Stores a presence, or its new state, and forgets what else was known of it.</summary>
+    /// <summary>Adds or replaces a presence, and discards its extra state.</summary>
     public void Put(Presence presence)
     {
-        // Mostly the owner had nothing yet, and then one look into the table does.
+        // Usually the owner has no presence yet, so one lookup is enough.
         if (_places.Add(presence)) return;
 
         var place = At(PlaceOf(presence));
         Store(place, Find(place, (presence.Topic, presence.Key)), presence);
     }
 
-    /// <summary>Stores a presence, or its new state, and keeps what else was known of it.</summary>
+    /// <summary>Adds or replaces a presence, and keeps its extra state.</summary>
     /// <param name="actor">See <see cref="OwnedPresence.Actor"/>.</param>
     public OwnedPresence Put(Presence presence, object? actor)
     {
@@ -49,7 +53,7 @@ internal sealed class OwnedPresences(int shardCount)
         return owned;
     }
 
-    /// <summary>Replaces the presence by its new state, if it is still here.</summary>
+    /// <summary>Replaces the presence with its new version, if it is still stored.</summary>
     public void Update(Presence presence)
     {
         var place = At(PlaceOf(presence));
@@ -64,7 +68,10 @@ internal sealed class OwnedPresences(int shardCount)
         }
     }
 
-    /// <summary>Returns the presence, which must be here, with what else is known of it. Changes to that last until <see cref="Put(Presence)"/> or <see cref="Remove"/>.</summary>
+    /// <summary>
+    /// Returns the presence with its extra state. The presence must exist. Changes to the extra state last until <see cref="Put(Presence)"/> or
+    /// <see cref="Remove"/>.
+    /// </summary>
     public OwnedPresence Get(PresenceId id)
     {
         var place = At(PlaceOf(id));
@@ -74,7 +81,7 @@ internal sealed class OwnedPresences(int shardCount)
         return owned;
     }
 
-    /// <returns>Null if it was not here, or nothing else was known of it.</returns>
+    /// <returns>Null if the presence was not stored or had no extra state.</returns>
     public OwnedPresence? Remove(PresenceId id)
     {
         var place = At(PlaceOf(id));
@@ -171,7 +178,7 @@ internal sealed class OwnedPresences(int shardCount)
 
     private sealed class PlaceComparer : IEqualityComparer<object>, IAlternateEqualityComparer<Place, object>
     {
-        // Each process has another seed, so that nobody can choose names that collide.
+        // Each process has a different seed, so that nobody can choose names that collide.
         private static readonly long Seed = (long)StringComparer.Ordinal.GetHashCode(nameof(Place)) << 32;
 
         public new bool Equals(object? left, object? right) => ReferenceEquals(left, right) || (left is not null && right is not null && Equals(PlaceOf(left), right));
@@ -186,15 +193,15 @@ internal sealed class OwnedPresences(int shardCount)
     }
 }
 
-/// <summary>A presence with facts that it does not hold itself. An actor or a lease owns it, or a connection that broke.</summary>
-/// <param name="actor">The actor that owns it, which is watched; null for other owners.</param>
+/// <summary>A presence with extra state. Its owner is an actor, a lease or a broken connection.</summary>
+/// <param name="actor">The watched actor that owns the presence; null for other owners.</param>
 internal sealed class OwnedPresence(Presence presence, object? actor)
 {
     public object? Actor { get; } = actor;
 
     public Presence Presence { get; set; } = presence;
 
-    /// <summary>The leases that run out at the same time as this one, and its place among them; null for other owners.</summary>
+    /// <summary>The leases that expire at the same time as this lease; null if the owner is not a lease. The next property is its index among them.</summary>
     public LeaseDeadline? Deadline { get; set; }
 
     public int DeadlineIndex { get; set; }
@@ -202,7 +209,7 @@ internal sealed class OwnedPresence(Presence presence, object? actor)
     /// <summary>The connection broke, and the presence is held for its leave grace.</summary>
     public bool IsDisconnected { get; set; }
 
-    /// <summary>Its owner is gone, and the shard has been told to end it.</summary>
+    /// <summary>The owner is gone, and the shard has been told to end the presence.</summary>
     public bool IsEnding { get; set; }
 
     /// <summary>When the lease was last renewed, by the clock of this node.</summary>

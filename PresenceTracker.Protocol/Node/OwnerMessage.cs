@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>A message to <see cref="OwnersPart"/>, which also takes <see cref="OwnerGone"/>. Closed.</summary>
+/// <summary>A message to <see cref="OwnersPart"/>. That part also accepts <see cref="OwnerGone"/>. Closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OwnerMessage
 {
@@ -10,30 +10,32 @@ public abstract record OwnerMessage
     {
     }
 
-    /// <summary>One turn of a shard has carried out these requests, in this order.</summary>
+    /// <summary>A shard has carried out these requests in one turn, in this order.</summary>
     public sealed record Changes(IReadOnlyList<OwnerChange> All) : OwnerMessage;
 
     /// <summary>The shard has begun a new epoch and needs its local presences.</summary>
     public sealed record ReplayRequested(int Shard, int Epoch) : OwnerMessage;
 
-    /// <summary>An actor that was watched has stopped.</summary>
-    /// <param name="Owner">As <see cref="Presence.Owner"/> has it.</param>
+    /// <summary>A watched actor has stopped.</summary>
+    /// <param name="Owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
     public sealed record ActorStopped(string Owner) : OwnerMessage;
 
-    /// <summary>The first lease runs out at that time, unless it was renewed.</summary>
+    /// <summary>The first lease expires at that time, unless it was renewed.</summary>
     public sealed record LeaseDue(MonotonicTime At) : OwnerMessage;
 }
 
-/// <summary>A request that a shard has carried out, with the results in the order of its operations. The operations say for how long leases last, and which actors are to be watched.</summary>
+/// <summary>
+/// A request that a shard has carried out, with the results in the order of its operations. The operations say how long leases last and which actors to watch.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operations, ImmutableArray<WriteResult> Results);
 
 /// <summary>
-/// Tells a shard that an owner is gone. The shard passes it to <see cref="OwnersPart"/> after all earlier requests, also those whose callers gave up.
-/// <see cref="OwnersPart"/> answers with an <see cref="OwnerLoss"/>, which lists what the owner has in this shard.
+/// Tells a shard that an owner is gone. The shard passes this notice to <see cref="OwnersPart"/> after all earlier requests, including those whose callers gave
+/// up. <see cref="OwnersPart"/> answers with an <see cref="OwnerLoss"/>, which lists the owner's presences in this shard.
 /// </summary>
-/// <param name="owner">As <see cref="Presence.Owner"/> has it.</param>
-/// <param name="isConnectionLost">Whether its presences are held for their grace; otherwise they end at once.</param>
+/// <param name="owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
+/// <param name="isConnectionLost">Whether the owner's presences are held for their leave grace. Otherwise they end at once.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) : ShardRequest([])
 {
@@ -58,14 +60,14 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
         }
         else
         {
-            // OwnersPart knows already what the epoch has tracked. All that the epoch had yet to track has failed.
+            // OwnersPart already knows every presence that the epoch tracked, and every track that was still pending has failed.
             context.Tell(Part.Owners, this);
         }
     }
 }
 
 /// <summary>Answers <see cref="OwnerGone"/>: the shard ends or holds these presences of the owner.</summary>
-/// <param name="total">How many presences the owner had, if these are the last of them; else null.</param>
+/// <param name="total">How many presences the owner had, if this is the last batch; otherwise null.</param>
 internal sealed class OwnerLoss(OwnerGone notice, ImmutableArray<WriteOperation> operations, int? total) : ShardRequest(operations)
 {
     public OwnerGone Notice { get; } = notice;

@@ -3,17 +3,17 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Ends presences with their owners: has owner actors watched, counts down leases, and hears of broken connections.
-/// Gives a crashed shard its local presences back.
+/// Ends presences when their owners are gone: it watches owner actors, expires leases, and handles broken connections. It also gives a crashed shard its local
+/// presences back.
 /// </summary>
 /// <remarks>
-/// The notice of a lost connection comes through each shard, and so after every track that the connection has asked for. The shard then holds or ends those
-/// presences, but none that was tracked later.
+/// The notice of a lost connection passes through each shard, so it arrives after every track that the connection requested. The shard then holds or ends those
+/// presences, but not any that were tracked later.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OwnersPart(int shardCount)
 {
-    // A batch is one turn of the shard; small enough that other messages are not kept waiting.
+    // The shard handles a batch in one turn. A batch is small enough not to delay other messages.
     private const int BatchMax = 1_000;
 
     private readonly OwnedPresences _owned = new(shardCount);
@@ -46,7 +46,7 @@ public sealed class OwnersPart(int shardCount)
 
     private void Take(IReadOnlyList<OwnerChange> changes, IPartContext context)
     {
-        // All leases of a turn are counted down from the same time, so that those which last as long run out together.
+        // All leases of a turn start at the same time, so that leases of equal duration expire together.
         var now = context.Now;
         foreach (var (operations, results) in changes)
         {
@@ -63,9 +63,9 @@ public sealed class OwnersPart(int shardCount)
     {
         switch (operation)
         {
-            // Also if nothing changed, because a lease may have been renewed by it.
+            // Handle a track even if the presence did not change, because the track may have renewed a lease.
             case WriteOperation.Track { Actor: { } actor } when result.Presence is { } presence:
-                // Each time, not only the first: if the actor has stopped meanwhile, ActorStopped comes again and ends this presence too.
+                // Watch on every track. If the actor has stopped meanwhile, ActorStopped arrives again and ends this presence too.
                 context.Watch(actor);
                 _owned.Put(presence, actor);
                 break;
@@ -85,20 +85,20 @@ public sealed class OwnersPart(int shardCount)
         }
     }
 
-    /// <param name="lease">How long it lasts from now on; zero for a connection.</param>
-    /// <param name="renewedAt">When that was, to be named when the lease runs out.</param>
+    /// <param name="lease">How long the lease lasts from now; zero for a connection.</param>
+    /// <param name="renewedAt">When the shard renewed the lease. The request to expire the lease names this time.</param>
     private void Put(Presence presence, TimeSpan lease, MonotonicTime renewedAt, MonotonicTime now)
     {
         if (lease == TimeSpan.Zero)
         {
-            // A connection that tracks is open, whatever was said of it before.
+            // A connection that tracks is open, even if it was reported lost earlier.
             _owned.Put(presence);
             return;
         }
 
         var owned = _owned.Put(presence, actor: null);
 
-        // OwnersPart may have asked for an end before it heard of the renewal. The shard knows the renewal, and does not carry out that end.
+        // OwnersPart may have asked to end the lease before it learnt of the renewal. The shard knows of the renewal and ignores that request.
         owned.IsEnding = false;
         owned.RenewedAt = renewedAt;
         _leases.Set(owned, now + lease);
@@ -123,7 +123,7 @@ public sealed class OwnersPart(int shardCount)
         var lost = _owned.OfShard(shard).ToLookup(owned => owned.IsEnding);
         foreach (var ending in lost[true])
         {
-            // The crashed epoch was to end this presence, so the next one must not list it again.
+            // The crashed epoch was told to end this presence, so the next epoch must not list it again.
             Remove(ending.Presence.Id, context);
         }
 

@@ -1,10 +1,13 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Which replica a shard writes, and whether it may go on; kept outside of the shard across its crashes, so that no epoch is used twice.</summary>
+/// <summary>
+/// Says which replica a shard writes, and whether the shard may restart. This state lives outside the shard and survives its crashes, so no epoch is used
+/// twice.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardIdentity(NodeId node, int shard)
 {
-    // Three crashes in ten seconds: the fault is not passing, and going on would only hide it.
+    // Three crashes in ten seconds mean that the fault is not transient. Another restart would only hide it.
     private const int CrashesMax = 2;
     private static readonly TimeSpan CrashesWithin = TimeSpan.FromSeconds(10);
 
@@ -16,10 +19,10 @@ public sealed class ShardIdentity(NodeId node, int shard)
     /// <summary>The node's identity as of the next epoch.</summary>
     public NodeId Node { get; set; } = node;
 
-    /// <summary>Whether it has crashed too often to go on.</summary>
+    /// <summary>Whether the shard has crashed too often to restart.</summary>
     public bool IsDown { get; private set; }
 
-    /// <summary>The replica of an epoch that begins now.</summary>
+    /// <summary>Begins the next epoch and returns its replica.</summary>
     public ReplicaId BeginEpoch() => new(Node, Shard, _nextEpoch++);
 
     /// <summary>The third crash within 10 s leaves the shard down.</summary>

@@ -4,13 +4,16 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>One shard through all its epochs: hands its replication core what arrives, and carries messages between it and the other parts.</summary>
+/// <summary>
+/// Runs one shard through all its epochs. Passes incoming messages to the replication core, and routes the core's effects to the other parts.
+/// </summary>
 /// <remarks>
-/// The request at which a shard crashed fails, and what was asked together with it goes to the next epoch. If the shard crashed behind the requests of a turn, all of
-/// these fail, and reads show whether they took effect. Readers keep what the crashed epoch had published, and up to 10,000 operations wait. The new epoch is told which
-/// nodes are up, gets the local presences back from <see cref="OwnersPart"/> with the refs they had, and pulls the rest from peers. When it has all three, or 2 s after the
-/// local presences, readers get one diff for each topic from what they saw to what is, and requests go on. A shard that stays down (<see cref="ShardIdentity.IsDown"/>) settles
-/// whatever it is told, so that nobody waits for it.
+/// If a shard crashes on a request, that request fails, and the other requests of the turn go to the next epoch. If it crashes after carrying out the requests
+/// of a turn, they all fail, and reads show whether they took effect. Readers keep the state that the crashed epoch published, and up to 10,000 operations
+/// wait. The new epoch learns which nodes are up, gets the local presences back from <see cref="OwnersPart"/> with their old refs, and pulls the rest from
+/// peers. It resumes when it has all three, or 2 s after it got the local presences. Readers then get one diff per topic from the old state to the new, and
+/// requests continue. A shard that stays down (<see cref="ShardIdentity.IsDown"/>) fails every request and acknowledges every push, so that nobody waits for
+/// it.
 /// </remarks>
 /// <param name="published">Returns the state that readers see now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -22,10 +25,10 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     private object? _inHand;
     private bool _isHandling;
 
-    /// <summary>The core of the present epoch; null before the first epoch, and once the shard stays down.</summary>
+    /// <summary>The core of the current epoch; null before the first epoch, and once the shard stays down.</summary>
     internal ReplicationCore? Core { get; private set; }
 
-    /// <summary>Gets the effects of each turn before the part carries them out. A simulator compares them with what readers see.</summary>
+    /// <summary>Receives the effects of each turn before the part carries them out. The simulator compares them with what readers see.</summary>
     internal Action<IReadOnlyList<ReplicationEffect>>? TurnEnding { get; set; }
 
     /// <summary>Begins an epoch: the first, or the next one after <see cref="Crashed"/>.</summary>
@@ -44,7 +47,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         Core = new ReplicationCore(options, identity.BeginEpoch(), published());
         Handle(new ReplicationInput.Started(), context);
 
-        // If the epoch has failed by here, these requests wait for the next one.
+        // If the epoch crashes before this line, these requests wait for the next epoch.
         TakeUnanswered().ForEach(request => Gather(request, context));
     }
 
@@ -85,7 +88,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         _inHand = null;
     }
 
-    /// <summary>The epoch is over: it has thrown this exception, or the node goes on under another incarnation.</summary>
+    /// <summary>Ends the epoch, because it threw this exception or because the node has taken another incarnation.</summary>
     public void Crashed(Exception cause, IPartContext context)
     {
         if (Core is null) return;
@@ -93,13 +96,13 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         var fault = new RequestFault.Crashed(identity.Shard, cause);
         if (!_isHandling || Core.Writing is not null)
         {
-            // The epoch had not begun the requests that wait for an answer. If it crashed at a request, only that one fails.
+            // The unanswered requests have not taken effect, so they go to the next epoch. If the epoch crashed on a request, only that request fails.
             _unanswered.AddRange(_requests.TakeBack(except: Core.Writing));
         }
 
         Settle(_inHand, fault, context);
 
-        // OwnersPart must hear of all that was answered, because the next epoch gets it back from there.
+        // OwnersPart must learn of every answered request, because the next epoch gets its presences back from OwnersPart.
         TellOwners(context);
         End(fault, context);
     }
@@ -123,7 +126,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     {
         _requests.TakeBack().ForEach(request => request.Fail(fault, context));
 
-        // The core says only once that a replica is gone. The heartbeat would keep it in its digests for ever.
+        // The core reports a removed replica only once. Without that report, the heartbeat would keep the replica in its digests forever.
         foreach (var gone in _effects.Where(effect => effect is ReplicationEffect.ForgetContext or ReplicationEffect.TellGossip(GossipInput.ReplicaRemoved)))
         {
             Carry(gone, context);
@@ -134,7 +137,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         Handle(new ReplicationInput.Ended(), context);
     }
 
-    /// <summary>Answers whoever waits for a message that the shard does not handle.</summary>
+    /// <summary>Answers the sender of a message that the shard will not handle, if the sender waits for an answer.</summary>
     private static void Settle(object? message, RequestFault fault, IPartContext context)
     {
         switch (message)
@@ -150,8 +153,8 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     }
 
     /// <summary>
-    /// The shard carries out all waiting requests in one turn. The first one puts <see cref="BatchEnds"/> into the mailbox, behind whatever has come by then; so a
-    /// single request does not wait.
+    /// Adds the request to the batch, which the shard carries out in one turn. The first request puts <see cref="BatchEnds"/> at the end of the mailbox. So the
+    /// batch collects the requests that have already arrived, and a single request does not wait.
     /// </summary>
     private void Gather(ShardRequest request, IPartContext context)
     {

@@ -3,11 +3,11 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// A request to a shard, which also takes the answer. The shard carries it out in one turn with other requests that have come meanwhile, and answers once readers
-/// see the changes. It calls either <see cref="Complete"/> or <see cref="Fail"/>, once, on its own thread.
+/// A request to a shard, with the callbacks for the answer. The shard carries out all waiting requests in one turn, and answers once readers see the changes.
+/// It calls either <see cref="Complete"/> or <see cref="Fail"/>, once, inside its own actor.
 /// </summary>
-/// <param name="operations">May be empty: then the answer says that the shard has carried out all earlier requests.</param>
-/// <param name="mayBeRefused">As <see cref="ReplicationInput.Write"/> has it.</param>
+/// <param name="operations">May be empty. The answer then confirms that the shard has carried out all earlier requests.</param>
+/// <param name="mayBeRefused">See <see cref="ReplicationInput.Write"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRefused = false)
 {
@@ -16,7 +16,7 @@ public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeR
     public bool MayBeRefused { get; } = mayBeRefused;
 
     /// <param name="results">In the order of the operations.</param>
-    /// <param name="context">That of the shard.</param>
+    /// <param name="context">The shard's context.</param>
     public virtual void Complete(ImmutableArray<WriteResult> results, IPartContext context)
     {
     }
@@ -34,15 +34,15 @@ public abstract record RequestFault
     {
     }
 
-    /// <summary>The shard crashed at it. Reads show whether it took effect. The next epoch takes the same request.</summary>
+    /// <summary>The shard crashed while handling the request. Reads show whether it took effect. The caller may retry it in the next epoch.</summary>
     public sealed record Crashed(int Shard, Exception Cause) : RequestFault;
 
     /// <summary>The shard stays down after repeated crashes.</summary>
     public sealed record StaysDown(int Shard) : RequestFault;
 
-    /// <summary>So many operations wait for the next epoch of the shard that this one may not.</summary>
+    /// <summary>Too many operations already wait for the shard's next epoch.</summary>
     public sealed record TooManyWait(int Max) : RequestFault;
 
-    /// <summary>The node has stopped, in order or not. The node itself says why.</summary>
+    /// <summary>The node has stopped, gracefully or not. The node itself reports the reason.</summary>
     public sealed record NodeStopped : RequestFault;
 }

@@ -4,11 +4,12 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Keeps the requests that this epoch has not answered. Gives each a number for the core, and collects what <see cref="OwnersPart"/> must hear of the answers.
+/// Keeps the requests that this epoch has not answered. Numbers each request for the core, and collects the results that <see cref="OwnersPart"/> needs.
 /// </summary>
 internal sealed class ShardRequests
 {
-    // A turn has no more operations than this, unless one request has. A longer turn would keep everything else waiting, and save little.
+    // A batch is full once it has this many operations; its last request may take it above the limit. A longer turn would delay everything else and save
+    // little.
     private const int OperationsMax = 256;
 
     private readonly LookupTable<ulong, ShardRequest> _pending = new();
@@ -19,11 +20,11 @@ internal sealed class ShardRequests
     private ulong _firstToken = 1;
     private ulong _lastToken;
 
-    /// <summary>Whether the next turn should begin before anything is added to it.</summary>
+    /// <summary>Whether the next turn should begin before another request is added.</summary>
     public bool IsFull => _operations >= OperationsMax;
 
     /// <summary>Puts the request into the next turn.</summary>
-    /// <returns>Whether it is the first there.</returns>
+    /// <returns>Whether the request is the first of that turn.</returns>
     public bool Add(ShardRequest request)
     {
         request = _since.Begin(request);
@@ -34,7 +35,7 @@ internal sealed class ShardRequests
         return _batch.Count == 1;
     }
 
-    /// <summary>Takes all that is to be done in the next turn.</summary>
+    /// <summary>Removes and returns the writes of the next turn.</summary>
     public bool TryTake([NotNullWhen(true)] out ReplicationInput.Writes? writes)
     {
         writes = _batch.Count == 0 ? null : new ReplicationInput.Writes([.. _batch]);
@@ -45,7 +46,7 @@ internal sealed class ShardRequests
 
     public ShardRequest Get(ulong token) => _pending.TryGet(token, out var request) ? request : throw new InvariantViolationException($"the core has answered {token}, which nobody has asked");
 
-    /// <summary>Takes out a request that is answered.</summary>
+    /// <summary>Removes and returns a request that the core has answered.</summary>
     public ShardRequest Complete(ReplicationEffect.Written written)
     {
         var request = Get(written.Token);
@@ -54,7 +55,7 @@ internal sealed class ShardRequests
         return request;
     }
 
-    /// <summary>Takes out a request that is not carried out.</summary>
+    /// <summary>Removes and returns a request that the core has refused.</summary>
     public ShardRequest Refuse(ulong token)
     {
         var request = Get(token);
@@ -63,7 +64,7 @@ internal sealed class ShardRequests
         return request;
     }
 
-    /// <summary>Takes out all that has not been answered yet but for one, in the order in which it was asked.</summary>
+    /// <summary>Removes and returns the unanswered requests in arrival order, except the one with the given token.</summary>
     public List<ShardRequest> TakeBack(ulong? except = null)
     {
         List<ShardRequest> requests = [];
@@ -75,11 +76,11 @@ internal sealed class ShardRequests
         return requests;
     }
 
-    /// <summary>The shard lists that presence no longer, as if somebody had untracked it.</summary>
+    /// <summary>Records that the shard no longer lists the presence, as if a caller had untracked it.</summary>
     public void Ended(PresenceId id) =>
         _changes.Add(new OwnerChange([new WriteOperation.Untrack(id, RemovalCause.Untracked)], [new WriteResult(new TrackResult(TrackStatus.Untracked, null), null, default)]));
 
-    /// <summary>Takes the changes of which <see cref="OwnersPart"/> has not heard yet.</summary>
+    /// <summary>Removes and returns the changes that <see cref="OwnersPart"/> has not received yet.</summary>
     public bool TryTakeChanges([NotNullWhen(true)] out OwnerMessage.Changes? changes)
     {
         changes = _changes.Count == 0 ? null : new OwnerMessage.Changes([.. _changes]);

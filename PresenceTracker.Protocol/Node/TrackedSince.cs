@@ -3,15 +3,15 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// When an owner is gone, the shard asks <see cref="OwnersPart"/> what that owner has. Until the answer comes, callers may track more for the same owner. This
-/// class remembers those presences, so that the answer does not end them.
+/// When an owner is gone, the shard asks <see cref="OwnersPart"/> for the owner's presences. Until the answer arrives, callers may track more presences for the
+/// same owner. This class remembers those presences, so that the answer does not end them.
 /// </summary>
 internal sealed class TrackedSince
 {
     private readonly SortedDictionary<string, List<(OwnerGone Notice, LookupTable<PresenceId, bool> Ids)>> _byOwner = new(StringComparer.Ordinal);
 
-    /// <summary>Takes each request, in the order in which the shard carries them out.</summary>
-    /// <returns>The request that the shard is to carry out instead.</returns>
+    /// <summary>Call this for each request, in the order in which the shard carries them out.</summary>
+    /// <returns>The request that the shard must carry out instead.</returns>
     public ShardRequest Begin(ShardRequest request)
     {
         switch (request)
@@ -23,21 +23,21 @@ internal sealed class TrackedSince
             case OwnerLoss loss:
                 return Without(loss);
             default:
-                // Mostly no notice is on its way, and then a request must cost next to nothing here.
+                // Usually no notice is pending, and then this check must cost almost nothing.
                 if (_byOwner.Count > 0) Each(request, (ids, id) => ids[id] = true);
                 return request;
         }
     }
 
-    /// <summary>The request will not be carried out.</summary>
+    /// <summary>Forgets the tracks of a request that the shard has refused.</summary>
     public void Refuse(ShardRequest request) => Each(request, (ids, id) => ids.Remove(id));
 
-    /// <summary>Leaves out what callers have tracked since the notice went to <see cref="OwnersPart"/>.</summary>
+    /// <summary>Leaves out the presences that callers have tracked since the notice went to <see cref="OwnersPart"/>.</summary>
     private OwnerLoss Without(OwnerLoss loss)
     {
         if (!_byOwner.TryGetValue(loss.Notice.Owner, out var notices) || notices.Find(known => known.Notice == loss.Notice).Ids is not { } since)
         {
-            // The notice is from an epoch that is over. OwnersPart has told the present one which connections are lost.
+            // The notice is from an earlier epoch. OwnersPart has already told the current epoch which connections are lost.
             return loss.Notice.IsConnectionLost ? loss.Without(_ => true) : loss;
         }
 
@@ -49,7 +49,7 @@ internal sealed class TrackedSince
         return since.Count == 0 ? loss : loss.Without(since.Contains);
     }
 
-    /// <summary>Makes the change for each presence that the request tracks, and each notice about its owner.</summary>
+    /// <summary>Applies the change for each presence that the request tracks, once per pending notice about its owner.</summary>
     private void Each(ShardRequest request, Action<LookupTable<PresenceId, bool>, PresenceId> change)
     {
         foreach (var track in request.Operations.OfType<WriteOperation.Track>())

@@ -4,28 +4,28 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// What a node does for a caller, step by step, where other nodes may hold the presences. Whoever runs the steps carries out each one, and sets its results, before
-/// taking the next.
+/// Splits a caller's request into steps, because other nodes may hold the presences. The code that runs the steps must carry out each step and set its results
+/// before it takes the next one.
 /// </summary>
 /// <param name="self">The address of this node.</param>
-/// <param name="viewOf">Returns what readers of this node see of a topic now.</param>
+/// <param name="viewOf">Returns the view of a topic that readers of this node see now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
 {
     private static readonly TrackResult Unanswered = new(TrackStatus.Unanswered, null);
 
-    /// <summary>Renews, updates and ends leases where they are held, and does all else here.</summary>
-    /// <param name="results">Gets the results in the order of the operations.</param>
+    /// <summary>Renews, updates and ends leases on the nodes that hold them. Carries out all other operations on this node.</summary>
+    /// <param name="results">Receives the results in the order of the operations.</param>
     public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
     {
-        // If the holder does not answer, or has the lease no more, this node takes it over.
+        // If the holder does not answer or no longer has the lease, this node takes the lease over.
         if (WriteStep.AtHolders.Of(RenewalsOf(operations)) is { } renewals)
         {
             yield return renewals;
             renewals.Take((index, answer) => results[index] = answer is { Status: not TrackStatus.NotTracked } ? answer : null);
         }
 
-        // In one step, so that what changes in a topic is one diff.
+        // The remaining operations run in one step, so that the changes to a topic form one diff.
         var left = Enumerable.Range(0, operations.Count).Where(index => results[index] is null).ToList();
         if (left.Count > 0)
         {
@@ -34,7 +34,8 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
             for (var i = 0; i < left.Count; i++) results[left[i]] = here.Results[i];
         }
 
-        // Not before: from now on the shard tells any holder that it hears of that a lease has ended, and readers see those of which it has heard already.
+        // This must follow the local step. From now on the shard reports an ended lease to any holder that it learns of, and readers already see the holders
+        // that it knows.
         if (WriteStep.AtHolders.Of(RestOf(operations, results)) is { } rest)
         {
             yield return rest;
@@ -42,10 +43,10 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         }
     }
 
-    /// <summary>Has the holders of presences, this node included, act on them, whoever owns them.</summary>
-    /// <param name="presences">As readers of this node see them.</param>
-    /// <param name="order">Its ids are left empty.</param>
-    /// <param name="results">Gets the results in the order of the presences; null where the holder has not answered.</param>
+    /// <summary>Asks the holders of the presences, including this node, to act on them, whoever owns them.</summary>
+    /// <param name="presences">The presences as readers of this node see them.</param>
+    /// <param name="order">The action to request. Leave its ids empty.</param>
+    /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
     public IEnumerable<WriteStep> Order(HolderCall order, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
         if (WriteStep.AtHolders.Of(presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id))), order) is not { } ordered) yield break;
@@ -54,7 +55,8 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         ordered.Take((index, answer) => results[index] = answer);
         if (order.Action == HolderAction.Refresh) yield break;
 
-        // A holder of the release before knows only what is asked of leases. The shards of this node remember these ends, and tell a holder that is cut off once it is back.
+        // A holder that runs the previous release understands only lease requests, so end the unanswered leases that way. This node's shards remember these
+        // ends, and send them to a disconnected holder when it returns.
         var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id)).ToList();
         var silent = Enumerable.Range(0, ends.Count).Where(index => results[index] is null && ends[index] is WriteOperation.EndLease).ToList();
         var ended = new TrackResult?[silent.Count];
@@ -68,7 +70,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         {
             if (operations[index] is WriteOperation.Track { IsLease: true } track && HolderOf(track.Id) is { } holder)
             {
-                // The meta travels only if it is wanted.
+                // Send the meta only if the caller wants to update it.
                 yield return (index, holder, LeaseCall.Renewal(track.Id, track.Lease, track.OrUpdate ? track.Meta : null));
             }
         }
@@ -90,7 +92,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         }
     }
 
-    /// <summary>Returns the other node that holds the lease, as readers of this one see it; null if this one does, or nobody.</summary>
+    /// <summary>Returns the other node that holds the lease, as local readers see it. Returns null if this node or no node holds it.</summary>
     private NodeId? HolderOf(PresenceId id)
     {
         Presence? newest = null;
@@ -106,7 +108,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
 
     private IEnumerable<Presence> Listed(PresenceId id) => viewOf(id.Topic).GetByKey(id.Key).Where(presence => presence.IsOwnedBy(id.Owner));
 
-    /// <summary>Adds the answer of one more holder: what any has done counts, unless one has not answered.</summary>
+    /// <summary>Merges the answer of one more holder. If any holder has acted, its result counts, unless another holder has not answered.</summary>
     private static TrackResult Combine(TrackResult result, TrackResult? answer) => answer switch
     {
         null => Unanswered,
@@ -128,20 +130,22 @@ public abstract class WriteStep
     {
         public IReadOnlyList<WriteOperation> Operations { get; } = operations;
 
-        /// <summary>In the order of the operations.</summary>
+        /// <summary>The results, in the order of the operations.</summary>
         public IReadOnlyList<TrackResult> Results { get; set; } = [];
     }
 
     /// <summary><see cref="LeasesPart"/> asks the holders.</summary>
     public sealed class AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? order = null) : WriteStep
     {
-        /// <summary>At least one, each with the index of the caller's operation.</summary>
+        /// <summary>At least one call. Each has the index of the caller's operation.</summary>
         public ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls { get; } = calls;
 
-        /// <summary>What the holders are to do instead with these presences, whoever owns them; null if they are to do what the calls say.</summary>
+        /// <summary>If set, the holders apply this action to the presences, whoever owns them. If null, they carry out the calls.</summary>
         public HolderCall? Order { get; } = order;
 
-        /// <summary>In the order of the calls; null where the holder has not answered. It may still carry out what was asked.</summary>
+        /// <summary>
+        /// The answers, in the order of the calls. An answer is null if the holder has not answered; the holder may still carry out the call.
+        /// </summary>
         public TrackResult?[] Answers { get; } = new TrackResult?[calls.Length];
 
         internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? order = null)
