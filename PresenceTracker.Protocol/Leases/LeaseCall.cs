@@ -3,23 +3,23 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>Asks the holder of one lease to renew it, to update its presence, or to end it. A call does no harm when it comes twice.</summary>
-/// <param name="Id">The presence that hangs on the lease.</param>
+/// <summary>Asks the holder of one lease to renew it, to update its presence, or to end it. A duplicate call is harmless.</summary>
+/// <param name="Id">The presence that the lease owns.</param>
 /// <param name="Duration">How long the lease lasts from now on; zero ends it.</param>
-/// <param name="Meta">With a renewal, the meta to be given to the presence; null leaves it as it is.</param>
+/// <param name="Meta">For a renewal, the new meta of the presence; null keeps the current meta.</param>
 /// <param name="UnrenewedSince">
-/// With an end that is repeated: it counts only if the lease was neither tracked nor renewed at that time or later, by the holder's clock.
+/// For a repeated end, a time on the holder's clock. The end applies only if the lease was neither tracked nor renewed at that time or later.
 /// </param>
 /// <param name="RenewUntil">
-/// With a renewal: it counts only until that time of the holder's clock, for then whoever asked waits no longer, and has taken the lease over. Null if
-/// no clock shows as much.
+/// For a renewal, its deadline on the holder's clock. After the deadline the sender has stopped waiting and has taken the lease over. Null if the deadline
+/// would overflow.
 /// </param>
-/// <param name="IsUpdate">The presence is given the meta, and the lease lasts as long as before. Older nodes take it for a renewal.</param>
+/// <param name="IsUpdate">Whether the call only sets the meta and keeps the lease's expiry time. Older nodes treat it as a renewal.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseCall(
     PresenceId Id, TimeSpan Duration, Meta? Meta, MonotonicTime? UnrenewedSince = null, MonotonicTime? RenewUntil = null, bool IsUpdate = false)
 {
-    // Field tags, lengths, the duration and the time on the wire, rounded up: see the schema of the wire.
+    // The wire size of field tags, lengths, the duration and the time, rounded up. See the wire schema.
     private const int EncodedOverheadBytes = 48;
 
     public bool IsEnd => Duration == TimeSpan.Zero;
@@ -46,27 +46,27 @@ public sealed record LeaseCall(
     public static LeaseCall EndAgain(PresenceId id, MonotonicTime unrenewedSince) => new(id, TimeSpan.Zero, Meta: null, unrenewedSince);
 }
 
-/// <summary>Asks a node to act on presences that it holds, whoever owns them. A call does no harm when it comes late, or twice.</summary>
-/// <param name="Text">With <see cref="HolderAction.Remove"/> and <see cref="HolderAction.Disconnect"/>, why; may be empty.</param>
+/// <summary>Asks a node to act on presences that it holds, whoever owns them. A late or duplicate call is harmless.</summary>
+/// <param name="Text">The reason for <see cref="HolderAction.Remove"/> or <see cref="HolderAction.Disconnect"/>; may be empty.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> Ids, string Text = "")
 {
-    /// <summary>What the holder does for it, by id.</summary>
-    /// <param name="nextRef">Gives a ref that nothing has yet.</param>
+    /// <summary>Returns the operations that the holder carries out, one for each id.</summary>
+    /// <param name="nextRef">Returns a ref that no presence has yet.</param>
     public ImmutableArray<WriteOperation> ToOperations(Func<string> nextRef) =>
         [.. Ids.Select(id => Action == HolderAction.Refresh ? new WriteOperation.Refresh(id, nextRef()) : WriteOperation.EndOf(id, RemovalCause.Removed, Text))];
 }
 
-/// <summary>The actions that a node can be asked for. The numbers are on the wire.</summary>
+/// <summary>The actions that one node can request from another. The numbers are part of the wire format.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum HolderAction
 {
-    /// <summary>Tell everybody of them anew.</summary>
+    /// <summary>Announce the presences again to everybody.</summary>
     Refresh = 0,
 
-    /// <summary>End them.</summary>
+    /// <summary>End the presences.</summary>
     Remove = 1,
 
-    /// <summary>End them, and the connections that own them.</summary>
+    /// <summary>End the presences and close the connections that own them.</summary>
     Disconnect = 2,
 }

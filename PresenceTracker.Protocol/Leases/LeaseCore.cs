@@ -3,11 +3,11 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>
-/// Carries to other nodes what is asked of the leases and other presences that they hold, and has carried out here what they ask. Each request is sent once
-/// and settled once: by its answer, by the loss of its holder, or by the end of the wait; an answer after that changes nothing. A lease moves
-/// only because whoever asked in vain then tracks it itself: see <see cref="PresenceSet.NextTerm"/>.
+/// Sends requests about leases and other presences to the nodes that hold them, and serves such requests from other nodes. The core never retries a caller's
+/// request, and settles it once: on the answer, on the loss of the holder, or on a timeout. It ignores a later answer. A lease moves only when a node asks in
+/// vain and then tracks the lease itself: see <see cref="PresenceSet.NextTerm"/>.
 /// </summary>
-/// <param name="firstToken">Different in each life of the process, so that no answer to an earlier one is taken for another.</param>
+/// <param name="firstToken">Must differ between runs of the process, so that an answer to an earlier run matches no new request.</param>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
@@ -22,7 +22,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     /// <summary>Requests that wait for an answer.</summary>
     public int OutstandingCount => _outstanding.Count + _repeated.Count;
 
-    /// <summary>Cuts many calls into requests of one message each, in their order.</summary>
+    /// <summary>Splits the calls, in order, into requests that each fit into one message.</summary>
     public static IEnumerable<ImmutableArray<LeaseCall>> Split(IEnumerable<LeaseCall> calls, LeaseOptions options)
     {
         var part = ImmutableArray.CreateBuilder<LeaseCall>();
@@ -46,7 +46,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
     }
 
-    /// <param name="now">Never before that of an earlier call; by the clock of this node's shards.</param>
+    /// <param name="now">The time on the clock of this node's shards. It must never go backwards.</param>
     public void Handle(LeaseInput input, MonotonicTime now, List<LeaseEffect> effects)
     {
         switch (input)
@@ -99,7 +99,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     private bool MaySend(NodeId from, LeaseMessage message) =>
         message is LeaseMessage.LeaseAnswer ? _peers.TryGetValue(from.Address, out var peer) && IsAnswerOf(peer, from) : IsPeer(from);
 
-    /// <summary>A node that starts may answer under the incarnation with which it began, though its peers have had it take a higher one.</summary>
+    /// <summary>A starting node may answer under its initial incarnation, although its peers have made it take a higher one.</summary>
     private static bool IsAnswerOf(NodeId peer, NodeId from) =>
         from.Address == peer.Address && from.Incarnation.ProcessId == peer.Incarnation.ProcessId && from.Incarnation <= peer.Incarnation;
 
@@ -121,11 +121,11 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
     }
 
-    /// <summary>The holder as it calls itself now; null if the request is settled, because it cannot be asked.</summary>
+    /// <summary>Returns the holder's current id. If the holder cannot be asked, settles the request and returns null.</summary>
     private NodeId? PeerFor(ulong number, NodeId holder, List<LeaseEffect> effects)
     {
-        // By process: while a node goes on under a higher incarnation, readers see its presences under the one before. A process that has started at the
-        // address since would answer that there is no such presence, though all others list it.
+        // Compare process ids: while a node moves to a higher incarnation, readers still see its presences under the old one. A newer process at the same
+        // address would answer that the presence does not exist, although all other nodes list it.
         var isUp = _peers.TryGetValue(holder.Address, out var peer) && peer.Incarnation.ProcessId == holder.Incarnation.ProcessId;
         if (isUp && _outstanding.Count < options.OutstandingMax) return peer;
 
@@ -139,7 +139,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         Request(holder, new LeaseMessage.HolderRequest(_nextToken, call), options.AnswerWait, effects);
     }
 
-    /// <param name="until">For so long whoever asked waits.</param>
+    /// <param name="until">When the caller stops waiting.</param>
     private void Ask(ulong number, NodeId holder, ImmutableArray<LeaseCall> calls, MonotonicTime until, MonotonicTime now, List<LeaseEffect> effects)
     {
         var (sent, next) = (calls, default(ImmutableArray<LeaseCall>));
@@ -149,7 +149,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
         else if (calls.FirstOrDefault(call => !call.IsEnd) is { } renewal)
         {
-            // This call can end nothing, as when an end is repeated. Its answer tells the holder's clock.
+            // The holder's clock is unknown, so first send a repeated end that cannot end anything. The answer carries the holder's clock.
             (sent, next) = ([LeaseCall.EndAgain(renewal.Id, default)], calls);
         }
 
@@ -158,13 +158,13 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <summary>
-    /// A holder that stood still, or was cut off, must not renew a lease when it reads of it at last: the lease may have moved and ended since, and the end that is
-    /// repeated to the holder would seem to be older than the renewal. An end that is late is welcome.
+    /// Gives each renewal a deadline. A holder that was paused or disconnected must not apply a renewal late: the lease may have moved and ended since, and the
+    /// repeated end would then look older than the renewal. An end needs no deadline, because a late end is still wanted.
     /// </summary>
     private static ImmutableArray<LeaseCall> WhileAwaited(ImmutableArray<LeaseCall> calls, PeerClock clock, MonotonicTime until) =>
         [.. calls.Select(call => call.IsEnd ? call : call with { RenewUntil = clock.LatestAt(until) })];
 
-    /// <param name="message">With the next token.</param>
+    /// <param name="message">Must carry the next token.</param>
     private void Request(NodeId holder, LeaseMessage message, TimeSpan wait, List<LeaseEffect> effects)
     {
         effects.Add(new LeaseEffect.SendMessage(holder, message));
@@ -173,10 +173,10 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <summary>
-    /// Tells a holder of ends that it could not hear of. First of none that can count, which ends nothing: the answer tells its clock. Then of
-    /// those that it still holds, with the time of the end by that clock. One that goes is told when it is back.
+    /// Resends the ends that a holder has missed, in two rounds. The first round ends nothing, and its answer carries the holder's clock. The second round
+    /// names the leases that the holder still has, with the time of each end on that clock. A holder that goes away is told when it returns.
     /// </summary>
-    /// <param name="clock">A time that the holder's clock shows now or has shown before; null if none is known.</param>
+    /// <param name="clock">A current or past reading of the holder's clock; null if none is known.</param>
     private void Repeat(NodeId at, ImmutableArray<LeaseEnd> ends, MonotonicTime? clock, MonotonicTime now, List<LeaseEffect> effects)
     {
         if (!_peers.TryGetValue(at.Address, out var holder))
@@ -188,7 +188,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         var repeated = ends.Select(end => LeaseCall.EndAgain(end.Id, clock is { } shown ? AtHolder(end.At, now, shown) : default));
         foreach (var calls in Split(repeated, options))
         {
-            // A limit of their own: a holder that stays silent must not have callers refused.
+            // Repeated ends have their own limit, so that a silent holder cannot cause callers' requests to be refused.
             if (_repeated.Count >= options.RepeatedMax)
             {
                 effects.Add(new LeaseEffect.ReportEndsForgotten(ends.Length - sent));
@@ -237,7 +237,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
         if (!_outstanding.TryGetValue(answer.Token, out var request))
         {
-            // It came late: whoever asked has settled it otherwise.
+            // The answer is late, and the request is already settled.
             return;
         }
 
@@ -286,13 +286,13 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         _clocks[peer.Address] = new PeerClock(peer.Incarnation.ProcessId, askedAt, answer.Clock);
 
     /// <summary>
-    /// A time of this node by the clock of another, or before it, but never after: as in Cristian's algorithm ("Probabilistic clock
-    /// synchronization", 1989) the answer tells that clock, and may have been under way for all of the time since.
+    /// Converts a local time to the other node's clock. The result may be too early, but never too late. As in Cristian's algorithm ("Probabilistic clock
+    /// synchronization", 1989), the answer carries a reading of that clock, and may have been in flight ever since the reading.
     /// </summary>
     /// <param name="clock">The time that the other clock showed at <paramref name="now"/> or before.</param>
     private static MonotonicTime AtHolder(MonotonicTime time, MonotonicTime now, MonotonicTime clock)
     {
-        // No two clocks of computers drift apart by a thousandth.
+        // Computer clocks drift apart by less than 0.1%.
         var ago = (now - time) * 1.001;
         return ago.Ticks >= clock.Ticks ? default : clock + -ago;
     }
@@ -309,23 +309,23 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 /// <summary>A request that was sent and not answered yet.</summary>
 /// <param name="Number">The caller's number for the request.</param>
 /// <param name="Until">When the caller stops waiting.</param>
-/// <param name="Next">The calls to send once the answer has told the holder's clock; default if there are none.</param>
+/// <param name="Next">The calls to send once the answer has reported the holder's clock; default if there are none.</param>
 internal readonly record struct OutstandingLeaseRequest(
     ulong Number, NodeId Holder, int CallCount, MonotonicTime SentAt, MonotonicTime Until, ImmutableArray<LeaseCall> Next);
 
-/// <summary>Ends of leases that a holder is being told again, and has not answered yet.</summary>
-/// <param name="IsDecisive">Whether it was told by its own clock since when a renewal counts; else the answer says how late it is there.</param>
+/// <summary>Ends of leases that were resent to a holder and are not answered yet.</summary>
+/// <param name="IsDecisive">Whether the request gave the time of each end on the holder's clock. If not, it only asks for that clock.</param>
 internal readonly record struct RepeatedEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends, bool IsDecisive, MonotonicTime SentAt);
 
-/// <summary>The time that the clock of another process has shown between a question and its answer.</summary>
+/// <summary>A reading of another process's clock, taken between a request and its answer.</summary>
 internal readonly record struct PeerClock(ulong ProcessId, MonotonicTime AskedAt, MonotonicTime Shown)
 {
-    // Far more than clocks drift apart. What is too long by it does little harm; what were too short would move leases for nothing.
+    // Far more than real clock drift. A deadline that is too late does little harm, but one that is too early would move leases needlessly.
     private const double Drift = 1.05;
 
     /// <summary>
-    /// The latest that the other clock can show at a time of ours, or later than that, but never earlier: as if the answer had been given as soon as
-    /// the question was asked. Null if no clock shows as much.
+    /// Returns an upper bound on the other clock at the given local time. It assumes that the peer answered the moment the request was sent. Returns null if
+    /// the result would overflow.
     /// </summary>
     public MonotonicTime? LatestAt(MonotonicTime time)
     {

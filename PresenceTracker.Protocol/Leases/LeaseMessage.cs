@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>A message between the lease cores of two nodes. Closed: the wire knows exactly these.</summary>
+/// <summary>A message between the lease cores of two nodes. Closed: the wire format has exactly these messages.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseMessage
 {
@@ -10,15 +10,17 @@ public abstract record LeaseMessage
     {
     }
 
-    /// <summary>Asks the holder of these leases to renew or end them.</summary>
+    /// <summary>Asks the holder of these leases to renew, update or end them.</summary>
     /// <param name="Token">Repeated in the answer.</param>
     public sealed record LeaseRequest(ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseMessage;
 
-    /// <summary>Asks the holder of these presences to end them, or to tell of them anew. <see cref="LeaseAnswer"/> answers it as well.</summary>
+    /// <summary>Asks the holder of these presences to end them or to announce them again. The reply is also a <see cref="LeaseAnswer"/>.</summary>
     /// <param name="Token">Repeated in the answer.</param>
     public sealed record HolderRequest(ulong Token, HolderCall Call) : LeaseMessage;
 
-    /// <summary>The result of each call of the request, in its order. It is <see cref="TrackStatus.NotTracked"/> if the node does not hold the lease.</summary>
-    /// <param name="Clock">The time that the clock of the answering node showed after it had carried the calls out.</param>
+    /// <summary>
+    /// The result of each call, in the order of the request. A result is <see cref="TrackStatus.NotTracked"/> if the node does not hold the lease.
+    /// </summary>
+    /// <param name="Clock">The time on the answering node's clock after it carried out the calls.</param>
     public sealed record LeaseAnswer(ulong Token, ImmutableArray<TrackResult> Results, MonotonicTime Clock) : LeaseMessage;
 }

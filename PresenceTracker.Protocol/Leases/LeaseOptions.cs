@@ -5,29 +5,29 @@ namespace PresenceTracker.Protocol.Leases;
 public sealed record LeaseOptions
 {
     /// <summary>
-    /// How long the holder of a lease has for its answer. Default 1 s: the longest that a backend should wait for one renewal, and a protocol
-    /// period of SWIM, in which a healthy node always answers.
+    /// How long the holder of a lease has to answer. Default 1 s: a backend should wait no longer for one renewal, and a healthy node always answers within
+    /// that time, which is one SWIM protocol period.
     /// </summary>
     public TimeSpan AnswerWait { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Requests of callers of this node that wait for an answer at one time. Default 1,024: in the second that an answer may take, more than a
-    /// node can serve of them. Our guess.
+    /// The most requests of local callers that may wait for an answer at once. Default 1,024. Our guess is that a node cannot serve more in the second that an
+    /// answer may take.
     /// </summary>
     public int OutstandingMax { get; init; } = 1_024;
 
     /// <summary>
-    /// Requests by which ends are repeated that wait for an answer at one time, beside those of callers. Default 256: one for each of as many
-    /// shards as a node may have. Our guess.
+    /// The most requests with repeated ends that may wait for an answer at once, in addition to callers' requests. Default 256: one per shard at the highest
+    /// shard count. Our guess.
     /// </summary>
     public int RepeatedMax { get; init; } = 256;
 
-    /// <summary>Requests of other nodes that wait for a shard of this one. Default 1,280, as one node may have outstanding.</summary>
+    /// <summary>The most requests of other nodes that may wait for local shards. Default 1,280: as many as one node may have outstanding.</summary>
     public int ServingMax { get; init; } = 1_280;
 
-    /// <summary>Calls in one message. Default 1,000: a batch of one turn of a shard; their answers stay far below 64 KB.</summary>
+    /// <summary>The most calls in one message. Default 1,000: one batch for a shard's turn. The answers stay far below 64 KB.</summary>
     public int CallsMax { get; init; } = 1_000;
 
-    /// <summary>An upper bound of the bytes of the calls in one message. Default 60,000: with the envelope below 64 KB.</summary>
+    /// <summary>The most bytes of calls in one message. Default 60,000, which keeps the message and its envelope below 64 KB.</summary>
     public int MessageBytesMax { get; init; } = 60_000;
 }
