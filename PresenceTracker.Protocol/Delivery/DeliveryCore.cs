@@ -1,15 +1,15 @@
 namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>
-/// Brings messages to other nodes: each at most once, those of one sender in their order, and all of them as long as neither end doubts the other. A peer has a queue and a
-/// window of its own, so a slow one holds up only those who send to it, and nothing else on the connection.
+/// Delivers messages to other nodes, at most once and in order per sender. No message is lost as long as neither node suspects the other. Each peer has its own
+/// queue and window, so a slow peer delays only the callers that send to it, and no other traffic on the connection.
 /// </summary>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
-/// <param name="lastStream">The streams have the numbers after this one.</param>
+/// <param name="lastStream">Stream numbers start after this number.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 {
-    // Each may have had thousands of groups, and hardly ever comes one back that stood still for so long.
+    // How many inboxes of former peers to keep. Each may hold thousands of groups, and a peer rarely returns after so long a pause.
     private const int FormerMax = 100;
 
     private readonly SortedDictionary<string, Peer> _byAddress = new(StringComparer.Ordinal);
@@ -19,13 +19,13 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     private readonly Queue<Inbox> _former = [];
     private readonly OwnGroups _groups = new();
 
-    // Those by address, in their order: each message looks at all.
+    // The same peers in address order, as an array, because each message iterates over all of them.
     private Peer[] _peers = [];
     private long _backlogBytes;
     private MonotonicTime _hadRoomAt;
     private bool _isBeating;
 
-    /// <summary>The most bytes that wait for any peer.</summary>
+    /// <summary>The size in bytes of the longest queue for any peer.</summary>
     public long QueuedBytes
     {
         get
@@ -40,7 +40,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     private bool HasRoom => _backlogBytes <= options.BacklogBytesMax;
 
-    /// <param name="now">Never before that of an earlier call.</param>
+    /// <param name="now">The current time. It must never go backwards.</param>
     public void Handle(DeliveryInput input, MonotonicTime now, List<DeliveryEffect> effects)
     {
         switch (input)
@@ -117,7 +117,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         }
     }
 
-    /// <summary>The version of the groups that every peer knows, but for those whom nobody waits for.</summary>
+    /// <summary>Returns the version of this node's groups that every peer knows, ignoring peers that are gone, suspected or silent.</summary>
     private ulong Known() => _peers.Where(peer => peer.Outbox.IsAwaited).Select(peer => peer.KnownGroups).DefaultIfEmpty(ulong.MaxValue).Min();
 
     private void SettleSearches(MonotonicTime now, List<DeliveryEffect> effects)
@@ -155,7 +155,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         inbox.Greet(effects);
     }
 
-    // It may live and be known again one day, and then nothing may come twice.
+    // Keeps the inbox: the peer may still be alive and return, and then no message may be delivered twice.
     private void Forget(Peer peer)
     {
         _byAddress.Remove(peer.Node.Address);
@@ -245,7 +245,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
         foreach (var peer in _peers)
         {
-            // The word that it knows may have been lost, and it says it again.
+            // The peer's acknowledgement may have been lost. An empty update makes the peer send it again.
             if (_groups.IsWaiting && _groups.Lacks(peer.KnownGroups)) peer.Outbox.Add(_groups.Nothing);
 
             // If the peer has been silent for too long, nobody waits for it any more.
@@ -264,7 +264,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     private sealed record Peer(NodeId Node, Outbox Outbox, Inbox Inbox)
     {
-        /// <summary>The version of this node's groups that it knows.</summary>
+        /// <summary>The version of this node's groups that the peer has acknowledged.</summary>
         public ulong KnownGroups { get; set; }
 
         public bool NeedsBeat => Outbox.IsWaiting || Inbox.HasNews;

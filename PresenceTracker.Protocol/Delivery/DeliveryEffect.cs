@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>All that the delivery core asks of its shell. Closed.</summary>
+/// <summary>An action that the delivery core asks its shell to carry out. Closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record DeliveryEffect
 {
@@ -8,51 +8,53 @@ public abstract record DeliveryEffect
     {
     }
 
-    /// <summary>Send to the delivery core of that node. It may be lost.</summary>
+    /// <summary>Send the message to the delivery core of that node. The message may be lost.</summary>
     public sealed record SendMessage(NodeId To, DeliveryMessage Message) : DeliveryEffect;
 
-    /// <summary>A whole message has come: hand it on, and say with <see cref="DeliveryInput.Handled"/> when that is done.</summary>
+    /// <summary>A complete message has arrived. Pass it on, and report <see cref="DeliveryInput.Handled"/> once it is handled.</summary>
     public sealed record Deliver(NodeId From, ReadOnlyMemory<byte> Content) : DeliveryEffect;
 
     /// <summary>
-    /// The message with this number is in the queues of all whom it is for, and who sends may go on; or everybody knows of the group that was joined with it.
+    /// For a send: the message with this number is queued for all recipients, and the sender may continue. For a join: the peers know of the group, or the wait
+    /// for them has timed out.
     /// </summary>
     public sealed record Accepted(ulong Number) : DeliveryEffect;
 
-    /// <summary>These peers have members of the group that was asked for with this number.</summary>
+    /// <summary>Answers the search with this number: these peers have members of the group.</summary>
     public sealed record Found(ulong Number, ImmutableArray<NodeId> Members) : DeliveryEffect;
 
-    /// <summary>Too much waits for a peer already; nobody gets the message with this number.</summary>
+    /// <summary>The queue for a peer is full, so no peer gets the message with this number.</summary>
     public sealed record Refused(ulong Number) : DeliveryEffect;
 
     /// <summary>
-    /// Too much has waited for too long: say that what waits for a reader who takes nothing is handled, and let that reader miss what comes until it has taken all of it.
+    /// The backlog has been full for too long. Report the unread messages of each stalled reader as handled. That reader misses new messages until it has read
+    /// all of its queue.
     /// </summary>
     public sealed record PassOver : DeliveryEffect;
 
-    /// <summary>The peer had given this node up, so the messages that it had yet to send are lost.</summary>
+    /// <summary>The peer gave up on this node and began a new stream, so the messages that it had yet to deliver are lost.</summary>
     public sealed record Interrupted(NodeId Peer) : DeliveryEffect;
 
-    /// <summary>Give back <see cref="DeliveryInput.Beat"/> after this time.</summary>
+    /// <summary>Pass <see cref="DeliveryInput.Beat"/> to the core after this delay.</summary>
     public sealed record ScheduleBeat(TimeSpan After) : DeliveryEffect;
 
-    /// <summary>So many messages do not reach a peer, because it is gone or doubted: to be counted.</summary>
+    /// <summary>Count these messages as dropped: the peer is gone, suspected or silent, or the stream to it has restarted.</summary>
     public sealed record ReportDropped(NodeId To, int Count) : DeliveryEffect;
 
-    /// <summary>A peer sent what no correct peer would: to be counted. Nothing else changed.</summary>
+    /// <summary>Count a violation: a peer sent an invalid message. The core drops that message, with any parts of it that have arrived.</summary>
     public sealed record ReportViolation(DeliveryViolation Violation, NodeId From) : DeliveryEffect;
 }
 
-/// <summary>A fault that no correct peer commits.</summary>
+/// <summary>A protocol violation, which a correct peer never causes.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DeliveryViolation
 {
-    /// <summary>A message is longer than any may be.</summary>
+    /// <summary>A message exceeds the size limit.</summary>
     MessageTooLong = 0,
 
-    /// <summary>A part does not continue the one before.</summary>
+    /// <summary>A part does not continue the previous part.</summary>
     BrokenMessage = 1,
 
-    /// <summary>It has received what was never sent.</summary>
+    /// <summary>The peer acknowledged a frame that was never sent.</summary>
     NeverSent = 2,
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>All that can happen to the delivery core. Closed.</summary>
+/// <summary>An input to the delivery core. Closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record DeliveryInput
 {
@@ -8,32 +8,33 @@ public abstract record DeliveryInput
     {
     }
 
-    /// <summary>A peer that takes messages is up: it is new, or has returned from down.</summary>
+    /// <summary>A peer that accepts messages is up: it is new, or has returned from down.</summary>
     public sealed record PeerUp(NodeId Peer) : DeliveryInput;
 
-    /// <summary>A peer is suspected, so that nobody waits for it any more; its queue is kept.</summary>
+    /// <summary>A peer is suspected. Senders no longer wait for it, but the core keeps its queue.</summary>
     public sealed record PeerDoubted(NodeId Peer) : DeliveryInput;
 
-    /// <summary>It has refuted that.</summary>
+    /// <summary>The peer has refuted the suspicion.</summary>
     public sealed record PeerTrusted(NodeId Peer) : DeliveryInput;
 
-    /// <summary>A peer is down or removed, or goes on under a new incarnation.</summary>
-    /// <param name="MayReturn">Whether it may be up again as the same process; if not, nothing of it is remembered.</param>
+    /// <summary>A peer is down or removed, or has taken a new incarnation.</summary>
+    /// <param name="MayReturn">Whether the same process may come back. If not, the core keeps only the peer's stream position and groups.</param>
     public sealed record PeerGone(NodeId Peer, bool MayReturn) : DeliveryInput;
 
-    /// <summary>This node goes on under a new incarnation, by which its peers know none of its streams.</summary>
+    /// <summary>This node has taken a new incarnation. Its peers know none of its streams under the new name.</summary>
     public sealed record SelfRenamed : DeliveryInput;
 
     /// <summary>
-    /// Queue a message; <see cref="DeliveryEffect.Accepted"/> or <see cref="DeliveryEffect.Refused"/> with the number follows. It leaves with the next <see cref="Flush"/>.
+    /// Queues a message, which the next <see cref="Flush"/> sends. The core answers with <see cref="DeliveryEffect.Accepted"/> or
+    /// <see cref="DeliveryEffect.Refused"/> and the same number.
     /// </summary>
-    /// <param name="To">The only peer to get it; null for all.</param>
-    /// <param name="Groups">Only peers with members of any of these get it; null for all.</param>
+    /// <param name="To">The only recipient; null for all peers.</param>
+    /// <param name="Groups">Only peers with members of any of these groups get the message; null for all peers.</param>
     public sealed record Send(ulong Number, ReadOnlyMemory<byte> Content, NodeId? To = null, IReadOnlyList<ulong>? Groups = null) : DeliveryInput;
 
     /// <summary>
-    /// This node has its first member of a group. <see cref="DeliveryEffect.Accepted"/> with the number follows when every peer that answers knows it, so that whatever is sent to the group
-    /// after that comes here. It leaves with the next <see cref="Flush"/>.
+    /// This node has its first member of a group. The next <see cref="Flush"/> tells the peers. The core answers with <see cref="DeliveryEffect.Accepted"/> and
+    /// the same number once every responsive peer knows, so later messages to the group reach this node.
     /// </summary>
     public sealed record Join(ulong Number, ulong Group) : DeliveryInput;
 
@@ -41,19 +42,20 @@ public abstract record DeliveryInput
     public sealed record Leave(ulong Group) : DeliveryInput;
 
     /// <summary>
-    /// Which peers have members of a group? <see cref="DeliveryEffect.Found"/> with the number follows as soon as every peer that answers has said its groups.
+    /// Asks which peers have members of a group. The core answers with <see cref="DeliveryEffect.Found"/> and the same number once every responsive peer has
+    /// reported its groups.
     /// </summary>
     public sealed record Find(ulong Number, ulong Group) : DeliveryInput;
 
-    /// <summary>Everything that was to be sent together has been queued.</summary>
+    /// <summary>All messages of the batch are queued, so the core can send them together.</summary>
     public sealed record Flush : DeliveryInput;
 
-    /// <summary>So many bytes of what was delivered have been handled.</summary>
+    /// <summary>The shell has handled this many bytes of delivered messages.</summary>
     public sealed record Handled(int Bytes) : DeliveryInput;
 
     /// <summary>A message from another node.</summary>
     public sealed record MessageReceived(NodeId From, DeliveryMessage Message) : DeliveryInput;
 
-    /// <summary>The time of <see cref="DeliveryEffect.ScheduleBeat"/> has come.</summary>
+    /// <summary>The timer of <see cref="DeliveryEffect.ScheduleBeat"/> has fired.</summary>
     public sealed record Beat : DeliveryInput;
 }

@@ -4,40 +4,45 @@ namespace PresenceTracker.Protocol.Messages;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeliveryOptions
 {
-    /// <summary>Bytes of one message. Default 16 MiB with its names: the bound of the protocol.</summary>
+    /// <summary>The most bytes in one message. Default 16 MiB plus room for its names, which is the protocol's limit.</summary>
     public int MessageBytesMax { get; init; } = (16 * 1024 * 1024) + (64 * 1024);
 
-    /// <summary>Bytes of messages, or parts of them, that travel together. Default 60,000: with the envelope below 64 KiB.</summary>
+    /// <summary>The most bytes of messages, or their parts, in one frame. Default 60,000, which keeps the frame and its envelope below 64 KiB.</summary>
     public int FrameBytesMax { get; init; } = 60_000;
 
     /// <summary>
-    /// Bytes that are under way to a peer, and so stand before a probe on the same connection. Default 256 KiB, as for pushes: 20 ms on a line of 100 Mbit/s.
+    /// The limit on bytes in flight to a peer. These bytes delay a probe on the same connection. Default 256 KiB, as for pushes: 20 ms at 100 Mbit/s.
     /// </summary>
     public int WindowBytesMax { get; init; } = 256 * 1024;
 
-    /// <summary>Bytes that wait for a peer before whoever sends must wait. Default 4 MiB: a second of a busy line. Our choice.</summary>
+    /// <summary>Senders must wait when more bytes than this are queued for a peer. Default 4 MiB: one second on a busy link. Our choice.</summary>
     public int QueueBytesMax { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>Bytes for a peer of all callers that wait; who comes after that is refused. Default 64 MiB. Our choice.</summary>
+    /// <summary>Sends are refused once this many bytes are queued for a peer, including those of waiting senders. Default 64 MiB. Our choice.</summary>
     public int WaitingBytesMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Bytes that have come and are not handled yet, before peers are told to wait. Default 4 MiB. Our choice.</summary>
+    /// <summary>Peers must wait when more received bytes than this are still unhandled. Default 4 MiB. Our choice.</summary>
     public int BacklogBytesMax { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
-    /// How long that may last: after it whoever has taken nothing for as long is passed over, so that one reader does not hold up what is for others. Default 2 s. Our choice.
+    /// How long the backlog may stay full. After that, a reader that has read nothing for this long is skipped, so that it does not delay messages for other
+    /// readers. Default 2 s. Our choice.
     /// </summary>
     public TimeSpan ReadWaitMax { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often is looked at who has waited for an acknowledgement. Default 250 ms, as for pushes.</summary>
+    /// <summary>How often the core sends pending acknowledgements and checks for overdue ones. Default 250 ms, as for pushes.</summary>
     public TimeSpan Beat { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>How long who joins a group waits for peers that do not answer. Default 1 s: the longest that a client should wait for a join.</summary>
+    /// <summary>How long a group join or search waits for silent peers. Default 1 s: the longest that a client should wait for a join.</summary>
     public TimeSpan JoinWaitMax { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>With so many questions in a row without an answer nobody waits for a peer, whatever the membership says. Default 3, one each <see cref="SilenceMax"/>.</summary>
+    /// <summary>
+    /// After this many unanswered queries in a row, senders stop waiting for a peer, whatever the membership says. Default 3, one per <see cref="SilenceMax"/>.
+    /// </summary>
     public int SilentAsksMax { get; init; } = 3;
 
-    /// <summary>How long a peer may say nothing before it is asked what has come. Default 1 s: longer than any answer takes where nothing is lost.</summary>
+    /// <summary>
+    /// How long a peer may stay silent before the core asks what it has received. Default 1 s: longer than any answer takes when nothing is lost.
+    /// </summary>
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(1);
 }

@@ -3,15 +3,16 @@ using System.Buffers.Binary;
 namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>
-/// Of which groups a node has members, so that others send it the messages of no others. It travels among the messages, and so comes in order with them.
+/// Reports the groups of which a node has members, so that peers send it messages only for those groups. The report travels in the same ordered stream as the
+/// messages.
 /// </summary>
-/// <param name="Version">Rises with each change, and is repeated by who has taken it.</param>
-/// <param name="Groups">Their hashes.</param>
+/// <param name="Version">Rises with each change. The receiver returns it as an acknowledgement.</param>
+/// <param name="Groups">The hashes of the groups.</param>
 internal readonly record struct GroupNews(GroupNewsKind Kind, ulong Version, IReadOnlyCollection<ulong> Groups)
 {
     private const int HeadBytes = 1 + sizeof(ulong);
 
-    /// <returns>Null if it is none.</returns>
+    /// <returns>Null if the content is malformed.</returns>
     public static GroupNews? Read(ReadOnlySpan<byte> content)
     {
         if (content.Length < HeadBytes || (content.Length - HeadBytes) % sizeof(ulong) != 0 || content[0] > (byte)GroupNewsKind.Left) return null;
@@ -41,20 +42,20 @@ internal readonly record struct GroupNews(GroupNewsKind Kind, ulong Version, IRe
     }
 }
 
-/// <summary>The state of the groups after a change.</summary>
+/// <summary>Says what the listed groups mean.</summary>
 internal enum GroupNewsKind : byte
 {
-    /// <summary>These are all.</summary>
+    /// <summary>The list contains all groups of the node.</summary>
     All = 0,
 
-    /// <summary>These have come.</summary>
+    /// <summary>The node has joined these groups.</summary>
     Joined = 1,
 
-    /// <summary>These have gone.</summary>
+    /// <summary>The node has left these groups.</summary>
     Left = 2,
 }
 
-/// <summary>The groups of which this node has members, and who waits until all peers know of one.</summary>
+/// <summary>The groups of which this node has members, and the callers that wait until all peers know of a join.</summary>
 internal sealed class OwnGroups
 {
     private readonly SortedSet<ulong> _groups = [];
@@ -65,11 +66,11 @@ internal sealed class OwnGroups
 
     public GroupNews All => new(GroupNewsKind.All, _version, _groups);
 
-    /// <summary>Says nothing, and is answered with the version.</summary>
+    /// <summary>An empty update, which makes the peer acknowledge the version.</summary>
     public GroupNews Nothing => new(GroupNewsKind.Joined, _version, []);
 
-    /// <param name="number">Of the caller who waits.</param>
-    /// <param name="until">For how long, if a peer does not answer.</param>
+    /// <param name="number">The number of the waiting caller.</param>
+    /// <param name="until">When the caller stops waiting for a peer that does not answer.</param>
     public GroupNews Join(ulong number, ulong group, MonotonicTime until)
     {
         _groups.Add(group);
@@ -99,7 +100,7 @@ internal sealed class OwnGroups
     public bool Lacks(ulong known) => known < _version;
 }
 
-/// <summary>The groups of which a peer has members. Until it has said so it is taken to have members of all.</summary>
+/// <summary>The groups of which a peer has members. Until the peer reports them, this node assumes that it has members of every group.</summary>
 internal sealed class PeerGroups
 {
     private SortedSet<ulong>? _groups;

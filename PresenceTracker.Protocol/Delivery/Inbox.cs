@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>Keeps the place in the stream of one peer, and the parts of a message that is not complete.</summary>
+/// <summary>Keeps the position in the stream of one peer, and the parts of an incomplete message.</summary>
 internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 {
     private readonly List<ReadOnlyMemory<byte>> _parts = [];
@@ -11,20 +11,20 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     private int _unreportedBytes;
     private bool _hasAskedAgain;
 
-    // The rest of a message of which the beginning was forgotten.
+    // Whether the inbox is skipping the rest of a message whose beginning it dropped.
     private bool _isSkipping;
 
     public NodeId Peer { get; } = peer;
 
     public PeerGroups Groups { get; } = new();
 
-    /// <summary>Whether the peer has yet to hear of something that has come.</summary>
+    /// <summary>Whether the inbox owes the peer an acknowledgement.</summary>
     public bool HasNews { get; private set; }
 
-    /// <summary>Whether so much has come that the peer should hear of it now.</summary>
+    /// <summary>Whether enough bytes have arrived to acknowledge them at once.</summary>
     public bool IsDue => _unreportedBytes >= options.WindowBytesMax / 4;
 
-    /// <returns>The bytes of the messages that are complete now.</returns>
+    /// <returns>The size in bytes of the messages that this frame completes.</returns>
     public int Take(DeliveryMessage.Frame frame, List<DeliveryEffect> effects)
     {
         if (frame.Stream < _stream) return 0;
@@ -44,7 +44,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 
         if (frame.Sequence != _sequence + 1)
         {
-            // Sent twice, because what was said of it was lost; or something before it was lost.
+            // Either the frame is a duplicate because its acknowledgement was lost, or an earlier frame was lost.
             if (frame.Sequence <= _sequence) HasNews = true;
             else AskAgain(_stream, _sequence, effects);
             return 0;
@@ -56,7 +56,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         return frame.Parts.Sum(part => Take(part, effects));
     }
 
-    /// <summary>The peer is known from now on: what came from it before was not taken, and is to be sent again.</summary>
+    /// <summary>Asks a newly known peer to resend, because this node ignored its frames until now.</summary>
     public void Greet(List<DeliveryEffect> effects) =>
         effects.Add(new DeliveryEffect.SendMessage(Peer, new DeliveryMessage.Received(_stream, _sequence, IsMissing: true)));
 
@@ -68,7 +68,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         Repeat(effects);
     }
 
-    /// <param name="hasRoom">Whether the peer may go on. If not, it hears what it knows already, and so that this node lives.</param>
+    /// <param name="hasRoom">Whether the peer may send more. If not, the inbox repeats its last acknowledgement, which shows that this node is alive.</param>
     public void Answer(DeliveryMessage.Ask ask, bool hasRoom, List<DeliveryEffect> effects)
     {
         if (ask.Stream < _stream) return;
@@ -88,7 +88,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         }
     }
 
-    /// <summary>The peer is gone: no more is kept than tells apart what comes twice, and its groups, which it does not say again.</summary>
+    /// <summary>The peer is gone. Keeps only the stream position, to detect duplicates, and the groups, which the peer does not resend.</summary>
     public void Rest()
     {
         _isSkipping = _partBytes > 0;
@@ -127,7 +127,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 
         if (_partBytes == 0 && part.RestBytes == 0) return Deliver(part.Content, part.IsGroupNews, effects);
 
-        // Joined at the end: nothing is allocated for what has not come.
+        // Join the parts only after the last one, so that no memory is allocated for bytes that have not arrived.
         _parts.Add(part.Content);
         _partBytes += part.Content.Length;
         if (part.RestBytes > 0) return 0;
@@ -144,7 +144,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         return Deliver(whole, part.IsGroupNews, effects);
     }
 
-    // The parts that follow do not continue anything then.
+    // Drops the incomplete message, so its later parts are refused too.
     private int Refuse(DeliveryViolation violation, List<DeliveryEffect> effects)
     {
         Forget();

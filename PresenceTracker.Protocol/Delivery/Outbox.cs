@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>Holds the messages that wait for one peer, and those that are under way to it.</summary>
-/// <param name="streams">Numbers the streams of all peers: one that comes back under another name may remember those of before.</param>
+/// <summary>Holds the messages that are queued for one peer or in flight to it.</summary>
+/// <param name="streams">Numbers the streams to all peers, because a peer that returns under another name may remember earlier streams.</param>
 internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource streams)
 {
-    // About as much memory as a message takes beside its content.
+    // The approximate memory overhead of a message, in addition to its content.
     private const int MessageBytes = 16;
 
-    // Some hundred kilobytes.
+    // This many group updates take a few hundred kilobytes.
     private const int NewsMax = 10_000;
 
     private readonly Queue<(ulong Number, ReadOnlyMemory<byte> Content)> _queue = [];
@@ -29,19 +29,19 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
 
     public bool IsWaiting => _underWay.Count > 0;
 
-    /// <summary>Whether senders and who joins a group wait for the peer.</summary>
+    /// <summary>Whether sends and group joins wait for the peer.</summary>
     public bool IsAwaited => !IsGone && !_isDoubted && _asks < options.SilentAsksMax;
 
-    /// <summary>Whether it is down: what is sent to it is dropped.</summary>
+    /// <summary>Whether the peer is down. The outbox then drops messages for it.</summary>
     public bool IsGone { get; private set; }
 
-    /// <summary>Whether the peer is to be told of all groups: of what it was told before, something may be lost.</summary>
+    /// <summary>Whether the peer needs the full list of groups, because it may have missed earlier updates.</summary>
     public bool LacksGroups { get; private set; } = true;
 
-    /// <summary>Whether it may be asked to take one more; a doubted peer gets nothing and keeps nobody waiting.</summary>
+    /// <summary>Whether the outbox accepts another message. A suspected peer blocks no sender, because the outbox drops what its queue cannot hold.</summary>
     public bool HasRoom => QueuedBytes < options.WaitingBytesMax;
 
-    /// <returns>Whether whoever sends it must wait: <see cref="TakeAdmitted"/> tells the number then.</returns>
+    /// <returns>Whether the sender must wait. If so, <see cref="TakeAdmitted"/> returns the number later.</returns>
     public bool Add(ulong number, ReadOnlyMemory<byte> content, List<DeliveryEffect> effects)
     {
         if (IsGone || (!IsAwaited && QueuedBytes > options.QueueBytesMax))
@@ -58,7 +58,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         return true;
     }
 
-    /// <summary>Queues what the peer is to know of groups, before all messages. One that is gone is told of all when it is back.</summary>
+    /// <summary>Queues a group update ahead of all messages. A peer that is gone gets the full list when it returns.</summary>
     public void Add(GroupNews news)
     {
         if (IsGone) return;
@@ -70,7 +70,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         _news.Enqueue(news.Write());
     }
 
-    /// <summary>Sends what the window has room for.</summary>
+    /// <summary>Sends frames while the window has room.</summary>
     public void Pump(MonotonicTime now, List<DeliveryEffect> effects)
     {
         while (_queue.Count + _news.Count > 0 && _underWayBytes < options.WindowBytesMax)
@@ -84,7 +84,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         }
     }
 
-    /// <summary>The callers for whose messages there is room now.</summary>
+    /// <summary>Dequeues the next waiting caller, if its message now fits into the queue or senders no longer wait for the peer.</summary>
     public bool TakeAdmitted(out ulong number)
     {
         var isAdmitted = _callers.TryPeek(out var caller) && (!IsAwaited || caller.End - _takenEnd <= options.QueueBytesMax);
@@ -119,11 +119,11 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         }
         else if (hasAsked)
         {
-            // It has forgotten what it had. What is under way may have come all the same, and nothing may come twice.
+            // The peer has lost its position in the stream. The frames in flight may still have arrived, so resending them could deliver duplicates.
             BeginStream(effects);
         }
 
-        // Else it is an old word: what was missing has come since.
+        // Otherwise the acknowledgement is stale: the missing frames have arrived since.
     }
 
     public void AskIfSilent(MonotonicTime now, List<DeliveryEffect> effects)
@@ -135,14 +135,14 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         if (++_asks == options.SilentAsksMax) Trim(effects);
     }
 
-    /// <summary>Nobody waits for it any more. What the queue has room for is kept: the doubt may be wrong, and then nothing is lost.</summary>
+    /// <summary>Stops senders from waiting for the peer. Keeps the messages that fit into the queue, so they are not lost if the suspicion is wrong.</summary>
     public void Doubt(List<DeliveryEffect> effects)
     {
         _isDoubted = true;
         Trim(effects);
     }
 
-    /// <summary>Drops everything, and what comes until it is trusted.</summary>
+    /// <summary>Drops all messages, and keeps dropping new ones until the peer is trusted again.</summary>
     public void Lose(List<DeliveryEffect> effects)
     {
         if (IsGone) return;
@@ -156,7 +156,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
 
     public void Trust() => _isDoubted = IsGone = false;
 
-    /// <summary>Gives up what is under way, with the rest of a message of which a part is.</summary>
+    /// <summary>Begins a new stream. Drops the frames in flight and the rest of a partly sent message.</summary>
     public void BeginStream(List<DeliveryEffect> effects)
     {
         var lost = _underWay.Sum(frame => frame.Parts.Count(part => part is { RestBytes: 0, IsGroupNews: false }));
@@ -176,7 +176,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         _stream = streams.Next();
     }
 
-    /// <summary>It is told of all groups instead. What has been begun is sent to its end.</summary>
+    /// <summary>Drops the queued group updates; the peer gets the full list instead. A partly sent update is still finished.</summary>
     private void ForgetNews()
     {
         var hasBegun = _sentOfFirst > 0 && _takesNews;
@@ -207,7 +207,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         return parts.DrainToImmutable();
     }
 
-    // A message that has been begun is sent to its end first.
+    // Finish a partly sent message before starting another.
     private bool TryPeek(out ReadOnlyMemory<byte> content)
     {
         if (_sentOfFirst == 0) _takesNews = _news.Count > 0;
@@ -227,7 +227,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         _sentOfFirst = 0;
     }
 
-    /// <summary>Drops what the queue has no room for, now that nobody waits.</summary>
+    /// <summary>Drops the messages that do not fit into the queue, now that senders no longer wait.</summary>
     private void Trim(List<DeliveryEffect> effects)
     {
         var kept = _queue.ToList();
