@@ -4,15 +4,15 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Lets whoever tells an actor something lend it the thread, if nobody runs the actor already: to wake a thread for it would cost more than what it does. What others tell it meanwhile is done
-/// there too, up to a bound. All else is left to the threads that handle messages.
+/// A dispatcher that runs an idle actor on the sender's thread, because waking another thread would cost more than the actor's work. That thread also
+/// handles a bounded number of messages that others send meanwhile. The usual message threads handle the rest.
 /// </summary>
-/// <remarks>For actors that never wait, and call no code of the application.</remarks>
+/// <remarks>Use it only for actors that never block and never call application code.</remarks>
 internal sealed class CallersThread : MessageDispatcher
 {
     private const string Name = "presence-callers-thread";
 
-    // A message of one's own and its flush, and little more: a caller is to pay for no others.
+    // Enough for the caller's own message, its flush, and little more. A caller should not pay for the messages of others.
     private const int MessagesMax = 4;
 
     [ThreadStatic]
@@ -27,14 +27,14 @@ internal sealed class CallersThread : MessageDispatcher
         Throughput = MessagesMax;
     }
 
-    /// <returns>The name by which actors of the system have it.</returns>
+    /// <returns>The name under which the dispatcher is now registered in the system.</returns>
     public static string In(ActorSystem system)
     {
         system.Dispatchers.RegisterConfigurator(Name, new OnlyOne(system.Dispatchers, PresenceConfig.MessageDispatcher(system.Settings.Config)));
         return Name;
     }
 
-    /// <summary>Tells it, and lends it this thread.</summary>
+    /// <summary>Sends the message, and runs the actor on this thread unless another thread runs it already.</summary>
     public static void Tell(IActorRef actor, object message)
     {
         _isLent = true;
@@ -56,7 +56,7 @@ internal sealed class CallersThread : MessageDispatcher
             return;
         }
 
-        // Once: what is left then is for the other threads.
+        // The thread is lent for one run only. The other threads handle the remaining messages.
         _isLent = false;
         run.Run();
     }

@@ -5,8 +5,8 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Hands what the shards change to the subscriptions of topics, of shards and of keys, off the shards' threads. Each subscription has a bounded
-/// queue; a full one is passed over until its reader asks for the present state.
+/// Passes the shards' changes to the subscriptions of topics, shards and keys, so that the shards need not do it. Each subscription has a bounded
+/// queue. When the queue is full, the publisher skips the subscription until its reader asks for the current state.
 /// </summary>
 internal sealed class DiffPublisher : ReceiveActor
 {
@@ -79,7 +79,7 @@ internal sealed class DiffPublisher : ReceiveActor
 
     private void Publish(ShardTurn message)
     {
-        // First, so that whoever looks something up for a diff learns it anew.
+        // Refreshes go first, so that a subscriber that looks something up for a diff gets fresh data.
         _runtime.Events.TellRefreshes(message.Turn);
         foreach (var diff in message.Turn.Diffs)
         {
@@ -114,7 +114,7 @@ internal sealed class DiffPublisher : ReceiveActor
 
     private void Publish(TopicDiff diff, List<Subscription> subscriptions)
     {
-        // Backwards, because one that lags leaves the list.
+        // Iterates backwards, because a lagging subscription is removed from the list.
         for (var i = subscriptions.Count - 1; i >= 0; i--)
         {
             if (subscriptions[i].Offer(diff)) continue;
@@ -175,7 +175,7 @@ internal sealed class DiffPublisher : ReceiveActor
     }
 
     /// <summary>What one turn of a shard changed.</summary>
-    /// <param name="Keys">The keys that have come to the shard or gone, each with whether it is there now.</param>
+    /// <param name="Keys">The keys that have joined or left the shard, each with whether it is present now.</param>
     public sealed record ShardTurn(int Shard, Turn Turn, IReadOnlyList<(string Key, bool IsPresent)> Keys);
 
     /// <summary>The shard's answer to a subscription, in order with its diffs.</summary>
@@ -188,11 +188,11 @@ internal sealed class DiffPublisher : ReceiveActor
 
     public sealed record UnsubscribeAll(ShardSubscription Subscription);
 
-    /// <summary>Begins, or begins anew, to tell which of the keys are online.</summary>
+    /// <summary>Starts or restarts reporting which of the keys are online.</summary>
     public sealed record Watch(KeySubscription Subscription);
 
     public sealed record Unwatch(KeySubscription Subscription);
 
-    /// <summary>The shard publishes nothing more: subscriptions of its topics end with that.</summary>
+    /// <summary>The shard will publish nothing more, so the subscriptions that depend on it fail.</summary>
     public sealed record ShardStaysDown(int Shard);
 }

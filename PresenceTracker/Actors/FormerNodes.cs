@@ -4,16 +4,17 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Which nodes have their actors where <see cref="FormerPathActor"/> says, and are spoken to there. The monitor alone writes; all actors that speak to other nodes read.
+/// The nodes of the former release, which receive messages at the former path (see <see cref="FormerPathActor"/>).
+/// Only the monitor writes this set. All actors that send to other nodes read it.
 /// </summary>
-/// <param name="nodesMax">How many are kept in mind.</param>
+/// <param name="nodesMax">The maximum number of addresses to remember.</param>
 internal sealed class FormerNodes(int nodesMax)
 {
     private volatile ImmutableHashSet<string> _addresses = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     public bool Contains(string address) => _addresses.Contains(address);
 
-    /// <summary>Only a handshake says that a node is of that release, but whatever comes by the present path says that it is not.</summary>
+    /// <summary>Only a handshake marks a node as being of the former release. Any message that arrives by the current path removes the mark.</summary>
     public void Heard(MembershipEnvelope envelope)
     {
         var address = envelope.FromAddress;
@@ -23,15 +24,15 @@ internal sealed class FormerNodes(int nodesMax)
         }
         else if (envelope.Message is MembershipMessage.Hello or MembershipMessage.Welcome)
         {
-            // A cluster has fewer nodes than this: a stranger has made up the names. The greetings soon bring back the real ones.
+            // No cluster has this many nodes, so a full set means that a stranger has made up addresses. Greetings soon restore the real ones.
             _addresses = (_addresses.Count < nodesMax ? _addresses : _addresses.Clear()).Add(address);
         }
     }
 }
 
 /// <summary>
-/// Hands on what nodes of the former release say, which look for the actors of a tracker below <c>/user/presence</c>. That name belongs to the application, so nothing of the tracker
-/// is there: Akka reports such a message as one that nobody took, and here somebody does.
+/// Forwards messages from nodes of the former release, which look for the tracker's actors below <c>/user/presence</c>. That name belongs to the
+/// application, so the tracker has no actor there. Akka reports such a message as a dead letter, and this actor picks it up.
 /// </summary>
 internal sealed class FormerPathActor : ReceiveActor
 {

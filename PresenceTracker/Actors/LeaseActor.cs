@@ -45,7 +45,7 @@ internal sealed class LeaseActor : PartActor
                 _log.Info("{0} asks to {1} {2} presences here", to, call.Action, call.Ids.Length);
                 break;
             case OwnersDisconnected(var call):
-                // Whoever serves them may take its time.
+                // The handlers that close the connections may take long.
                 ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, call, preferLocal: false);
                 break;
             case LeaseEffect.Settle settle:

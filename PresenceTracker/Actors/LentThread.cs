@@ -3,11 +3,12 @@ using Akka.Dispatch;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// A caller's thread that runs the actors which its message sets going, unless others run them already. To wake another thread for them, and to be woken by the answer, takes longer than what they do.
+/// A caller's thread that runs the actors which its message wakes, unless other threads run them already. Waking another thread for them,
+/// and being woken by the answer, takes longer than their work.
 /// </summary>
 internal sealed class LentThread
 {
-    // The shard, the owners, the publisher and the gossip. What comes of these is for the actors' own threads, so that no call takes over the work of the node.
+    // The shard, the owners, the publisher and the gossip. Further actors run on their own threads, so that no call takes over the work of the node.
     private const int MailboxesMax = 4;
 
     [ThreadStatic]
@@ -17,7 +18,7 @@ internal sealed class LentThread
     private ExecutorService? _lentTo;
     private bool _isOffered;
 
-    /// <summary>Tells the actor, and offers it this thread; not one to which awaited calls come back, such as that of a user interface.</summary>
+    /// <summary>Sends the message and offers this thread to the actor. Does not offer a thread on which awaited calls resume, such as a UI thread.</summary>
     public static void Tell(IActorRef actor, object message)
     {
         var thread = _ofThis ??= new LentThread();
@@ -34,7 +35,7 @@ internal sealed class LentThread
         }
         finally
         {
-            // Each may add others.
+            // Running a mailbox may add more mailboxes to the list.
             for (var i = 0; i < thread._mailboxes.Count; i++)
             {
                 QuietThreads.CarryOut(thread._mailboxes[i]);
@@ -46,8 +47,8 @@ internal sealed class LentThread
         }
     }
 
-    /// <param name="mailbox">One that comes back has more messages than an actor handles in a turn: these are not for a caller.</param>
-    /// <returns>Whether this thread is lent to these, and carries it out soon.</returns>
+    /// <param name="mailbox">Refused the second time: it then has more messages than an actor handles in a turn, which is too much for a caller.</param>
+    /// <returns>Whether this thread is lent to that executor and will run the mailbox soon.</returns>
     public static bool Takes(ExecutorService threads, IRunnable mailbox)
     {
         if (_ofThis is not { _isOffered: true } thread || thread._mailboxes.Count == MailboxesMax || thread._mailboxes.Contains(mailbox)) return false;

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>What one caller asks of several shards, and waits for together.</summary>
+/// <summary>The requests that one caller sends to several shards and awaits together.</summary>
 internal sealed class ManyCalls
 {
     private readonly TaskCompletionSource<IReadOnlyList<TrackResult>> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -14,7 +14,7 @@ internal sealed class ManyCalls
     private Exception? _fault;
     private int _unanswered;
 
-    /// <param name="requestMax">A request is one turn of a shard, and has no more operations than that.</param>
+    /// <param name="requestMax">The maximum number of operations in a request. A shard handles a request in one turn.</param>
     public ManyCalls(IReadOnlyList<WriteOperation> operations, IReadOnlyList<IActorRef> shards, int requestMax)
     {
         _results = new TrackResult[operations.Count];
@@ -26,7 +26,7 @@ internal sealed class ManyCalls
             left[shardOf[index]]++;
         }
 
-        // By shard the request that has room, and how much of it is taken.
+        // For each shard, the request that still has room, and how many operations it holds.
         var open = new (WriteOperation[] Operations, int[] Indexes, int Count)[shards.Count];
         for (var index = 0; index < operations.Count; index++)
         {
@@ -58,7 +58,7 @@ internal sealed class ManyCalls
         return _answer.Task.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Called by each shard once. Of several faults the caller is told one.</summary>
+    /// <summary>Called once for each request. If several requests fail, the caller gets the first fault.</summary>
     private void Answered(Exception? fault)
     {
         if (fault is not null) Interlocked.CompareExchange(ref _fault, fault, null);

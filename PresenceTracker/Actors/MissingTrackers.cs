@@ -3,20 +3,20 @@ using System.Collections.Concurrent;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Members of an Akka.Cluster may have no tracker, or none yet, and would log a warning for each greeting. So each is asked first, in words that every actor system knows, whether it has one.
-/// Thread-safe.
+/// A member of an Akka.Cluster may have no tracker, or none yet, and would log a warning for each greeting. So this class first asks the member whether
+/// it has a tracker, with an <c>Identify</c> message, which every actor system understands. Thread-safe.
 /// </summary>
-/// <param name="asker">Gets the answers, and hands them to <see cref="Take"/>.</param>
+/// <param name="asker">The actor that receives the answers and passes them to <see cref="Take"/>.</param>
 internal sealed class MissingTrackers(IActorRef asker)
 {
-    // Addresses come and go with the machines of a cluster. Whoever is forgotten is asked anew.
+    // Addresses come and go with the machines of a cluster. A forgotten member is simply asked again.
     private const int PathsMax = 10_000;
 
-    // Both by path.
+    // Both are keyed by actor path.
     private readonly ConcurrentDictionary<string, bool> _isThere = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, (IActorRef Actor, Wire.Envelope Greeting)> _waiting = new(StringComparer.Ordinal);
 
-    /// <summary>Greets the tracker's actor if it is there, or if the last question had no answer.</summary>
+    /// <summary>Sends the greeting if the actor is known to exist, or if it was asked before and never answered. Otherwise the greeting waits.</summary>
     public void Greet(IActorRef actor, Wire.Envelope greeting)
     {
         if (_isThere.Count + _waiting.Count > PathsMax)
@@ -33,7 +33,7 @@ internal sealed class MissingTrackers(IActorRef asker)
 
     public void Take(ActorIdentity answer)
     {
-        // Anybody can send one, with any subject: a greeting goes to nobody but whom it was for.
+        // Anybody can send an answer with any subject, so a greeting goes only to the actor that it was meant for.
         if (answer.MessageId is not string path || !(_waiting.ContainsKey(path) || _isThere.ContainsKey(path))) return;
 
         _isThere[path] = answer.Subject is not null;

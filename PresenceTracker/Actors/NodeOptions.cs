@@ -5,11 +5,11 @@ using PresenceTracker.Protocol.Topology;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>The options of a node's cores, as its settings say.</summary>
-/// <param name="Discoveries">In which ways to find nodes, beside the seeds.</param>
-/// <param name="DiscoveryInterval">How often to look.</param>
-/// <param name="ClusterRole">Which members of Akka.Cluster are peers, empty for all of them; null if it says nothing of peers.</param>
-/// <param name="Seed">Of the randomness of the cores.</param>
+/// <summary>The options of a node's cores, derived from its settings.</summary>
+/// <param name="Discoveries">The ways to find nodes, besides the seeds.</param>
+/// <param name="DiscoveryInterval">How often to look for nodes.</param>
+/// <param name="ClusterRole">The role of the Akka.Cluster members that are peers. Empty means all members; null means that Akka.Cluster is not used.</param>
+/// <param name="Seed">The seed for the random numbers of the cores.</param>
 /// <param name="Dispatcher">The path of the dispatcher that the actors run on.</param>
 internal sealed record NodeOptions(
     MembershipOptions Membership,

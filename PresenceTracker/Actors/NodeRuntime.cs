@@ -10,7 +10,7 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// What the actors of one node share with the threads of its callers: the published views and the way into the shards. Outlives a crash of
+/// The state that a node's actors share with its callers' threads: the published views and the references to the shards. It survives a crash of
 /// any actor.
 /// </summary>
 internal sealed class NodeRuntime
@@ -48,7 +48,7 @@ internal sealed class NodeRuntime
         set => _parts[(int)part] = value;
     }
 
-    /// <summary>Where the subscriptions of this node's readers come from.</summary>
+    /// <summary>Creates the subscriptions of this node's readers.</summary>
     public SubscriptionSource Subscriptions => new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted);
 
     /// <summary>The identity before the handshake, which may raise it.</summary>
@@ -58,10 +58,10 @@ internal sealed class NodeRuntime
 
     public TimeProvider Clock { get; }
 
-    /// <summary>When keys were last seen that are in no topic any more.</summary>
+    /// <summary>The last-seen times of keys that are no longer in any topic.</summary>
     public DepartedKeys Departed { get; }
 
-    /// <summary>By shard.</summary>
+    /// <summary>One view for each shard.</summary>
     public ImmutableArray<ShardView> Views { get; }
 
     public NodeDirectory Directory { get; }
@@ -85,10 +85,10 @@ internal sealed class NodeRuntime
     /// <summary>Completes with the shards once this node's identity is final.</summary>
     public Task<IReadOnlyList<IActorRef>> Shards => _started.Task;
 
-    /// <summary>Completes once the node holds what the others hold; fails if it stops before.</summary>
+    /// <summary>Completes once the node has caught up with its peers. Fails if the node stops first.</summary>
     public Task Synced => _synced.Task;
 
-    /// <summary>Completes once the node is synced, and whoever wants to miss nothing from then on listens; fails if it stops before.</summary>
+    /// <summary>Completes once the node is synced and the listeners that must miss nothing have subscribed. Fails if the node stops first.</summary>
     public Task Ready => _ready.Task;
 
     /// <summary>Completes with the reason when the node has stopped.</summary>
@@ -98,12 +98,12 @@ internal sealed class NodeRuntime
     /// <remarks>Set before the node leaves.</remarks>
     public TimeProvider? HostClock { get; set; }
 
-    /// <summary>Whether the node has stopped otherwise than by being asked to; final once <see cref="Stopped"/> has completed.</summary>
+    /// <summary>Whether the node stopped without being asked to. Final once <see cref="Stopped"/> has completed.</summary>
     public bool HasFailed { get; private set; }
 
     public ShardView ViewOf(string topic) => Views[StableHash.ShardOf(topic, Settings.ShardCount)];
 
-    /// <summary>Takes note of what the membership has decided, behind <see cref="Directory"/>. Called by the supervisor alone.</summary>
+    /// <summary>Records a membership decision after <see cref="Directory"/> has applied it. Only the supervisor calls this.</summary>
     public void Apply(MembershipEffect effect)
     {
         Quarantines.Apply(effect);
@@ -125,7 +125,7 @@ internal sealed class NodeRuntime
 
     public void ShardsStarted(IReadOnlyList<IActorRef> shards) => _started.TrySetResult(shards);
 
-    /// <summary>Lets <see cref="Ready"/> wait for the task, however it ends, unless the node is synced already.</summary>
+    /// <summary>Makes <see cref="Ready"/> wait until the task ends, even with a fault. Has no effect if the node is synced already.</summary>
     public void DelayReady(Task begun)
     {
         lock (_beforeReady) _beforeReady.Add(begun);
@@ -154,11 +154,11 @@ internal sealed class NodeRuntime
         Metrics.ShardStaysDown(shard);
     }
 
-    /// <summary>Calls back when the node stops, at once if it has, until what it returns is disposed: so that nobody waits for a dead actor.</summary>
+    /// <summary>Calls back when the node stops, or at once if it has, so that nobody waits for a dead actor. Dispose the result to unregister.</summary>
     public CancellationTokenRegistration WhenStopped(Action<Exception> callback) =>
         _ending.Token.UnsafeRegister(state => ((Action<Exception>)state!)(_fault!()), callback);
 
-    /// <summary>Fails the answer when the node stops. Each write calls it, so it needs no closure as <see cref="WhenStopped"/> does.</summary>
+    /// <summary>Fails the answer when the node stops. Every write calls this, so it avoids the closure that <see cref="WhenStopped"/> needs.</summary>
     public CancellationTokenRegistration FailWhenStopped(TaskCompletionSource<TrackResult> answer) => _ending.Token.UnsafeRegister(_failWrite, answer);
 
     /// <exception cref="TrackerStoppedException">The node has stopped.</exception>
@@ -168,10 +168,10 @@ internal sealed class NodeRuntime
     }
 
     /// <summary>
-    /// The first report counts: a supervisor that crashed says why, and the instance that Akka puts in its place, only to stop, knows nothing of it.
-    /// Called by the supervisor alone.
+    /// Only the first report counts. A crashed supervisor reports the reason; the instance that Akka starts in its place does not know it, and only stops.
+    /// Only the supervisor calls this.
     /// </summary>
-    /// <param name="newFault">Null if it was asked to. Each caller is thrown one of its own, for an exception that is thrown again collects stack traces.</param>
+    /// <param name="newFault">Null if the node was asked to stop. Each caller gets a new exception, because a rethrown one accumulates stack traces.</param>
     public void HasStopped(Func<TrackerStoppedException>? newFault)
     {
         if (_stopped.Task.IsCompleted) return;
@@ -183,7 +183,7 @@ internal sealed class NodeRuntime
         _synced.TrySetException(fault);
         _ready.TrySetException(fault);
 
-        // Whoever awaits one of these is told; that nobody does is no fault of the process.
+        // Marks the exceptions as observed, because it is fine if nobody awaits these tasks. Code that awaits them still gets the exception.
         _ = _started.Task.Exception;
         _ = _synced.Task.Exception;
         _ = _ready.Task.Exception;

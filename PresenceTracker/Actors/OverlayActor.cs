@@ -6,7 +6,7 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that knows the neighbours, and encodes what is broadcast.</summary>
+/// <summary>Runs the part that knows the neighbours, and encodes the broadcast payloads.</summary>
 internal sealed class OverlayActor : PartActor
 {
     public const string Name = "overlay";

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that knows the owners, and watches those that are actors. They are never linked: no crash here can end one.</summary>
+/// <summary>Runs the part that knows the owners, and watches the owners that are actors. They are never linked, so a crash here cannot stop an owner.</summary>
 internal sealed class OwnerWatchActor(NodeRuntime runtime) : PartActor(runtime, Part.Owners)
 {
     private readonly OwnersPart _part = new(runtime.Settings.ShardCount);

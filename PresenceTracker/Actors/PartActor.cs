@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Time;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs a part of the node, with a mailbox of its own. What concerns no other part is up to each.</summary>
+/// <summary>Runs a part of the node with its own mailbox. Each subclass carries out the effects that are specific to its part.</summary>
 internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor, IWithTimers, IPartContext
 {
     protected NodeRuntime Runtime { get; } = runtime;

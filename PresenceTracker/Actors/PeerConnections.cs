@@ -4,11 +4,12 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Has a connection made anew that carries nothing to one side any more, and leaves all others alone. Only in systems of ours: elsewhere connections carry system messages, such as those of
-/// death-watch, and to hang up resets their numbers on one side alone, for which Akka.Remote quarantines the other for good.
+/// Reconnects to a peer when the connection no longer delivers in one direction, and leaves all other connections alone.
+/// It does so only in actor systems that we configure. In other systems, connections carry system messages, such as those of death-watch.
+/// Disconnecting resets their sequence numbers on one side only, and Akka.Remote then quarantines the other side for good.
 /// </summary>
 /// <param name="self">The address of this node.</param>
-/// <param name="peersMax">How many nodes are kept in mind that do not answer.</param>
+/// <param name="peersMax">The maximum number of silent nodes to remember.</param>
 internal sealed class PeerConnections(ExtendedActorSystem system, RemotePeers peers, string self, int peersMax)
 {
     private readonly SilentPeers _silent = new(self, peersMax);
@@ -16,15 +17,16 @@ internal sealed class PeerConnections(ExtendedActorSystem system, RemotePeers pe
 
     public void Heard(string address, MembershipMessage message) => _silent.Heard(address, message);
 
-    /// <summary>The message is about to be sent.</summary>
+    /// <summary>Call this just before sending the message.</summary>
     public void Asked(string address, MembershipMessage message)
     {
         if (_isOfOurs && _silent.Asked(address, message, system.Scheduler.MonotonicClock)) ConnectAnew(address);
     }
 
     /// <summary>
-    /// Akka.Remote can leave a connection that carries nothing to one side, for ever: both nodes have dialled each other, the one whose dial ran out of time writes on the
-    /// connection of the other, and that one has stopped to read there in favour of the dial. Without a UID, its quarantine is no more than a hang-up.
+    /// Akka.Remote can leave a connection dead in one direction for ever. This happens when both nodes dial each other and one dial times out.
+    /// The node whose dial timed out writes to the other node's connection, but the other node has stopped reading there in favour of that dial.
+    /// A quarantine without a UID only closes the connection.
     /// </summary>
     private void ConnectAnew(string address)
     {
@@ -33,19 +35,19 @@ internal sealed class PeerConnections(ExtendedActorSystem system, RemotePeers pe
 }
 
 /// <summary>
-/// Which nodes are asked and asked, and do not answer: their connection may have to be made anew. Only an answer shows that it carries both ways:
-/// a node that this one does not reach greets it again and again, and has no answer either.
+/// Tracks the nodes that do not answer repeated greetings or probes, and so may need a new connection. Only an answer proves that a connection works
+/// in both directions: a node that this node cannot reach keeps sending greetings, and gets no answer either.
 /// </summary>
 /// <param name="self">The address of this node.</param>
-/// <param name="peersMax">How many of them are kept in mind.</param>
+/// <param name="peersMax">The maximum number of silent nodes to remember.</param>
 internal sealed class SilentPeers(string self, int peersMax)
 {
     private const int QuestionsMin = 5;
 
-    // By then Akka.Remote has noticed a connection that is broken, and closed it.
+    // Within this time Akka.Remote notices a broken connection and closes it.
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(5);
 
-    // Such a connection comes of two dials at the same moment, and both ends notice it. If both dialled anew at the same moment, that could go on.
+    // Two simultaneous dials cause such a connection, and both ends notice it. One end waits longer, or both could dial at the same moment again.
     private static readonly TimeSpan PatienceOfOneEnd = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan SilenceMax = TimeSpan.FromMinutes(1);
@@ -60,7 +62,7 @@ internal sealed class SilentPeers(string self, int peersMax)
         }
     }
 
-    /// <returns>Whether it has not answered for so long that its connection should be made anew; less and less often while that does not help.</returns>
+    /// <returns>Whether the node has been silent so long that we should reconnect. The wait doubles after each attempt, up to a limit.</returns>
     public bool Asked(string address, MembershipMessage message, TimeSpan now)
     {
         if (message is not (MembershipMessage.Hello or MembershipMessage.Ping)) return false;
@@ -68,7 +70,7 @@ internal sealed class SilentPeers(string self, int peersMax)
         {
             if (_silent.Count >= peersMax)
             {
-                // Most of them are addresses that nobody asks any more; whoever is still silent is soon here again.
+                // Most entries are addresses that nobody asks any more. A node that is still silent is soon added again.
                 _silent.Clear();
             }
 
@@ -83,6 +85,6 @@ internal sealed class SilentPeers(string self, int peersMax)
         return isDue;
     }
 
-    /// <param name="Since">The first of the questions.</param>
+    /// <param name="Since">When the first unanswered question was sent.</param>
     private readonly record struct Silence(int Questions, TimeSpan Since, TimeSpan Patience);
 }

@@ -8,34 +8,35 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Whether anybody listens where a node is to be spoken to. Akka.Remote logs a warning for each dial that fails, and lost nodes are greeted about every second, for ever. So the port
-/// is tried first where there is no connection, which leaves no line. Thread-safe.
+/// Checks that a peer's port is open before a message goes there. Akka.Remote logs a warning for each failed dial, and a node greets lost peers about
+/// every second, for ever. So when there is no connection, this class tries the port first, which logs nothing. Thread-safe.
 /// </summary>
-/// <param name="tls">Null where the nodes speak without it.</param>
+/// <param name="tls">Null if the nodes do not use TLS.</param>
 internal sealed class PeerPorts(HandshakeTrial? tls = null)
 {
-    // What is to be sent meanwhile; a node that is there answers within milliseconds, and with TLS within a second.
+    // How many messages may wait for a trial. A live node answers within milliseconds, or within a second with TLS.
     private const int WaitingMax = 64;
 
-    // TCP repeats a lost packet after 1 s. The next greeting comes sooner than that.
+    // TCP retransmits a lost packet after 1 s. The next greeting comes sooner than that.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    // That goes to and fro three times, and a busy machine computes for a while.
+    // A TLS connection takes three round trips, and a busy machine needs a while for the computation.
     private static readonly TimeSpan PatienceWithTls = TimeSpan.FromSeconds(5);
 
-    // Two warnings of Akka.Remote each time, for the case that the process there was restarted so quickly that nobody has found its port closed.
+    // How often to retry a quarantined address, in case its process restarted so quickly that no trial found the port closed.
+    // Each retry costs two warnings from Akka.Remote.
     private static readonly TimeSpan QuarantineIsDoubtedAfter = TimeSpan.FromMinutes(2);
 
     private readonly ConcurrentDictionary<string, bool> _open = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Trial> _trials = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _quarantined = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a trial says anything of nodes that speak as this one does: with another transport, or without any, there is nothing to try.</summary>
+    /// <summary>Whether this node's transport allows a trial of a port. With another transport, or with none, there is nothing to try.</summary>
     public bool CanTry(Address self) => self.Port is not null && self.Protocol == (tls is null ? "akka.tcp" : "akka.ssl.tcp");
 
     public bool IsOpen(string address) => _open.ContainsKey(address);
 
-    /// <summary>There is a connection with that node, whoever has dialled.</summary>
+    /// <summary>Records that a connection with the node exists, whichever side dialled.</summary>
     public void Connected(string address)
     {
         lock (_trials)
@@ -45,23 +46,23 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         }
     }
 
-    /// <summary>It speaks to this node, perhaps over a connection that is older than the tracker.</summary>
+    /// <summary>Records that the node has sent a message, perhaps over a connection that is older than the tracker.</summary>
     public void Heard(string address)
     {
-        // Anybody can name any address here: those beyond the limit are tried first, each time.
+        // A sender can claim any address, so the set has a limit. Addresses beyond the limit still need a trial.
         if (IsOpen(address) || _open.Count >= WireLimits.NodesMax) return;
 
         lock (_trials)
         {
-            // What a quarantined process has said before may come to be read after it.
+            // A message that a process sent before its quarantine may be read after the quarantine began.
             if (!_quarantined.ContainsKey(address)) Open(address);
         }
     }
 
-    /// <summary>A connection with that node has ended, or did not come about.</summary>
+    /// <summary>Records that a connection with the node has ended or could not be opened.</summary>
     public void Disconnected(string address) => _open.TryRemove(address, out _);
 
-    /// <summary>Akka.Remote takes nothing to or from the process there any more. So nothing is sent until that has ended.</summary>
+    /// <summary>Records that Akka.Remote drops all messages to and from the process there. Until that process ends, this node only retries rarely.</summary>
     public void Quarantined(string address)
     {
         lock (_trials)
@@ -70,8 +71,8 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         }
     }
 
-    /// <summary>Sends it once somebody is found to listen there, in order, and else never.</summary>
-    /// <returns>Completes when that is settled.</returns>
+    /// <summary>Sends the message, in order, once the port is found open. Drops the message otherwise.</summary>
+    /// <returns>A task that completes when the message has been sent or dropped.</returns>
     public Task SendAsync(string address, Action send)
     {
         lock (_trials)
@@ -101,7 +102,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         {
             if (answer == SocketError.Success && MayBeSpokenTo(address)) Open(address);
 
-            // Whatever was quarantined there has ended.
+            // The port is closed, so any quarantined process there has ended.
             if (answer == SocketError.ConnectionRefused) _quarantined.Remove(address);
             _trials.Remove(address);
         }
@@ -122,7 +123,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         _open[address] = true;
     }
 
-    /// <returns>Success if somebody listens there, with whom a TLS handshake succeeds where it is needed; refused if that machine has nobody there.</returns>
+    /// <returns>Success if the port is open and the TLS handshake, if needed, succeeds. ConnectionRefused if nothing listens on the port.</returns>
     public async Task<SocketError> DialAsync(string address)
     {
         using var patience = new CancellationTokenSource(tls is null ? Patience : PatienceWithTls);
@@ -144,6 +145,6 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         }
     }
 
-    /// <param name="Sends">What waits for it.</param>
+    /// <param name="Sends">The sends that wait for the trial.</param>
     private sealed record Trial(List<Action> Sends, Task Settled);
 }

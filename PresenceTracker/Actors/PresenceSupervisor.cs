@@ -7,8 +7,8 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Runs the coordinator, starts the actors of a node, and restarts a crashed shard in its next epoch. A crash of anything else ends the node loudly: its
-/// state cannot be rebuilt from elsewhere.
+/// Runs the coordinator, starts the actors of a node, and restarts a crashed shard in its next epoch. A crash of any other actor stops the node with an
+/// error, because that actor's state cannot be rebuilt.
 /// </summary>
 internal sealed class PresenceSupervisor : PartActor
 {
@@ -112,7 +112,7 @@ internal sealed class PresenceSupervisor : PartActor
         }
     }
 
-    // Nothing else warns of nodes that discovery has found and that do not answer. The core does not call a node alone that expects nobody.
+    // This is the only warning about discovered nodes that do not answer. The core does not report a node as alone if the node expects no peers.
     private void LogReady(bool isAlone)
     {
         var self = Runtime.Directory.Self.Address;
@@ -159,6 +159,6 @@ internal sealed class PresenceSupervisor : PartActor
 
     private IActorRef Start(Props props, string name, string? dispatcher = null) => Context.Watch(Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(dispatcher ?? _options.Dispatcher), name));
 
-    /// <summary>The node is about to leave, and not because it was asked to.</summary>
+    /// <summary>The node is about to leave although nobody asked it to.</summary>
     public sealed record Failing(string Reason);
 }

@@ -5,17 +5,17 @@ using Akka.Remote;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Says which nodes Akka.Remote has quarantined, in an actor system whose connections are not the tracker's: it speaks to them no more until one of the two processes is
-/// restarted, and no tracker can change that.
+/// Reports the nodes that Akka.Remote has quarantined, in an actor system whose connections the tracker does not own. Akka.Remote sends nothing to such
+/// a node until one of the two processes restarts, and the tracker cannot change that.
 /// </summary>
 internal sealed class QuarantineActor : ReceiveActor, IWithTimers
 {
     public const string Name = "quarantines";
 
-    // Whom Akka.Cluster removes, and who has been restarted, is quarantined too. By then membership has said so.
+    // Akka.Remote also quarantines nodes that Akka.Cluster removed or that restarted. Membership reports those within this time.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
 
-    // Whoever restarts the other process wants to see that it has helped.
+    // An operator who restarts the other process wants to see that the restart helped.
     private static readonly TimeSpan LookAgain = TimeSpan.FromMinutes(1);
 
     private readonly NodeRuntime _runtime;
@@ -47,17 +47,17 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
         if (!Timers.IsTimerActive(settled)) Timers.StartSingleTimer(settled, settled, Settling);
     }
 
-    // Where there is no way to try, the node is taken to live.
+    // If the port cannot be tried, the node counts as alive.
     private Task<SocketError> TryPort(string address) =>
         _runtime.Ports.CanTry(((ExtendedActorSystem)Context.System).Provider.DefaultAddress) ? _runtime.Ports.DialAsync(address) : Task.FromResult(SocketError.Success);
 
-    /// <summary>Akka quarantines a dead process that was watched, too: only one that lives lists other people.</summary>
+    /// <summary>Reports only live processes, because only they can list different people. Akka also quarantines a dead process that was watched.</summary>
     private void Judge(Tried tried)
     {
         var address = tried.Quarantine.Address;
         var known = _runtime.Directory.Nodes.Select(node => node.Record.Node).FirstOrDefault(node => node.Address == address);
 
-        // With another process at that address there is a connection by now.
+        // If a new process has taken the address, a connection to it exists by now.
         if (tried.Answer != SocketError.Success || _runtime.Ports.IsOpen(address))
         {
             _runtime.Quarantines.Remove(address);
@@ -77,8 +77,8 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
 }
 
 /// <summary>
-/// The nodes that Akka.Remote has quarantined, or that have quarantined this one: by their process, for another one at the address is free of it. Such a node may be up all the same, where
-/// others reach it. Thread-safe.
+/// The nodes that Akka.Remote has quarantined, or that have quarantined this node. Each entry names a process, because a new process at the same address
+/// is not quarantined. A quarantined node may still be up if other nodes reach it. Thread-safe.
 /// </summary>
 internal sealed class Quarantines
 {
@@ -86,11 +86,11 @@ internal sealed class Quarantines
 
     public ImmutableSortedDictionary<string, ulong> Processes => Volatile.Read(ref _processes);
 
-    /// <returns>Whether that is news.</returns>
+    /// <returns>Whether the process was not listed yet.</returns>
     public bool Add(NodeId node) =>
         ImmutableInterlocked.Update(ref _processes, processes => processes.SetItem(node.Address, node.Incarnation.ProcessId));
 
-    /// <summary>Called with all that the membership decides.</summary>
+    /// <summary>Called with every membership decision.</summary>
     public void Apply(MembershipEffect effect)
     {
         switch (effect)

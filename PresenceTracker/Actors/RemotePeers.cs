@@ -3,10 +3,10 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// The actor of the same name on other nodes. Messages go to its path directly and without a sender: no selection is needed, so
-/// that Akka.Remote's untrusted mode can stay on.
+/// Sends messages to the actor of the same name on other nodes. They go directly to its path and have no sender. This needs no actor selection, so
+/// Akka.Remote's untrusted mode can stay on.
 /// </summary>
-/// <param name="missing">Where some of those that are greeted may have no tracker; null elsewhere.</param>
+/// <param name="missing">Set if some of the greeted nodes may have no tracker; otherwise null.</param>
 internal sealed class RemotePeers(ExtendedActorSystem system, NodeRuntime runtime, string actorName, MissingTrackers? missing = null)
 {
     private const string FormerParent = $"/user/{PresenceSupervisor.Name}";
@@ -34,7 +34,7 @@ internal sealed class RemotePeers(ExtendedActorSystem system, NodeRuntime runtim
     {
         if (envelope is MembershipEnvelope { Message: MembershipMessage.Hello })
         {
-            // Nobody knows yet of which release that node is. Today's nodes pass over what comes by the former path.
+            // The node's release is not known yet, so the greeting goes to both paths. Current nodes ignore the copy that goes to the former path.
             Greet(Find(address, PresenceSupervisor.Path), envelope);
             Greet(Find(address, FormerParent), envelope);
         }
@@ -50,7 +50,7 @@ internal sealed class RemotePeers(ExtendedActorSystem system, NodeRuntime runtim
         else missing.Greet(monitor, greeting);
     }
 
-    // Nothing is kept here: Akka.Remote has a cache of its own, one of bounded size for each thread.
+    // Needs no cache, because Akka.Remote has its own bounded cache for each thread.
     private IActorRef Find(string address, string parent) =>
         system.Provider.ResolveActorRef($"{_protocol}://{system.Name}@{address}{parent}/{actorName}");
 }

@@ -12,13 +12,13 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that knows who is in the cluster, and has seeds looked up for it.</summary>
+/// <summary>Runs the part that knows who is in the cluster, and looks up the seeds for it.</summary>
 internal sealed class ReplicaMonitorActor : PartActor
 {
     public const string Name = "monitor";
 
-    // A seed that is reached under two spellings at once keeps only the later of the two connections, and what was under way on the other is
-    // lost. So the spelling as written has this time to be answered before the others are tried, which is well within the first contact.
+    // A seed that is dialled under two spellings at once keeps only the later connection, and loses the messages in flight on the other. So the
+    // configured spelling gets this long to answer before the others are tried. The delay is well within the time allowed for the first contact.
     private static readonly TimeSpan SpellingsAfter = TimeSpan.FromMilliseconds(700);
 
     private readonly RemotePeers _peers;
@@ -37,7 +37,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     {
     }
 
-    /// <param name="resolve">Asks for the addresses of a seed's host name.</param>
+    /// <param name="resolve">Resolves a seed's host name to its addresses.</param>
     public ReplicaMonitorActor(NodeRuntime runtime, NodeOptions options, Func<string, Task<IPAddress[]>> resolve)
         : base(runtime, Part.Monitor)
     {
@@ -53,7 +53,7 @@ internal sealed class ReplicaMonitorActor : PartActor
 
     protected override void PreStart()
     {
-        // Akka.Remote quarantines for good a process whose address another one has used. Elsewhere it does so for other reasons too: see QuarantineActor.
+        // Akka.Remote quarantines a process for good once another has used its address. In systems that are not ours it has more reasons: see QuarantineActor.
         if (PresenceConfig.RefusesSystemMessages(Context.System.Settings.Config)) Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
 
         Context.System.EventStream.Subscribe(Self, typeof(AssociatedEvent));
@@ -76,7 +76,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         }
     }
 
-    // A crash of one of them is one of the node's own, as that of any other actor but a shard is.
+    // A crash of a child stops the node, like a crash of any other actor except a shard.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Escalate);
 
     protected override void PostStop() => Context.System.EventStream.Unsubscribe(Self);

@@ -4,7 +4,7 @@ using PresenceTracker.Reading;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs one shard, and publishes what it says for readers. A crash ends the epoch; the supervisor has the next one started.</summary>
+/// <summary>Runs one shard and publishes its changes for readers. A crash ends the epoch, and the supervisor starts the next one.</summary>
 internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part) : PartActor(runtime, Part.Shard0 + shard)
 {
     private readonly ShardView _view = runtime.Views[shard];
@@ -19,7 +19,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
             FlushWindow = settings.FlushWindow,
         };
 
-        // One part for all epochs: each actor that begins one is given the same.
+        // All epochs share one part: each restarted actor gets the same instance.
         var part = new ShardPart(identity, options, () => runtime.Views[identity.Shard].Published);
         return Props.Create(() => new ShardActor(runtime, identity.Shard, part));
     }
@@ -32,7 +32,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         part.Receive(message, this);
     }
 
-    // Does not call the base, which calls PostStop: the node goes on.
+    // Skips the base method, which would call PostStop although the node keeps running.
     protected override void PreRestart(Exception reason, object message) => part.Crashed(reason, this);
 
     protected override void PostStop()
@@ -41,7 +41,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         part.Stop(this);
     }
 
-    // The other parts stop with this one: what they were told would fill the application's log of dead letters.
+    // The other parts stop together with this one, so messages to them would fill the application's log with dead letters.
     public override void Tell(Part other, object message)
     {
         if (!_isStopping) base.Tell(other, message);
@@ -52,7 +52,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         switch (effect)
         {
             case ReplicationEffect.Publish(var turn):
-                // First the views, so that whoever hears of a change can read it.
+                // The views are updated first, so that a subscriber that hears of a change can read it.
                 var keys = _view.Publish(turn);
                 Tell(Part.Publisher, new DiffPublisher.ShardTurn(shard, turn, keys));
                 break;

@@ -6,7 +6,7 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>A write of a caller that waits for the answer. The completion travels inside the message, so that no temporary actor is needed.</summary>
+/// <summary>A write whose caller waits for the answer. The completion travels inside the message, so that no temporary actor is needed.</summary>
 internal sealed class ShardCall(WriteOperation operation) : ShardRequest([operation], mayBeRefused: true)
 {
     private readonly TaskCompletionSource<TrackResult> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -35,7 +35,8 @@ internal sealed class ShardCall(WriteOperation operation) : ShardRequest([operat
         }
     }
 
-    // The thread that has read an update from a client has nothing else to do, so it runs the shard. A caller that begins many calls at once wants all shards to work on them.
+    // The thread that has read a client's update has nothing else to do, so it runs the shard. Other calls do not lend their thread,
+    // because a caller that starts many calls at once wants all shards to work in parallel.
     private void Tell(IActorRef shard)
     {
         if (Operations is [WriteOperation.Update { Id: var id }] && Owner.ConnectionOwner.IsId(id.Owner)) LentThread.Tell(shard, this);
@@ -43,8 +44,8 @@ internal sealed class ShardCall(WriteOperation operation) : ShardRequest([operat
     }
 }
 
-/// <summary>Tells one shard, for a caller, that an owner is gone.</summary>
-/// <param name="count">Completed with how many presences it was about.</param>
+/// <summary>Tells one shard, on behalf of a caller, that an owner is gone.</summary>
+/// <param name="count">Completes with the number of presences that the owner had in the shard.</param>
 internal sealed class OwnerGoneCall(string owner, int shard, bool isConnectionLost, TaskCompletionSource<int> count) : OwnerGone(owner, shard, isConnectionLost)
 {
     public override void Done(int ended) => count.TrySetResult(ended);
@@ -55,7 +56,7 @@ internal sealed class OwnerGoneCall(string owner, int shard, bool isConnectionLo
     }
 }
 
-/// <summary>Begins, or begins anew, to send the diffs of a topic.</summary>
+/// <summary>Starts or restarts sending the diffs of a topic.</summary>
 internal sealed class SubscribeCall(Subscription subscription) : ShardRequest([])
 {
     public Subscription Subscription { get; } = subscription;
@@ -70,7 +71,7 @@ internal sealed class SubscribeCall(Subscription subscription) : ShardRequest([]
     }
 }
 
-/// <summary>Begins, or begins anew, to send the diffs of all topics of the shard.</summary>
+/// <summary>Starts or restarts sending the diffs of all topics of the shard.</summary>
 internal sealed class SubscribeAllCall(ShardSubscription subscription) : ShardRequest([])
 {
     public void Deconstruct(out ShardSubscription all) => all = subscription;
@@ -85,7 +86,7 @@ internal sealed class SubscribeAllCall(ShardSubscription subscription) : ShardRe
 
 internal static class RequestFaults
 {
-    /// <summary>What a caller is thrown; null if the node has stopped, which tells its callers itself, and why.</summary>
+    /// <summary>The exception for the caller. Null if the node has stopped, because the node then fails the calls itself, with the reason.</summary>
     public static PresenceException? ToException(this RequestFault fault) => fault switch
     {
         RequestFault.Crashed(var shard, var cause) => new ShardUnavailableException(shard, cause),

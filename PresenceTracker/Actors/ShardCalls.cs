@@ -9,7 +9,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     // A batch is one turn of a shard; larger ones would keep its other callers waiting.
     private const int BatchMax = 1_000;
 
-    /// <param name="request">With the leave grace filled in.</param>
+    /// <param name="request">Its leave grace must be filled in.</param>
     public WriteOperation TrackOf(TrackRequest request, bool orUpdate) => new WriteOperation.Track(
         new PresenceId(request.Topic, request.Key, request.Owner.Id),
         runtime.Refs.Next(),
@@ -30,34 +30,34 @@ internal sealed class ShardCalls(NodeRuntime runtime)
             return Task.FromCanceled<TrackResult>(cancellationToken);
         }
 
-        // But for the first calls of a node, the shards have started.
+        // The shards are already running for all but the first calls of a node.
         var shards = runtime.Shards;
         return shards.IsCompletedSuccessfully
             ? WriteAsync(operation, shards.Result, cancellationToken)
             : WriteStartedAsync(operation, cancellationToken);
     }
 
-    /// <summary>Tells each shard what is for its topics, in batches of one turn.</summary>
+    /// <summary>Sends each shard the operations for its topics, in batches that take one turn each.</summary>
     /// <returns>The results in the order of the operations.</returns>
     public async Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken)
     {
-        // No look at the token before the shards are told: a batch that is cancelled on its way goes to all of them all the same.
+        // The token is not checked between the sends, so a call that is cancelled midway still reaches all its shards.
         var shards = await AllAsync(cancellationToken).ConfigureAwait(false);
         return await new ManyCalls(operations, shards, BatchMax).AskAsync(runtime, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Ends what an owner has, and what calls before this one have yet to track for it.</summary>
-    /// <returns>How many presences that were.</returns>
+    /// <summary>Ends the owner's presences, including those that earlier calls have yet to track.</summary>
+    /// <returns>How many presences were ended.</returns>
     public async Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken) =>
         await TellOwnerGoneAsync(owner, isConnectionLost: false, await AllAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
 
-    /// <summary>Completes when what the connection has is held, or has ended where it has no grace.</summary>
+    /// <summary>Completes when each presence of the connection is held, or has ended if it has no leave grace.</summary>
     public async Task ConnectionLostAsync(string connectionId, CancellationToken cancellationToken)
     {
         // Before the shards have started nothing is tracked, and a call that still waits for them has not completed.
         if (runtime.Shards.IsCompleted)
         {
-            // Whoever hears that a connection has ended has a token that is cancelled, at times.
+            // A caller that reports a closed connection sometimes has a cancelled token. The shards must be told even then.
             await TellOwnerGoneAsync(new Owner.ConnectionOwner(connectionId), isConnectionLost: true, await runtime.Shards.ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         }
     }
@@ -72,7 +72,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     }
 
     /// <summary>
-    /// Through each shard, of its own presences: a cancelled call is no longer waited for, and yet its request may be in a shard's mailbox.
+    /// Sends the notice through each shard's mailbox, behind earlier writes. Nobody waits for a cancelled call, but its request may still be queued there.
     /// </summary>
     /// <returns>How many presences the owner had.</returns>
     private async Task<int> TellOwnerGoneAsync(Owner owner, bool isConnectionLost, IReadOnlyList<IActorRef> shards, CancellationToken cancellationToken)
@@ -92,7 +92,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     private async Task<TrackResult> WriteStartedAsync(WriteOperation operation, CancellationToken cancellationToken) =>
         await WriteAsync(operation, await AllAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
 
-    // Each write of each caller comes through here: it waits for the answer itself, and not for a method that waits for it.
+    // Every single write passes through here. The method is not async, so the caller awaits the answer directly.
     private Task<TrackResult> WriteAsync(WriteOperation operation, IReadOnlyList<IActorRef> shards, CancellationToken cancellationToken) =>
         new ShardCall(operation).AskAsync(ShardOf(operation.Id.Topic, shards), runtime, cancellationToken);
 }

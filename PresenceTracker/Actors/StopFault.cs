@@ -1,6 +1,6 @@
 namespace PresenceTracker.Actors;
 
-/// <summary>What callers are thrown once the node has stopped.</summary>
+/// <summary>Creates the exceptions that callers get once the node has stopped.</summary>
 internal static class StopFault
 {
     public static Func<TrackerStoppedException> Of(StopCause cause) => cause switch

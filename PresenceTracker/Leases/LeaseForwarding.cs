@@ -6,7 +6,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Leases;
 
-/// <summary>Runs the steps of callers' requests about presences that other nodes may hold. Thread-safe. Costs a look into the topic's view for each lease.</summary>
+/// <summary>Runs the steps of requests about presences that other nodes may hold. Each lease costs a lookup in the topic's view. Thread-safe.</summary>
 internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
 {
     private readonly WriteSteps _steps = new(runtime.StartedAs.Address, topic => runtime.ViewOf(topic).Topic(topic));
@@ -22,14 +22,14 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
         return Array.ConvertAll(results, result => result!.Value);
     }
 
-    /// <summary>Has presences ended, or told of anew, by the nodes that hold them, whoever owns them.</summary>
+    /// <summary>Asks the nodes that hold the presences to end or refresh them, regardless of their owners.</summary>
     public async Task<HoldersResult> OrderAsync(HolderAction action, IEnumerable<Presence> presences, string text, CancellationToken cancellationToken)
     {
         var all = presences.ToList();
         var results = new TrackResult?[all.Count];
         await RunAsync(_steps.Order(new HolderCall(action, [], text), all, results), cancellationToken).ConfigureAwait(false);
 
-        // What is not there any more was ended by somebody else.
+        // A presence that is no longer tracked does not count, because somebody else ended it.
         return new HoldersResult(
             results.Count(result => result is { Status: not TrackStatus.NotTracked }),
             [.. all.Where((_, index) => results[index] is null).Select(presence => presence.Node).DistinctBy(node => node.Address)]);
@@ -44,7 +44,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
         IsTemporary = true,
     };
 
-    // Not in the caller's context: an actor that has called may stop, and the steps go on.
+    // Does not resume in the caller's context, because the steps must go on even if the calling actor stops.
     private async Task RunAsync(IEnumerable<WriteStep> steps, CancellationToken cancellationToken)
     {
         foreach (var step in steps)
