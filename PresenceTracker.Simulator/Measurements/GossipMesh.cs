@@ -1,12 +1,12 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>
-/// Nodes of a gossip core and one shard each, all of which hold each other as up, over a simple network: what is needed to measure how many rounds a change takes to a
-/// thousand nodes. Whole ones, as <see cref="MeasuredGossip"/> has, take 4 GB and some minutes more for that.
+/// Minimal nodes on a simple network, for measuring how many rounds a change needs to reach a thousand nodes. Each node has a gossip core and one shard,
+/// and sees all others as up. Whole nodes, as in <see cref="MeasuredGossip"/>, need 4 GB and several more minutes for that.
 /// </summary>
 internal sealed class GossipMesh
 {
-    // Any moment of our days.
+    // An arbitrary recent time, in Unix seconds.
     private const ulong FirstCounter = 1_700_000_000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
@@ -16,7 +16,7 @@ internal sealed class GossipMesh
     private readonly List<GossipMeshNode> _nodes = [];
     private bool _isMuted;
 
-    /// <param name="delay">What each message takes.</param>
+    /// <param name="delay">The latency of each message.</param>
     public GossipMesh(ulong seed, int nodes, TimeSpan delay, GossipOptions gossip)
     {
         _prng = new Prng(seed);
@@ -34,22 +34,22 @@ internal sealed class GossipMesh
 
     public IReadOnlyList<GossipMeshNode> Nodes => _nodes;
 
-    /// <summary>The part of all messages that is lost.</summary>
+    /// <summary>The fraction of messages that are lost.</summary>
     public double Loss { get; set; }
 
-    /// <summary>The part of all digest exchanges of which nothing comes: the message that would open it is lost.</summary>
+    /// <summary>The fraction of digest exchanges that fail because their opening message is lost.</summary>
     public double ContactLoss { get; set; }
 
-    /// <summary>A node shows more of a replica.</summary>
+    /// <summary>Called when a node publishes a newer context of a replica.</summary>
     public Action<ReplicaId> ContextShown { get; set; } = _ => { };
 
     /// <summary>
-    /// All nodes start and meet. Those that write nothing are peers like the others; that the shards do not hold their empty replicas saves
-    /// memory and changes no message, for a context of zero is in no digest.
+    /// Starts all nodes and introduces them to each other. Nodes that write nothing are peers like the others, but the shards do not hold their empty
+    /// replicas. That saves memory and changes no message, because no digest contains a context of zero.
     /// </summary>
     public void Start(int writers)
     {
-        // Each says hello to each, which is over before anything is measured.
+        // Drops the greetings between all pairs of nodes. They would be over before the measurement begins.
         _isMuted = true;
         _nodes.ForEach(node => node.Start());
 
@@ -64,8 +64,8 @@ internal sealed class GossipMesh
         _isMuted = false;
     }
 
-    /// <summary>Somebody is tracked at that node.</summary>
-    /// <returns>How long it took until all nodes showed that.</returns>
+    /// <summary>Tracks a new presence at that node.</summary>
+    /// <returns>How long it took until all nodes showed the presence.</returns>
     public TimeSpan Spread(GossipMeshNode origin)
     {
         var unaware = _nodes.Count;
@@ -89,7 +89,7 @@ internal sealed class GossipMesh
             return;
         }
 
-        // Each link keeps its order, for all messages take as long.
+        // Each link keeps its order, because all messages have the same delay.
         Events.After(_delay, () => _nodes[SimulatedCluster.SlotOf(to.Address)].Receive(from.Id, message));
     }
 

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>A node of a <see cref="GossipMesh"/>: the parts that spread changes, which hear from each other in no time.</summary>
+/// <summary>A node of a <see cref="GossipMesh"/>. It has only the parts that spread changes, and they exchange messages without delay.</summary>
 internal sealed class GossipMeshNode : VirtualPart
 {
     private static readonly Meta Meta = Meta.TryParse("""{"name":"somebody","status":"online"}""", out _)!;
@@ -22,7 +22,7 @@ internal sealed class GossipMeshNode : VirtualPart
 
     public NodeId Id { get; }
 
-    /// <summary>With nobody to wait for it is synced at once, as it is in a cluster that has run for a while.</summary>
+    /// <summary>Starts the node with no seeds to wait for, so it is synced at once, like a node in a cluster that has run for a while.</summary>
     public void Start()
     {
         Handle(new GossipInput.SeedsPending(0));
@@ -40,12 +40,12 @@ internal sealed class GossipMeshNode : VirtualPart
         }
     }
 
-    /// <summary>Exchanges digests with these from now on.</summary>
+    /// <summary>Exchanges digests with these neighbours from now on.</summary>
     public void Link(ImmutableArray<NodeId> neighbors) => Handle(new GossipInput.NeighborsChanged(neighbors));
 
     public void Receive(NodeId from, GossipMessage message) => Handle(new GossipInput.MessageReceived(from, message));
 
-    /// <summary>A caller tracks somebody new.</summary>
+    /// <summary>Tracks a new presence, as a caller would.</summary>
     public void Track()
     {
         var number = ++_lastWrite;
@@ -53,7 +53,7 @@ internal sealed class GossipMeshNode : VirtualPart
             [new WriteOperation.Track(new PresenceId("room:1", $"user{number}", $"connection:{number}"), $"{number}", Meta, TimeSpan.Zero, OrUpdate: false)]));
     }
 
-    // The others have nothing to do with what is measured here.
+    // The other parts do not affect this measurement.
     public override void Tell(Part part, object message)
     {
         if (part is Part.Shard0 or Part.Heartbeat) Deliver((part, message));

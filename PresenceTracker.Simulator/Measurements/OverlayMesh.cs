@@ -1,18 +1,18 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>
-/// Overlay cores, with or without broadcast cores on them, over a simple network that keeps the order of each link: what is needed to measure
-/// them at sizes for which whole nodes would be too slow. A message to a dead node comes back as a connection that was refused. The part of a node that runs
-/// these cores knows every member: ten thousand lists of ten thousand do not fit into memory.
+/// Overlay cores, with or without broadcast cores, on a simple network that keeps each link in order. It measures them at sizes for which whole nodes
+/// would be too slow. A message to a dead node comes back as a refused connection. The mesh omits the part that normally runs these cores, because that
+/// part lists every member, and ten thousand lists of ten thousand members do not fit into memory.
 /// </summary>
 internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastOptions? broadcast)
 {
-    // Any moment of our days.
+    // An arbitrary recent time, in Unix seconds.
     private const ulong FirstCounter = 1_700_000_000;
 
     private const int ContactDraws = 100;
 
-    // A join, its walks, and what those that made room do about it.
+    // Enough message delays for a join, its random walks, and the reactions of the nodes that dropped a neighbour to make room.
     private const int JoinDelays = 20;
 
     private readonly LookupTable<(int From, int To), long> _lastArrival = new();
@@ -25,37 +25,37 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
 
     public Prng Prng { get; } = new(seed);
 
-    /// <summary>The last life at each slot.</summary>
+    /// <summary>The latest life at each slot.</summary>
     public IReadOnlyList<OverlayMeshNode> Nodes => _nodes;
 
     public IEnumerable<OverlayMeshNode> Living => _nodes.Where(node => node.IsAlive);
 
-    /// <summary>What each message takes on its way.</summary>
+    /// <summary>The latency of each message.</summary>
     public TimeSpan Delay { get; init; } = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>By which part of itself a delay is longer or shorter at most.</summary>
+    /// <summary>The largest fraction by which a delay may be longer or shorter.</summary>
     public double Jitter { get; init; }
 
-    /// <summary>The part of all messages that is lost.</summary>
+    /// <summary>The fraction of messages that are lost.</summary>
     public double Loss { get; set; }
 
-    /// <summary>Whether the connection to a dead node is refused; otherwise nothing at all is heard of it.</summary>
+    /// <summary>Whether a dead node refuses connections; otherwise it is just silent.</summary>
     public bool AreDeadRefusing { get; set; } = true;
 
     /// <summary>Whether timers that begin a cycle are held back.</summary>
     public bool HoldsCycles { get; set; }
 
-    /// <summary>A node sends a message of a broadcast.</summary>
+    /// <summary>Called when a node sends a message of the broadcast protocol.</summary>
     public Action<NodeId, BroadcastMessage> Sent { get; set; } = (_, _) => { };
 
-    /// <summary>A node's core asks for that.</summary>
+    /// <summary>Called for each effect of a node's overlay core.</summary>
     public Action<OverlayMeshNode, OverlayEffect> Asked { get; set; } = (_, _) => { };
 
-    /// <summary>A broadcast has come to a node.</summary>
+    /// <summary>Called when a node delivers a broadcast.</summary>
     public Action<OverlayMeshNode, BroadcastEffect.Deliver> Delivered { get; set; } = (_, _) => { };
 
     /// <summary>
-    /// That many nodes join one after the other, without cycles, and then there are that many cycles, as in the experiments of the papers.
+    /// Joins the nodes one after the other without cycles, and then runs the cycles, as in the experiments of the papers.
     /// </summary>
     public void Grow(int nodes, int cycles)
     {
@@ -73,7 +73,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
 
     public void PassCycles(int cycles) => Pass(overlay.ShufflePeriod * cycles);
 
-    /// <summary>A node starts at a new slot.</summary>
+    /// <summary>Starts a node at a new slot.</summary>
     public OverlayMeshNode Start()
     {
         var node = Create(_nodes.Count);
@@ -82,7 +82,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         return node;
     }
 
-    /// <summary>The process at that slot is killed, if it lives, and another begins.</summary>
+    /// <summary>Kills the process at that slot, if it is alive, and starts a new one.</summary>
     public OverlayMeshNode Restart(int slot)
     {
         _nodes[slot].IsAlive = false;
@@ -91,7 +91,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         return _nodes[slot];
     }
 
-    /// <summary>Without jitter everything happens at a multiple of the delay, so that what arrives at one moment is one event.</summary>
+    /// <summary>Schedules the action. Without jitter the span is rounded up to a multiple of the delay, so that arrivals can share one event.</summary>
     public void After(TimeSpan span, Action action)
     {
         var ticks = Jitter > 0 ? span.Ticks : (span.Ticks + Delay.Ticks - 1) / Delay.Ticks * Delay.Ticks;
@@ -115,10 +115,10 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         Carry(from, to, () => Find(to)?.Give(new BroadcastInput.MessageReceived(from.Id, message)));
     }
 
-    /// <summary>The node knows too few: it is told of a random other one, alive or not, as by a membership that has not noticed yet who died.</summary>
+    /// <summary>Gives a node that lacks peers a random contact. The contact may be dead, as when membership has not yet noticed a failure.</summary>
     public void GiveContact(OverlayMeshNode node)
     {
-        // A few draws are quicker than a list of all, and find nobody only where next to all are neighbours.
+        // A few draws are faster than listing all candidates. They fail only if nearly all nodes are neighbours already.
         for (var draw = 0; draw < ContactDraws; draw++)
         {
             var contact = Prng.Pick(_nodes);
@@ -136,7 +136,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
 
         if (Jitter > 0)
         {
-            // Otherwise each link keeps its order by itself.
+            // Jitter could reorder the messages of a link, so no message may arrive before the previous one.
             var link = (from.Slot, SimulatedCluster.SlotOf(to.Address));
             var last = _lastArrival.TryGet(link, out var known) ? known : 0;
             var ticks = Math.Max(last, (Events.Now + (Delay * Prng.Between(1 - Jitter, 1 + Jitter))).Ticks);

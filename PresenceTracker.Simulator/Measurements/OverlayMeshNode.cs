@@ -42,7 +42,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
         return new BroadcastId(Id, ++_published);
     }
 
-    /// <summary>The timers of cycles that were due while <see cref="OverlayMesh.HoldsCycles"/> run out, each within that time.</summary>
+    /// <summary>Fires the cycle timers that <see cref="OverlayMesh.HoldsCycles"/> held back, each at a random moment within that time.</summary>
     public void Release(TimeSpan within)
     {
         foreach (var timer in _held)

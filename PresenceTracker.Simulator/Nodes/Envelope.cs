@@ -1,15 +1,15 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>A message between the same parts of two nodes, under way.</summary>
+/// <summary>A message in flight from a part of one node to the same part of another node.</summary>
 internal abstract record Envelope(SimulatedNode From, Part To)
 {
-    /// <summary>What the receiver decodes: equal, but no object of the sender is in it.</summary>
+    /// <summary>Returns the message as the receiver would decode it: equal, but with copies of the sender's presences.</summary>
     public virtual Envelope Copy() => this;
 }
 
 internal sealed record MembershipEnvelope(SimulatedNode From, MembershipMessage Message) : Envelope(From, Part.Monitor);
 
-/// <param name="Sender">As whom the sender spoke; it may have raised its counter since. So with the others.</param>
+/// <param name="Sender">The sender's identity when it sent the message; it may have raised its counter since. The same holds for the envelopes below.</param>
 internal sealed record LeaseEnvelope(SimulatedNode From, NodeId Sender, LeaseMessage Message) : Envelope(From, Part.Leases);
 
 internal sealed record DeliveryEnvelope(SimulatedNode From, NodeId Sender, DeliveryMessage Message) : Envelope(From, Part.Delivery);

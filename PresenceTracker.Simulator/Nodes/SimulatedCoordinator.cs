@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>Runs the coordinator, and starts and stops what it says.</summary>
+/// <summary>Runs the coordinator, and starts and stops parts as the coordinator decides.</summary>
 internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(node, Part.Coordinator)
 {
     private readonly CoordinatorPart _part = new(node.Directory, node.Options.Shards);
@@ -9,7 +9,7 @@ internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(n
 
     public override void Tell(Part part, object message)
     {
-        // Without topics nobody sends messages, and to greet all nodes for them would only cost time.
+        // Without topics nobody sends messages, so the delivery part would only waste time by greeting all nodes.
         if (part != Part.Delivery || Node.Options.Topics > 0) base.Tell(part, message);
     }
 

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace PresenceTracker.Simulator.Nodes;
 
 /// <summary>
-/// Runs the part that delivers callers' messages. Each message carries its number among those of its sender. Whoever gets it has handled it at once, but for some seconds now and
-/// then, in which it handles little or nothing.
+/// Runs the part that delivers callers' messages. Each message carries its sender's sequence number. The reader usually handles a message at once,
+/// but now and then it handles little or nothing for some seconds.
 /// </summary>
 internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node, Part.Delivery)
 {
@@ -12,7 +12,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     private const double SlowShare = 0.05;
     private const int SlowBytesMax = 500;
 
-    // Any number.
+    // An arbitrary number.
     private const ulong ReaderSalt = 0x726561646572;
 
     private static readonly TimeSpan SlowForMax = TimeSpan.FromSeconds(10);
@@ -27,19 +27,19 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     private int _handledBytes;
     private int _unreadBytes;
 
-    // How much is handled in a step; null while everything is at once.
+    // How many bytes the reader handles in a step; null while it handles everything at once.
     private int? _slowBytes;
 
     /// <summary>The number of the last message that callers of this node have sent.</summary>
     public int LastSent { get; private set; }
 
-    /// <summary>Whether it has members of the group, and gets whatever is sent to it.</summary>
+    /// <summary>Whether this node has members of the group, and so receives every message to the group.</summary>
     public bool IsIn(ulong group) => _groups.Contains(group);
 
     /// <summary>The number of the last message that has come from that node.</summary>
     public int LastFrom(SimulatedNode sender) => _heard.GetValueOrDefault(sender.ProcessId);
 
-    /// <summary>A caller becomes the only member of the group on this node, or is no member any more.</summary>
+    /// <summary>Toggles the membership: a caller joins the group as its only member on this node, or leaves it.</summary>
     public void Change(ulong group)
     {
         if (_joining.ContainsValue(group)) return;
@@ -61,7 +61,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
         Tell(Name, new DeliveryInput.Send(++_lastRequest, content, To: null, [group]));
     }
 
-    /// <summary>Sometimes who reads here takes little or nothing from now on, for some seconds.</summary>
+    /// <summary>With a small probability, makes this node's reader take little or nothing for the next few seconds.</summary>
     public void MaySlowDown()
     {
         if (_slowBytes is not null || !_prng.Chance(SlowShare)) return;
@@ -86,7 +86,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
                 else _unreadBytes += content.Length;
                 break;
             case DeliveryEffect.PassOver:
-                // One that takes something is waited for.
+                // Skips only a reader that takes nothing. The node waits for a slow reader.
                 if (_slowBytes == 0) Read(_unreadBytes);
                 Node.Cluster.Marks.Add(_slowBytes == 0 ? "reader passed over" : "slow reader waited for");
                 break;

@@ -5,14 +5,14 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
 {
     private readonly WriteSteps _steps = new(node.Address, topic => node.ShardOf(topic).View.Topic(topic));
 
-    /// <param name="completed">Told of the results, or of null if a shard has failed; never if the node dies.</param>
+    /// <param name="completed">Called with the results, or with null if a shard has failed. Never called if the node dies.</param>
     public void Write(ImmutableArray<WriteOperation> operations, Action<IReadOnlyList<TrackResult>?> completed) => node.Call(() =>
     {
         var results = new TrackResult?[operations.Length];
         Run(_steps.Write(operations, results).GetEnumerator(), isDone => completed(isDone ? Array.ConvertAll(results, result => result!.Value) : null));
     });
 
-    /// <summary>Has the holders act on all that the owner has, as readers of this node see it.</summary>
+    /// <summary>Asks the holders to act on all presences of the owner that readers of this node see.</summary>
     public void Order(HolderAction action, string owner) => node.Call(() =>
     {
         var listed = node.Shards.SelectMany(shard => shard.View.Topics).SelectMany(topic => topic).Where(presence => presence.Owner == owner).ToList();
@@ -59,7 +59,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
         }
     }
 
-    /// <param name="completed">Told on the thread of the caller, as those of the other requests are.</param>
+    /// <param name="completed">Called on the caller's thread, like the callbacks of the other requests.</param>
     private sealed class Forwarded(SimulatedNode node, WriteStep.AtHolders step, Action completed) : ForwardedStep(step)
     {
         public override void Complete() => node.Call(completed);

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Simulator.Nodes;
 
 /// <summary>
-/// One life of a process: the parts that the actors run, which speak to each other by mailbox only. Each handles what came in its order, after a
-/// random delay.
+/// One life of a process. It holds the parts that actors run in production, which communicate only through mailboxes. Each part handles its messages
+/// in order, after a random delay.
 /// </summary>
 internal sealed class SimulatedNode
 {
@@ -41,7 +41,7 @@ internal sealed class SimulatedNode
 
     public SwarmOptions Options => Cluster.Options;
 
-    /// <summary>Which address it is at.</summary>
+    /// <summary>The index of the node's address.</summary>
     public int Slot { get; }
 
     /// <summary>Slot and life, for traces.</summary>
@@ -51,7 +51,7 @@ internal sealed class SimulatedNode
 
     public string Address => StartedAs.Address;
 
-    /// <summary>Tells the process from every other, whatever counter it has.</summary>
+    /// <summary>Identifies the process uniquely, regardless of its counter.</summary>
     public ulong ProcessId => StartedAs.Incarnation.ProcessId;
 
     public NodeDirectory Directory { get; }
@@ -80,18 +80,18 @@ internal sealed class SimulatedNode
 
     public bool IsPaused { get; private set; }
 
-    /// <summary>What it said when it had caught up; null before.</summary>
+    /// <summary>The effect with which the node reported that it had caught up; null until then.</summary>
     public GossipEffect.BecameSynced? Synced { get; set; }
 
     public bool IsReady => Synced is not null;
 
-    /// <summary>How much longer than usual everything takes at most.</summary>
+    /// <summary>The maximum extra delay of everything that the node does.</summary>
     public TimeSpan Slowness { get; set; }
 
-    /// <summary>Messages to other nodes that have not been handled or lost.</summary>
+    /// <summary>How many of this node's messages to other nodes are in flight: neither handled nor lost yet.</summary>
     public int UnderWay { get; private set; }
 
-    /// <summary>Those of them that are calls of leases, or answers.</summary>
+    /// <summary>How many of the messages in flight are lease requests or their answers.</summary>
     public int LeaseMessagesUnderWay { get; private set; }
 
     public void Start() => Monitor.Start();
@@ -111,19 +111,19 @@ internal sealed class SimulatedNode
         Cluster.Workload.ShardsStarted(this);
     }
 
-    /// <summary>The threads that call the tracker do that soon, each thing behind those before.</summary>
+    /// <summary>Runs the action soon, as a caller's thread would. Actions run in the order of these calls.</summary>
     public void Call(Action action) => Deliver(action, ref _lastCall);
 
-    /// <summary>Puts a message into a mailbox of this node. Of one process, mailboxes keep the order in which they were filled, by whomever.</summary>
+    /// <summary>Puts a message into a mailbox of this node. Within a process, a mailbox keeps its messages in order, even across senders.</summary>
     public void Tell(Part to, object message) => Deliver(() => Deliver(to, message), ref _lastArrival[(int)to]);
 
-    /// <summary>One more copy of a message of this node is under way.</summary>
+    /// <summary>Counts one more copy of a message from this node as in flight.</summary>
     public void Sent(Envelope envelope) => CountUnderWay(envelope, 1);
 
-    /// <summary>It has arrived, or is lost.</summary>
+    /// <summary>Counts a copy of the message as arrived or lost.</summary>
     public void Settled(Envelope envelope) => CountUnderWay(envelope, -1);
 
-    /// <summary>A message of another node has come. A slow node gets to it later, but in the same order.</summary>
+    /// <summary>Receives a message from another node. A slow node handles its messages later, but in the same order.</summary>
     public void Take(Envelope envelope)
     {
         var now = Cluster.Events.Now;
@@ -146,10 +146,10 @@ internal sealed class SimulatedNode
         });
     }
 
-    /// <summary>Gives the message to the part after that time of this node's clock.</summary>
+    /// <summary>Delivers the message to the part after the delay, measured on this node's clock.</summary>
     public void Schedule(Part part, TimeSpan after, object message) => Schedule(Clock.RealTime(after) + Cluster.Lateness(this), () => Deliver(part, message));
 
-    /// <summary>Does that after some time, if the process lives, and once it goes on if it stands still.</summary>
+    /// <summary>Runs the action after the delay if the process is still alive. A paused process runs it when it resumes.</summary>
     public void Schedule(TimeSpan after, Action action) => Cluster.Events.After(after, () => Do(action));
 
     public void Pause() => IsPaused = true;
@@ -185,20 +185,20 @@ internal sealed class SimulatedNode
         IsAlive = false;
         while (TryTakeStalled(out _))
         {
-            // It is lost with the process.
+            // The queued work is lost with the process.
         }
 
         Cluster.Ended(this, reason);
     }
 
-    /// <summary>Once the identity is final.</summary>
+    /// <summary>Returns the topic's shard. Call it only once the identity is final.</summary>
     public SimulatedShard ShardOf(string topic) => Shards[StableHash.ShardOf(topic, Options.Shards)];
 
     public string NextRef() => $"{Name}-{++_lastRef}";
 
     /// <summary>Tells every shard that the owner is gone.</summary>
-    /// <param name="isConnectionLost">Whether its presences are held for their grace; otherwise somebody ends them.</param>
-    /// <param name="completed">Told whether all shards have done it.</param>
+    /// <param name="isConnectionLost">Whether the owner's presences are held for their leave grace; otherwise they end at once.</param>
+    /// <param name="completed">Called with whether all shards succeeded.</param>
     public void OwnerGone(SimulatedOwner owner, bool isConnectionLost, Action<bool> completed)
     {
         var (waiting, isDone) = (Shards.Count, true);
@@ -222,7 +222,7 @@ internal sealed class SimulatedNode
         },
         envelope);
 
-    /// <param name="envelope">What came from another node; null if nothing did.</param>
+    /// <param name="envelope">The message from another node that the action handles; null for a local action.</param>
     private void Do(Action action, Envelope? envelope = null)
     {
         if (!IsAlive)
@@ -256,7 +256,7 @@ internal sealed class SimulatedNode
         if (envelope is LeaseEnvelope) LeaseMessagesUnderWay += by;
     }
 
-    // What comes for a part that does not exist yet is lost, as a dead letter is.
+    // A message for a part that does not exist yet is lost, like a dead letter.
     private void Deliver(Part to, object message) => _parts[(int)to]?.Deliver(message);
 
     private void Add(IEnumerable<SimulatedPart> parts)
@@ -267,7 +267,7 @@ internal sealed class SimulatedNode
         }
     }
 
-    /// <param name="last">When what came before it arrives.</param>
+    /// <param name="last">The arrival time of the previous action in the same queue.</param>
     private void Deliver(Action action, ref MonotonicTime last)
     {
         var arrival = Cluster.Events.Now + Cluster.LocalDelay(this);

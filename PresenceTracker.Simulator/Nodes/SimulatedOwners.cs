@@ -24,16 +24,16 @@ internal sealed class SimulatedOwners(SimulatedNode node) : SimulatedPart(node, 
 
     protected override void Receive(object message)
     {
-        // Who is not watched any more is not told of either.
+        // The part does not hear about an actor that it no longer watches.
         if (message is not OwnerMessage.ActorStopped(var owner) || _watched.Remove(owner)) _part.Receive(message, this);
     }
 }
 
-/// <summary>What presences of a node hang on.</summary>
-/// <param name="Lease">For how long a lease is renewed each time.</param>
+/// <summary>An owner of presences on a simulated node.</summary>
+/// <param name="Lease">The duration of each renewal of a lease.</param>
 internal sealed record SimulatedOwner(OwnerKind Kind, string Id, TimeSpan Lease);
 
-/// <summary>What a presence can hang on.</summary>
+/// <summary>The kinds of owner that a presence can have.</summary>
 internal enum OwnerKind
 {
     Actor,

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>What somebody of a simulated node asks of a shard.</summary>
-/// <param name="completed">Told of the results, or of null if it failed.</param>
+/// <summary>A request from a caller on a simulated node to a shard.</summary>
+/// <param name="completed">Called with the results, or with null if the request failed.</param>
 internal sealed class SimulatedRequest(SimulatedNode node, ImmutableArray<WriteOperation> operations, Action<ImmutableArray<WriteResult>?> completed)
     : ShardRequest(operations, mayBeRefused: true)
 {
@@ -25,7 +25,7 @@ internal sealed class SimulatedRequest(SimulatedNode node, ImmutableArray<WriteO
 }
 
 /// <summary>Tells one shard that an owner is gone.</summary>
-/// <param name="completed">Told whether the shard has done what follows from it.</param>
+/// <param name="completed">Called with whether the shard has ended or held the owner's presences.</param>
 internal sealed class SimulatedOwnerGone(SimulatedNode node, string owner, int shard, bool isConnectionLost, Action<bool> completed)
     : OwnerGone(owner, shard, isConnectionLost)
 {
@@ -43,7 +43,7 @@ internal sealed class SimulatedOwnerGone(SimulatedNode node, string owner, int s
         Answer(isDone: false);
     }
 
-    // An owner without presences is answered for at once, and again when the notice is back.
+    // A notice can be answered several times, because each of its batches can fail. Only the first answer counts.
     private void Answer(bool isDone)
     {
         if (!_isAnswered) node.Call(() => completed(isDone));
@@ -51,7 +51,7 @@ internal sealed class SimulatedOwnerGone(SimulatedNode node, string owner, int s
     }
 }
 
-/// <summary>Begins to send the diffs of a topic.</summary>
+/// <summary>Starts sending the diffs of a topic.</summary>
 internal sealed class SubscribeRequest(SimulatedNode node, Subscriber subscriber) : ShardRequest([])
 {
     public Subscriber Subscriber { get; } = subscriber;

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>Runs one shard, keeps what it publishes for readers, and has it crash.</summary>
+/// <summary>Runs one shard, keeps what it publishes for readers, and injects its crashes.</summary>
 internal sealed class SimulatedShard : SimulatedPart
 {
-    // The third crash within ten seconds would leave the shard down for good, which is another story.
+    // A third crash within ten seconds would leave the shard down for good, which this simulation does not cover.
     private static readonly TimeSpan CrashGap = TimeSpan.FromSeconds(5.5);
 
     private readonly int _shard;
@@ -25,10 +25,10 @@ internal sealed class SimulatedShard : SimulatedPart
 
     public PublishedView View { get; } = new();
 
-    /// <summary>Whether a request may be told that the shard has crashed.</summary>
+    /// <summary>Whether the shard has ever crashed. Only then may a request fail with a crash.</summary>
     public bool HasCrashed => _crashedAt is not null;
 
-    // Read before anything is done with a message.
+    // The part reads the time before it handles a message, so a crash here comes before any work.
     public override MonotonicTime Now => CrashesAt(CrashPoint.Message, base.Now);
 
     public void Start() => _part.Start(this);
@@ -39,7 +39,7 @@ internal sealed class SimulatedShard : SimulatedPart
         _part.Stop(this);
     }
 
-    /// <summary>The shard crashes soon: before it does anything with a message, at one of several requests, or behind a turn of which nobody has heard yet.</summary>
+    /// <summary>Makes the shard crash soon: before it handles a message, at one of several requests, or after a turn but before that turn's effects.</summary>
     /// <returns>False if the shard has crashed a moment ago, or is about to.</returns>
     public bool TryCrash(Prng prng)
     {
@@ -50,7 +50,7 @@ internal sealed class SimulatedShard : SimulatedPart
         return true;
     }
 
-    /// <summary>Begins the next epoch soon; before whatever waits in the mailbox, as actors are restarted.</summary>
+    /// <summary>Begins the next epoch soon, ahead of the messages in the mailbox, as the restart of an actor does.</summary>
     public void Restart(Exception cause) => Node.Schedule(Node.Cluster.LocalDelay(Node), () => BeginNextEpoch(cause));
 
     public override void Tell(Part part, object message)
@@ -115,7 +115,7 @@ internal sealed class SimulatedShard : SimulatedPart
 
     private void BeginNextEpoch(Exception cause)
     {
-        // The request at which it is to crash waits for the next epoch.
+        // A planned crash at a request stays planned, because that request waits for the next epoch.
         if (_mustCrash != CrashPoint.Request) _mustCrash = null;
         _part.Crashed(cause, this);
         _part.Start(this);
@@ -145,7 +145,7 @@ internal sealed class SimulatedShard : SimulatedPart
         }
     }
 
-    /// <summary>What does not come back to a new epoch has ended: its owner had gone.</summary>
+    /// <summary>A presence that is not replayed to the new epoch has ended, because its owner is gone.</summary>
     private void Note(ReplicationInput.Replayed replayed)
     {
         var truth = Node.Cluster.Truth;
@@ -165,7 +165,7 @@ internal sealed class SimulatedShard : SimulatedPart
         _replayed.Clear();
     }
 
-    // Before anything is carried out: what the turn shows to readers is measured by it.
+    // Updates the ground truth before the effects are carried out, because the checkers compare what the turn publishes with it.
     private void NoteTurn(IReadOnlyList<ReplicationEffect> effects)
     {
         effects = CrashesAt(CrashPoint.Turn, effects);
@@ -202,7 +202,7 @@ internal sealed class SimulatedShard : SimulatedPart
 
     private void Publish(Turn turn)
     {
-        // After a crash the first turn that is published exchanges what the epoch before had published for what is.
+        // After a crash, the first published turn replaces the previous epoch's view with the current state.
         var isRelease = !_hasReleased;
         _hasReleased = true;
         foreach (var change in turn.Diffs.SelectMany(diff => diff.Events))
@@ -227,7 +227,7 @@ internal sealed class SimulatedShard : SimulatedPart
         Turn,
     }
 
-    /// <summary>The core fails at it, and not at those that it carries out in the same turn.</summary>
+    /// <summary>A request that crashes the core. The other requests of the same turn are valid.</summary>
     private sealed class UnreadableRequest() : ShardRequest([null!]);
 
     private sealed class PlantedCrashException() : Exception("the simulator has the shard crash");

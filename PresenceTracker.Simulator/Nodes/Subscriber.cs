@@ -1,11 +1,11 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>A reader that has nothing but the snapshot it began with and the diffs since: it folds the events, and never looks at the list.</summary>
+/// <summary>A reader that knows only its first snapshot and the diffs since. It folds the events and never reads the list.</summary>
 internal sealed class Subscriber(string topic)
 {
     private readonly PresenceFold<Presence> _fold = new();
 
-    // The same presences. The list mostly has the very same objects, and is compared after each diff.
+    // The same presences, by reference. This speeds up the comparison with the list after each diff, because the list mostly holds the same objects.
     private readonly LookupSet<Presence> _folded = new(ReferenceEqualityComparer.Instance);
 
     public string Topic { get; } = topic;
@@ -17,10 +17,13 @@ internal sealed class Subscriber(string topic)
 
     public int FoldedCount => _fold.Count;
 
-    /// <summary>What the reader believes, by ref.</summary>
+    /// <summary>The presences that the reader believes to be present, by ref.</summary>
     public IEnumerable<Presence> Folded => _fold.Present.Select(entry => entry.Value);
 
-    /// <summary>Whether the reader believes just that. Another object may read the same after a crash of the shard: a new epoch changes its dot without an event.</summary>
+    /// <summary>
+    /// Whether the reader holds this presence or an equal one. After a crash of the shard the object may differ,
+    /// because a new epoch changes the dot without an event.
+    /// </summary>
     public bool Reads(Presence presence) =>
         _folded.TryGet(presence, out _)
         || (_fold.TryGet(presence.Ref, out var folded) && folded.Id == presence.Id && folded.Meta.Utf8.Span.SequenceEqual(presence.Meta.Utf8.Span));
@@ -48,7 +51,7 @@ internal sealed class Subscriber(string topic)
     {
         if (change.Kind != PresenceEventKind.Joined)
         {
-            // After a crash of the shard another object may be the one that leaves.
+            // After a crash of the shard, the leaving presence may be a different object from the one that joined.
             _folded.Remove(_fold.Leave((change.Previous ?? change.Presence).Ref));
         }
 

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>The mailbox of a part on virtual time: its messages are handled one at a time, as those of an actor are.</summary>
+/// <summary>The mailbox of a part on virtual time. The part handles one message at a time, as an actor does.</summary>
 internal abstract class VirtualPart(EventQueue events) : IPartContext
 {
     private readonly Queue<object> _mailbox = [];
@@ -10,7 +10,7 @@ internal abstract class VirtualPart(EventQueue events) : IPartContext
 
     public virtual MonotonicTime Now => events.Now;
 
-    /// <summary>Whether its process lives. What comes later is lost.</summary>
+    /// <summary>Whether the part's process is alive. Messages to a dead process are lost.</summary>
     protected virtual bool IsAlive => true;
 
     /// <summary>Handles the message at once, unless the part is handling another one or is suspended.</summary>
@@ -30,7 +30,7 @@ internal abstract class VirtualPart(EventQueue events) : IPartContext
 
     public virtual void Carry(object effect) => throw new NotSupportedException($"{effect.GetType().Name} is nothing that {GetType().Name} may do");
 
-    /// <summary>Messages wait from now on, as they do from the crash of an actor to its restart.</summary>
+    /// <summary>Queues messages from now on, as a mailbox does between the crash of an actor and its restart.</summary>
     public void Suspend() => IsSuspended = true;
 
     public void Resume()
