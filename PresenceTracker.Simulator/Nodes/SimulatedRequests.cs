@@ -43,7 +43,7 @@ internal sealed class SimulatedOwnerGone(SimulatedNode node, string owner, int s
         Answer(isDone: false);
     }
 
-    // A notice can be answered several times, because each of its batches can fail. Only the first answer counts.
+    // Only the first answer counts. For an owner without presences, OwnersPart answers at once, and the shard answers again when the notice returns.
     private void Answer(bool isDone)
     {
         if (!_isAnswered) node.Call(() => completed(isDone));
