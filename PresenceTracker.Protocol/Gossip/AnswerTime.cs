@@ -1,30 +1,29 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>How long a peer takes to answer, and so how long to wait before a question counts as lost and is asked again.</summary>
+/// <summary>Estimates a peer's response time, and from that the timeout after which a request is retried.</summary>
 /// <remarks>
-/// After the retransmission timer of TCP (RFC 6298). Deviation: each question, and each repetition of it, has a token of its own, so an answer
-/// that comes after its question was given up on still tells how long it took, and a peer that has become slow is waited for longer from its
-/// first late answer on.
+/// Follows the retransmission timer of TCP (RFC 6298). Deviation: each request and each retry has its own token. So an answer that arrives after its timeout is
+/// still a valid sample, and the timeout for a slow peer grows with its first late answer.
 /// </remarks>
 internal sealed class AnswerTime(GossipOptions options)
 {
-    // The pulls that may be outstanding, 16, each asked six times in its second.
+    // Up to 16 pulls may be outstanding, and each is sent up to six times within its timeout of one second.
     private const int AskedMax = 96;
 
-    // Where nothing has been measured, and at least: many times what a local network takes, and short enough that several tries fit into a
-    // round. Our simulations of lost messages.
+    // The initial and minimum timeout, as a share of the round interval. It is many times the round trip of a local network, and short enough for several tries
+    // per round. It comes from our simulations of lost messages.
     private const double RoundPart = 0.1;
 
-    // Half the answers take longer than the average; few take twice as long as the slowest of late.
+    // Half the answers take longer than the average, but few take twice as long as the slowest recent answer.
     private const int Margin = 2;
 
-    // A faster answer counts for an eighth, as in TCP, a slower one at once: to ask too soon costs more than to ask too late.
+    // A faster answer has a weight of 1/8, as in TCP. A slower answer replaces the estimate, because retrying too early costs more than retrying too late.
     private const int Smoothing = 8;
 
     private readonly List<(ulong Token, MonotonicTime At)> _asked = [];
     private TimeSpan _expected;
 
-    /// <summary>How long to wait for the next answer, after that many in a row that did not come.</summary>
+    /// <summary>Returns the timeout for the next answer, after the given number of timeouts in a row.</summary>
     public TimeSpan Wait(int silences)
     {
         var least = options.RoundInterval * RoundPart;
@@ -42,7 +41,7 @@ internal sealed class AnswerTime(GossipOptions options)
         _asked.Add((token, now));
     }
 
-    /// <summary>The first of an answer came.</summary>
+    /// <summary>Records that the first part of an answer has arrived.</summary>
     public void Answered(ulong token, MonotonicTime now)
     {
         var index = _asked.FindIndex(asked => asked.Token == token);

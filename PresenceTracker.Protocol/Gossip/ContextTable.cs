@@ -2,28 +2,26 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>
-/// The causal context of this node: where it stands on each replica that it holds as live, and the hashes that compare it with a peer's.
-/// </summary>
+/// <summary>The causal context of this node: its position on each live replica, and the hashes that compare it with a peer's context.</summary>
 /// <remarks>
-/// A set's hash is the XOR of its members' hashes, so that a moved context costs two hashes whatever the number of replicas. A context of
-/// zero is no member: a node that has just heard of an empty replica equals one that has not.
+/// The hash of a set is the XOR of its members' hashes, so an update costs two hashes whatever the number of replicas. A context of zero is not a member, so a
+/// node that has just heard of an empty replica has the same hash as a node that has not.
 /// </remarks>
 internal sealed class ContextTable(int shardCount)
 {
-    // Sorted arrays, and no tree: hashes walk over all of them, while a replica comes or goes rarely.
+    // Sorted arrays instead of a tree: hashing iterates over all entries, and replicas are rarely added or removed.
     private readonly SortedList<ReplicaId, Entry> _entries = [];
 
-    /// <summary>The hash over all.</summary>
+    /// <summary>The hash over all contexts.</summary>
     public ulong Root { get; private set; }
 
-    /// <summary>Every member: replicas with a context above zero, by replica.</summary>
+    /// <summary>The replicas with a context above zero, in replica order.</summary>
     public IEnumerable<(ReplicaContext Member, ulong AddressHash)> Members =>
         from pair in _entries
         where pair.Value.Position.Context > 0
         select (new ReplicaContext(pair.Key, pair.Value.Position.Context), pair.Value.AddressHash);
 
-    /// <summary>As <see cref="Members"/>, of one node.</summary>
+    /// <summary>Returns the <see cref="Members"/> that belong to one node.</summary>
     public IEnumerable<ReplicaContext> MembersOf(NodeId node)
     {
         for (var i = FirstOf(node); i < _entries.Count && _entries.GetKeyAtIndex(i) is var replica && replica.Node == node; i++)
@@ -59,7 +57,7 @@ internal sealed class ContextTable(int shardCount)
         Set(replica, entry, position);
     }
 
-    /// <returns>Whether anything moved; a replica that is not held does not.</returns>
+    /// <returns>Whether the position changed. False if the replica is not held.</returns>
     public bool Move(ReplicaId replica, PullPosition position)
     {
         if (!_entries.TryGetValue(replica, out var entry) || entry.Position == position)
@@ -72,8 +70,8 @@ internal sealed class ContextTable(int shardCount)
     }
 
     /// <summary>
-    /// A shard has handed out what the replica had written up to there. Of an own replica that may be more than the shard has reported: it
-    /// reports when it flushes, and serves whenever it is asked.
+    /// Records that a shard has served the replica's writes up to that version. For this node's own replica, that may be more than the shard has reported,
+    /// because the shard reports only when it flushes but serves at any time.
     /// </summary>
     public void Served(ReplicaId replica, ulong asOf)
     {
@@ -83,7 +81,7 @@ internal sealed class ContextTable(int shardCount)
         }
     }
 
-    /// <summary>Whether others can have this of a replica that only this node writes.</summary>
+    /// <summary>Whether a peer can have reached this context of a replica that only this node writes.</summary>
     public bool CanBeKnown(ReplicaId own, ulong context) =>
         !_entries.TryGetValue(own, out var entry) || context <= Math.Max(entry.Position.Context, entry.Served);
 

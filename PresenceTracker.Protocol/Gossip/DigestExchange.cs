@@ -1,19 +1,20 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The messages of a digest round: one root hash, then a hash per shard and bucket, then the contexts of unequal buckets only. Equal
-/// states cost one hash and its answer, whatever their size.
+/// Handles the messages of a digest round: one root hash, then a hash per shard and bucket, then the contexts of the unequal buckets. Equal states cost one
+/// hash and its answer, whatever their size.
 /// </summary>
 /// <remarks>
-/// After the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts. A replica
-/// that a digest does not name says nothing: only the membership removes replicas.
+/// Follows the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts. The absence of a
+/// replica from a digest means nothing, because only the membership removes replicas.
 /// </remarks>
 internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRule sync, DigestRounds rounds)
 {
-    // Three tries fit into a round, even where messages are lost; the next round finds what they did not.
+    // Three tries fit into a round, even when messages are lost. The next round finds what they missed.
     private const int RepeatsMax = 2;
 
-    // Hashes or contexts, of which a message has about as many as the answer to it: 15 KB. More is left to the next round. Our guess.
+    // A request is retried only if it has at most this many hashes or contexts (15 KB, our guess), since its answer has about as many. Larger requests wait for
+    // the next round.
     private const int SmallMax = 256;
 
     public void Root(Peer peer, GossipMessage.DigestRoot message, MonotonicTime now, List<GossipEffect> effects)
@@ -29,7 +30,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return;
         }
 
-        // No doubt yet: where presences change all the time, a root and a push of the same moment cross.
+        // An unequal root does not indicate a loss yet. When presences change all the time, a root often crosses a push in flight.
         rounds.Stir(now, effects);
         AwaitContexts(peer, message, AskByHashes(peer, now, effects), now, effects);
     }
@@ -43,7 +44,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         Compare(peer, OwnGrid(), [], now, effects);
     }
 
-    /// <returns>False, and nothing changed, if no correct peer would send it.</returns>
+    /// <returns>False if the message is invalid. Nothing changes in that case.</returns>
     public bool Buckets(Peer peer, GossipMessage.DigestBuckets message, MonotonicTime now, List<GossipEffect> effects)
     {
         if (BucketGrid.FromPeer(state.Options.ShardCount, message.BucketsPerShard) is not { } theirs || message.Hashes.Length != theirs.Count)
@@ -70,7 +71,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         return true;
     }
 
-    /// <returns>False, and nothing changed, if no correct peer would send it.</returns>
+    /// <returns>False if the message is invalid. Nothing changes in that case.</returns>
     public bool Contexts(Peer peer, GossipMessage.DigestContexts message, MonotonicTime now, List<GossipEffect> effects)
     {
         if (BucketGrid.FromPeer(state.Options.ShardCount, message.BucketsPerShard) is not { } grid || !AreRising(message.Buckets, grid.Count))
@@ -96,7 +97,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         return true;
     }
 
-    /// <summary>The peer's contexts have not come: what asks for them is sent again if the difference is still there.</summary>
+    /// <summary>The peer's contexts have not arrived in time. Retries the request if the difference still exists.</summary>
     public void Overdue(Peer peer, GossipTimer.DigestOverdue timer, MonotonicTime now, List<GossipEffect> effects)
     {
         if (peer.Question is not { } question || question.Token != timer.Token)
@@ -132,7 +133,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         return unequal.Count > 0 && AskByContexts(peer, buckets, grid, unequal, now, effects) > 0;
     }
 
-    /// <summary>Has a question with a small answer repeated until the answer comes, so that a difference that was noticed is not forgotten.</summary>
+    /// <summary>Schedules retries for a request with a small answer, so that a lost message does not hide a known difference.</summary>
     private void AwaitContexts(Peer peer, GossipMessage difference, int size, MonotonicTime now, List<GossipEffect> effects)
     {
         if (size > SmallMax || !KeepsUp(peer, now))
@@ -150,14 +151,14 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         ScheduleOverdue(peer, peer.Question, effects);
     }
 
-    // To ask a blocked peer again would only fill the buffers towards it.
+    // Retrying a request to a blocked peer would only fill the send buffers.
     private static bool KeepsUp(Peer peer, MonotonicTime now) => !peer.IsSuspect && !peer.Window.IsBlocked(now);
 
     private static void ScheduleOverdue(Peer peer, DigestQuestion question, List<GossipEffect> effects) =>
         effects.Add(new GossipEffect.ScheduleTimer(
             new GossipTimer.DigestOverdue(peer.Id, question.Token), peer.DigestAnswers.Wait(question.Repeats)));
 
-    /// <returns>How many hashes it has.</returns>
+    /// <returns>The number of hashes sent.</returns>
     private int AskByHashes(Peer peer, MonotonicTime now, List<GossipEffect> effects)
     {
         var grid = OwnGrid();
@@ -168,7 +169,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         return grid.Count;
     }
 
-    /// <returns>How many contexts it has.</returns>
+    /// <returns>The number of contexts sent.</returns>
     private int AskByContexts(
         Peer peer, GossipMessage.DigestBuckets message, BucketGrid grid, List<int> unequal, MonotonicTime now, List<GossipEffect> effects) =>
         SendContexts(peer, grid, unequal, state.Prng.Next(unequal.Count), NewQuestion(peer, now), message.Question, effects);
@@ -182,7 +183,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
     private (BucketGrid Grid, List<int> Unequal) CompareHashes(GossipMessage.DigestBuckets message, BucketGrid theirs)
     {
-        // A peer that knows few nodes has few buckets; in the finer grid its unequal ones become several, each small enough for a message.
+        // A peer that knows few nodes has few buckets. The finer grid splits each unequal bucket into several, so that each fits into a message.
         var mine = state.Contexts.BucketHashes(theirs);
         var grid = theirs.FinerOf(OwnGrid());
         return (grid, [.. Enumerable.Range(0, grid.Count).Where(IsUnequal)]);
@@ -249,7 +250,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             effects.Add(new GossipEffect.ShowTarget(peer.Id, OwnContextsOf(peer, reading)));
         }
 
-        // The contexts of a peer that is itself not synced are no target: it is read again, until it is.
+        // The contexts of an unsynced peer are not a sync target. This node reads them again until the peer is synced.
         var isTarget = reading.WasSynced && !sync.IsSynced;
         peer.Reading = isTarget || sync.IsSynced ? null : new DigestReading();
         if (isTarget)
@@ -258,7 +259,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
     }
 
-    // In the buckets that did not differ, ours are the peer's.
+    // In the buckets that did not differ, the peer's contexts equal ours.
     private ImmutableArray<ReplicaContext> OwnContextsOf(Peer peer, DigestReading reading) =>
     [
         .. reading.Contexts.Where(context => context.Replica.Node == peer.Id).Concat(state.Contexts.MembersOf(peer.Id))

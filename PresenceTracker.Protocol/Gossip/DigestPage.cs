@@ -2,7 +2,9 @@ using System.Text;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>As many of the wanted buckets, with their contexts, as one message holds. Absence means nothing, so the rest comes later.</summary>
+/// <summary>
+/// As many of the wanted buckets, with their contexts, as fit into one message. The rest can follow later, because the absence of a replica means nothing.
+/// </summary>
 internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<ReplicaContext> Contexts)
 {
     // The incarnation, shard, epoch and context as varints, with their tags and lengths.
@@ -10,8 +12,8 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
 
     private const int BucketBytes = 3;
 
-    /// <param name="wanted">Buckets of the grid, rising.</param>
-    /// <param name="first">Which of the wanted buckets to begin with; the page goes on behind the last with the first.</param>
+    /// <param name="wanted">Buckets of the grid, in ascending order.</param>
+    /// <param name="first">The index of the wanted bucket to begin with. The page wraps around after the last bucket.</param>
     public static DigestPage Take(ContextTable contexts, BucketGrid grid, IReadOnlyList<int> wanted, int first, int bytesMax)
     {
         var members = new List<ReplicaContext>?[grid.Count];
@@ -43,7 +45,7 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
         return new DigestPage([.. taken], [.. Fitting(taken.SelectMany(bucket => members[bucket]!), bytesMax)]);
     }
 
-    // A correct cluster's bucket always fits; addresses made up so that they fall into one bucket must not make the message too large.
+    // In a correct cluster a bucket always fits. This limit keeps the message small if addresses are crafted to fall into one bucket.
     private static IEnumerable<ReplicaContext> Fitting(IEnumerable<ReplicaContext> members, int bytesMax)
     {
         var bytes = 0;
@@ -53,7 +55,7 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
     private static int BytesOf(ReplicaContext member) => ContextBytes + Encoding.UTF8.GetByteCount(member.Replica.Node.Address);
 }
 
-/// <summary>A root or the hashes of a peer, which differ from ours, and whose contexts we have asked for by our answer.</summary>
+/// <summary>An open request for a peer's contexts. This node sent it because the peer's root or hashes differed from ours.</summary>
 internal sealed class DigestQuestion(ulong token, GossipMessage difference)
 {
     /// <summary>The token of the timer.</summary>

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// One reading of all contexts of a peer, over as many messages as it takes: buckets whose hashes are equal hold what we hold, the others are
-/// read one page after the other.
+/// Reads all contexts of a peer, over as many messages as it takes. Buckets with equal hashes hold the same contexts as ours. The other buckets are read page
+/// by page.
 /// </summary>
 internal sealed class DigestReading
 {
@@ -11,7 +11,7 @@ internal sealed class DigestReading
 
     public BucketGrid Grid { get; private set; }
 
-    /// <summary>Buckets that differ and have not been read; empty before the first hashes came.</summary>
+    /// <summary>The buckets that differ and have not been read. Empty until the first hashes arrive.</summary>
     public IReadOnlyCollection<int> Unread => _unread ?? [];
 
     public bool IsComplete => _unread is { Count: 0 };
@@ -19,10 +19,10 @@ internal sealed class DigestReading
     /// <summary>Whether the peer has called itself synced in every message of the reading.</summary>
     public bool WasSynced { get; private set; } = true;
 
-    /// <summary>The contexts in the buckets that differed; in the others the peer's are ours.</summary>
+    /// <summary>The contexts in the buckets that differed. In the other buckets, the peer's contexts equal ours.</summary>
     public ImmutableArray<ReplicaContext> Contexts => [.. _contexts.Select(pair => new ReplicaContext(pair.Key, pair.Value))];
 
-    /// <summary>The peer's buckets came, and these differ from ours.</summary>
+    /// <summary>Records which of the peer's buckets differ from ours.</summary>
     public void Compare(BucketGrid grid, IEnumerable<int> unequal, bool isSynced)
     {
         WasSynced &= isSynced;
@@ -33,12 +33,12 @@ internal sealed class DigestReading
             return;
         }
 
-        // Buckets that have been read stay read: the reading is of the contexts that the peer had when it began.
+        // A bucket is not read twice, because the reading only needs the contexts that the peer had when it began.
         _unread.IntersectWith(unequal);
     }
 
-    /// <summary>The peer's contexts of some buckets came.</summary>
-    /// <returns>Whether any of these was still to be read.</returns>
+    /// <summary>Records the peer's contexts of some buckets.</summary>
+    /// <returns>Whether any of the buckets was still unread.</returns>
     public bool Read(BucketGrid grid, ImmutableArray<int> buckets, ImmutableArray<ReplicaContext> contexts, bool isSynced)
     {
         if (_unread is null || grid != Grid || !_unread.Overlaps(buckets))

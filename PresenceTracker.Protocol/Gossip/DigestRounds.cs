@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Decides when to open a digest, and with which peers: push-pull with random ones, because pull halves the nodes that lack something faster and faster where push alone
-/// slows down (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", 1987).
+/// Decides when to exchange digests, and with which peers. It uses push-pull with random peers, because pull reduces the number of outdated nodes faster and
+/// faster, while push alone slows down (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", 1987).
 /// </summary>
 /// <remarks>
-/// Deviation: rounds stop when nothing has changed for a while, so that an idle cluster's traffic does not follow its fan-out. The root then
-/// rides on the probes of the failure detector, and a difference begins a round at once.
+/// Deviation: rounds stop when nothing has changed for a while, so that the traffic of an idle cluster does not depend on the fan-out. The probes of the
+/// failure detector then carry the root, and a difference starts a round at once.
 /// </remarks>
 internal sealed class DigestRounds(GossipState state, SyncRule sync)
 {
@@ -14,17 +14,17 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     private const double Jitter = 0.2;
 
     /// <summary>
-    /// In a large cluster a change is under way for longer, from neighbour to neighbour, and a broadcast mends itself within half a second on a LAN. Rounds as
-    /// quick as that would fetch a second time what is just coming (measured: 0.8 times more dots), so they are that many times slower. Our choice.
+    /// Rounds are this many times slower over the overlay (our choice). There a change takes several hops, and a broadcast repairs itself within half a second
+    /// on a LAN. Rounds that fast would fetch dots that are already in flight (measured: 80 % more dots).
     /// </summary>
     public const int LinkedFactor = 5;
 
-    // And one round in so many is held with a node beyond the neighbours too: every 10 s. Our choice: it is for nodes that no broadcast reaches,
-    // because they only know each other.
+    // Every tenth round (every 10 s, our choice) also includes a peer that is not a neighbour. This reaches groups of nodes that get no broadcasts because they
+    // are linked only to each other.
     private const int FarRounds = 10;
 
-    // While each push is acknowledged only one round in so many is held, each second: for what a push has missed without a sign, because the way from its
-    // sender is broken and others' are not. Our choice.
+    // While all pushes are acknowledged, only every fifth round (once a second, our choice) sends digests. It finds changes that were lost unnoticed, because
+    // the link from their sender is broken while other links work.
     private const int CalmRounds = 5;
 
     private ulong? _round;
@@ -32,10 +32,10 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     private MonotonicTime _lastActivity;
     private MonotonicTime? _lastDoubt;
 
-    /// <summary>How many rounds there have been.</summary>
+    /// <summary>The number of rounds so far.</summary>
     public long Count { get; private set; }
 
-    // Rounds that stopped before a change has gone from neighbour to neighbour would leave the rest of its way to the roots on probes.
+    // If rounds stopped before a change has crossed the overlay, only the roots on probes would carry the change the rest of the way.
     private int Slowness => state.Peers.Neighbors is null || !sync.IsSynced ? 1 : LinkedFactor;
 
     private TimeSpan Interval => state.Options.RoundInterval * Slowness;
@@ -46,7 +46,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         Wake(now, effects);
     }
 
-    /// <summary>Something differs from a peer, or may: rounds go on, or begin again.</summary>
+    /// <summary>This node differs from a peer, or may differ. Keeps the rounds running, or restarts them.</summary>
     public void Wake(MonotonicTime now, List<GossipEffect> effects)
     {
         _lastDoubt = now;
@@ -54,8 +54,8 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     }
 
     /// <summary>
-    /// Something changed, of which pushes tell the others, or a root differs, as it may for that reason: rounds go on, or begin again, and most of them
-    /// only look whether pushes were acknowledged.
+    /// Keeps the rounds running, or restarts them, after a change or an unequal root. Pushes spread the change and may explain the unequal root, so most of
+    /// these rounds only check that pushes were acknowledged.
     /// </summary>
     public void Stir(MonotonicTime now, List<GossipEffect> effects)
     {
@@ -64,7 +64,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         {
             effects.Add(new GossipEffect.RootRests(null));
 
-            // Not in this very moment: the push of the change that woke us would still be on its way.
+            // Delay the round, because the push of the change that woke us is still in flight.
             ScheduleRound(Interval * state.Prng.NextDouble(), effects);
         }
     }
@@ -116,7 +116,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         ScheduleBeat(effects);
     }
 
-    /// <summary>Sends the root, to which the peer answers with its hashes if it differs.</summary>
+    /// <summary>Sends the root. The peer answers with its bucket hashes if its own root differs.</summary>
     public void Open(Peer peer, MonotonicTime now, List<GossipEffect> effects) => effects.Add(new GossipEffect.SendMessage(
         peer.Id, new GossipMessage.DigestRoot(state.Contexts.Root, peer.Window.AwaitedNumber(now), sync.IsSynced)));
 
@@ -126,8 +126,8 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         var isInDoubt = !state.Options.PushEnabled || state.Peers.Neighbors is not null || !sync.IsSynced || now - _lastDoubt < state.Options.IdleAfter;
         if (isInDoubt)
         {
-            // A blocked peer has its own root each beat: more would only fill the buffers towards it.
-            // A node that is not synced yet asks all peers, not only its neighbours.
+            // Skip blocked peers: they get a root on each beat, and more would only fill the send buffers. A node that is not synced yet chooses among all
+            // peers, not only its neighbours.
             return state.Peers.Choose(state.Options.FanOut, peer => peer.IsOpen(now) && (state.Peers.IsNeighbor(peer) || !sync.IsSynced));
         }
 
@@ -136,7 +136,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
             return [.. state.Peers.All.Where(peer => peer.IsOpen(now) && peer.Window.IsOverdue(now))];
         }
 
-        // A peer that has sent its root since the last such round has compared itself with us.
+        // Skip peers that have sent their root since the last such round, because they have already compared their state with ours.
         return state.Peers.Choose(state.Options.FanOut, peer => peer.IsOpen(now) && (peer.AskedAt is not { } askedAt || now - askedAt >= CalmRounds * state.Options.RoundInterval));
     }
 

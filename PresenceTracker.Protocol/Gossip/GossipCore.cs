@@ -3,12 +3,11 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Decides whom to talk to and what to send so that all nodes come to hold the same contexts: pushes, digest rounds and pulls. It knows contexts
-/// only; the presences themselves are the shards'.
+/// Decides which pushes, digests and pulls to send to which peers, so that all nodes converge on the same contexts. It knows only contexts. The shards hold the
+/// presences.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. Peers and replicas are created and removed by the membership alone; what arrives from or about
-/// others changes nothing.
+/// Not thread-safe: one actor owns it. Only the membership adds and removes peers and replicas. A message from or about an unknown node changes nothing.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GossipCore
@@ -34,11 +33,11 @@ public sealed class GossipCore
         _lag = new ReplicationLag(_state.Contexts);
     }
 
-    /// <summary>How many digest rounds there have been.</summary>
+    /// <summary>The number of digest rounds so far.</summary>
     public long Rounds => _rounds.Count;
 
-    /// <summary>Takes one input and adds what the shell has to do, in this order, to <paramref name="effects"/>.</summary>
-    /// <param name="now">Never before that of an earlier call.</param>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(GossipInput input, MonotonicTime now, List<GossipEffect> effects)
     {
         switch (input)
@@ -86,7 +85,7 @@ public sealed class GossipCore
         _sync.Evaluate(_state.Self.Id, now, effects);
     }
 
-    /// <summary>How this node and its peers keep up with each other, by address. Costs O(peers, and replicas with something missing).</summary>
+    /// <summary>Returns how well this node and each peer keep up with each other, in address order. Costs O(peers + lagging replicas).</summary>
     public IReadOnlyList<PeerProgress> Progress(MonotonicTime now)
     {
         var lags = _lag.ByNode(now);
@@ -184,7 +183,7 @@ public sealed class GossipCore
         Hear(received.Message, now);
     }
 
-    /// <summary>Remembers what the message says to exist.</summary>
+    /// <summary>Records the contexts that the message mentions, to measure the replication lag.</summary>
     private void Hear(GossipMessage message, MonotonicTime now)
     {
         IEnumerable<ReplicaContext> told = message switch
@@ -273,7 +272,7 @@ public sealed class GossipCore
 
         if (lacksEarlier)
         {
-            // The shard of this push sees a gap only if the lost one was its own.
+            // An earlier push was lost. The shard of this push sees the gap only if the lost push was for the same shard, so compare digests.
             _rounds.Open(peer, now, effects);
         }
 
@@ -287,7 +286,7 @@ public sealed class GossipCore
         return _state.Self.Owns(push.Dots.Replica) ? GossipViolation.OwnReplica : null;
     }
 
-    /// <summary>Takes dots that came by a broadcast. Dots of a replica that is not known (yet) are dropped, and the digests bring them later.</summary>
+    /// <summary>Handles dots from a broadcast. Drops them if their replica is not known yet, and the digests repair that later.</summary>
     private void TakeBroadcast(NodeId via, Dots dots, MonotonicTime now, List<GossipEffect> effects)
     {
         if (_state.Self.Owns(dots.Replica))
@@ -305,7 +304,7 @@ public sealed class GossipCore
         var outcome = peer.Window.Acknowledge(ack.Number);
         if (outcome == PushAckOutcome.Reopened)
         {
-            // It has missed what it was not sent while it was behind.
+            // The peer missed the pushes that this node skipped while the peer was blocked.
             _rounds.Open(peer, now, effects);
         }
 
@@ -336,7 +335,7 @@ public sealed class GossipCore
         return null;
     }
 
-    /// <summary>Dots of a replica that the membership has not told of are dropped; the next round repairs it.</summary>
+    /// <summary>This node drops the dots of a replica that the membership has not reported. The next digest round repairs that.</summary>
     private bool CanTake(ReplicaId replica) => !_state.Self.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
 }
 

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>All that can happen to the gossip core. Closed.</summary>
+/// <summary>An input of the gossip core. The set of cases is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipInput
 {
@@ -11,62 +11,64 @@ public abstract record GossipInput
     {
     }
 
-    /// <summary>The first input: rounds begin. Peers and replicas may be told before it.</summary>
+    /// <summary>Starts the digest rounds. Only inputs about peers and replicas may come before it.</summary>
     public sealed record Started : GossipInput;
 
     /// <summary>
-    /// How many seeds have not answered the handshake yet; told once at the start and at each change, after the <see cref="PeerUp"/> that
-    /// an answer brings. Zero before any peer is known means that there is nobody to wait for: no seeds, or only ourselves.
+    /// The number of seeds that have not answered the handshake yet. It is sent at the start and on each change, after the <see cref="PeerUp"/> that an answer
+    /// causes. Zero before any peer is known means that there is nobody to wait for: there are no seeds, or this node is the only one.
     /// </summary>
     public sealed record SeedsPending(int Unanswered) : GossipInput;
 
     /// <summary>A peer is up: it is new, or it has returned from down.</summary>
     public sealed record PeerUp(NodeId Peer) : GossipInput;
 
-    /// <summary>An up peer is doubted: it gets no pushes until it is trusted again.</summary>
+    /// <summary>A peer has become suspect. It gets no pushes until it is trusted again.</summary>
     public sealed record PeerSuspected(NodeId Peer) : GossipInput;
 
     /// <summary>A suspect peer is up again.</summary>
     public sealed record PeerTrusted(NodeId Peer) : GossipInput;
 
-    /// <summary>A peer is down or removed, or goes on under a new incarnation.</summary>
+    /// <summary>A peer is down or removed, or continues under a new incarnation.</summary>
     public sealed record PeerGone(NodeId Peer) : GossipInput;
 
-    /// <summary>A shard holds a replica of an up or suspect node, or its own one, from now on.</summary>
-    /// <param name="Position">The part that the shard has already. If the node returns from down, that is usually all.</param>
+    /// <summary>A shard now holds this replica. The replica belongs to this node, or to a node that is up or suspect.</summary>
+    /// <param name="Position">How much of the replica the shard already has. If the node returns from down, the shard usually has everything.</param>
     public sealed record ReplicaAdded(ReplicaId Replica, PullPosition Position) : GossipInput;
 
-    /// <summary>A replica was hidden or removed: it appears in no digest and is not asked for.</summary>
+    /// <summary>A replica was hidden or removed. The core leaves it out of digests and does not pull it.</summary>
     public sealed record ReplicaRemoved(ReplicaId Replica) : GossipInput;
 
     /// <summary>
-    /// A shard has applied something, or written to its own replica. Told at each change of the position, of the covered part too: the
-    /// end of one pull's answer is recognised by it.
+    /// A shard has applied dots, or has written to its own replica. The shard reports every change of the position, including the covered part, because the
+    /// core detects from the position that the reply to a pull is fully applied.
     /// </summary>
     public sealed record ContextMoved(ReplicaId Replica, PullPosition Position) : GossipInput;
 
     /// <summary>A shard has flushed its own writes, as deltas of at most one message each, oldest first.</summary>
     public sealed record LocalChange(ImmutableArray<Dots> Deltas) : GossipInput;
 
-    /// <summary>A shard is done with a push: it was applied, was known already, was dropped or left a gap.</summary>
+    /// <summary>A shard has finished with a push: it applied the push, knew it already, dropped it or found a gap.</summary>
     public sealed record PushHandled(NodeId From, ulong Number) : GossipInput;
 
     /// <summary>A shard's answer to <see cref="GossipEffect.ServePull"/>.</summary>
     /// <param name="Parts">Empty when the shard has nothing newer.</param>
     public sealed record PullServed(NodeId To, ulong Token, ReplicaId Replica, ImmutableArray<Dots> Parts) : GossipInput;
 
-    /// <summary>A shard could not apply a push from <paramref name="Via"/>, because what lies before it is missing.</summary>
+    /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier dots are missing.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 
-    /// <summary>A peer's root rode on its probe or on its answer to one, and is not the one that rests here.</summary>
+    /// <summary>A peer's probe, or its answer to a probe, carried a root that differs from this node's idle root.</summary>
     public sealed record RootDiffers(NodeId Peer) : GossipInput;
 
-    /// <summary>Speak to these neighbours only, and publish changes; or to all peers again, which is how the gossip begins.</summary>
-    /// <param name="Neighbors">Null for all.</param>
+    /// <summary>
+    /// Tells the core to gossip with these neighbours and to broadcast its changes, or to gossip with all peers again, as it does at the start.
+    /// </summary>
+    /// <param name="Neighbors">Null means all peers.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : GossipInput;
 
     /// <summary>A broadcast has brought a change of another node.</summary>
-    /// <param name="Via">The neighbour that passed it on.</param>
+    /// <param name="Via">The neighbour that forwarded the broadcast.</param>
     public sealed record BroadcastReceived(NodeId Via, Dots Dots) : GossipInput;
 
     /// <summary>A message from another node.</summary>

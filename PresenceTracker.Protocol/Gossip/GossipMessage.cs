@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A message between the gossip cores of two nodes. Closed: the wire knows exactly these.</summary>
+/// <summary>A message between the gossip cores of two nodes. The set of cases is closed: the wire format has exactly these.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipMessage
 {
@@ -15,37 +15,38 @@ public abstract record GossipMessage
     /// <param name="Dots">The delta.</param>
     public sealed record Push(ulong Number, Dots Dots) : GossipMessage;
 
-    /// <summary>Every push up to <paramref name="Number"/> has been applied or is lost; the receiver's queue holds none of them.</summary>
+    /// <summary>Every push up to <paramref name="Number"/> was applied or lost. None of them is still queued at the node that acknowledges.</summary>
     public sealed record PushAck(ulong Number) : GossipMessage;
 
     /// <summary>Opens a digest round: one hash over all contexts that the sender holds as live.</summary>
     /// <param name="Root">The hash.</param>
     /// <param name="LastPush">
-    /// The number of the last push to this peer if an acknowledgement is overdue, else 0. Messages between two nodes stay in order, so the receiver
-    /// knows that what is missing up to here is lost, and acknowledges it; an acknowledgement that was lost is repeated.
+    /// The number of the last push to this peer if an acknowledgement is overdue, else 0. Messages between two nodes stay in order, so the receiver knows that
+    /// any missing push up to this number is lost, and acknowledges it. This also repeats a lost acknowledgement.
     /// </param>
     /// <param name="Synced">Whether the sender is synced.</param>
     public sealed record DigestRoot(ulong Root, ulong LastPush, bool Synced) : GossipMessage;
 
     /// <summary>The answer to an equal root: nothing to do.</summary>
     /// <param name="ToSynced">
-    /// Whether the node that asked was synced. If the receiver is not synced yet, the answer is meant for an earlier process at its address. Nodes of the former release do not say this.
+    /// Whether the node that asked was synced. If this is true and the receiver is not synced yet, the answer was meant for an earlier process at its address.
+    /// Nodes of the previous release do not set it.
     /// </param>
     public sealed record DigestEqual(bool Synced, bool ToSynced = false) : GossipMessage;
 
     /// <summary>The answer to an unequal root: a hash per shard and bucket; the bucket of a replica is a stable hash of its address.</summary>
     /// <param name="BucketsPerShard">How many buckets each shard has; a power of two.</param>
     /// <param name="Hashes">By shard, then bucket.</param>
-    /// <param name="Question">Repeated in the contexts that answer it, so that the sender learns how long its peer takes.</param>
+    /// <param name="Question">A token that the answering contexts repeat, so that the sender can measure the peer's response time.</param>
     public sealed record DigestBuckets(int BucketsPerShard, ImmutableArray<ulong> Hashes, bool Synced, ulong Question = 0) : GossipMessage;
 
-    /// <summary>The contexts in the unequal buckets. Absence of a replica means nothing.</summary>
+    /// <summary>The contexts in the unequal buckets. The receiver concludes nothing from the absence of a replica.</summary>
     /// <param name="BucketsPerShard">How many buckets each shard has; a power of two.</param>
-    /// <param name="Buckets">The unequal buckets: shard × buckets per shard + bucket, rising.</param>
+    /// <param name="Buckets">The unequal buckets, in ascending order. Each index is shard × buckets per shard + bucket.</param>
     /// <param name="Contexts">Every context above zero in those buckets.</param>
-    /// <param name="Reply">Whether the receiver shall answer with its own contexts of the same buckets.</param>
-    /// <param name="Question">Where a reply is wanted, what it repeats.</param>
-    /// <param name="AnswerTo">The question of the hashes or contexts that these answer.</param>
+    /// <param name="Reply">Whether the receiver must answer with its own contexts of the same buckets.</param>
+    /// <param name="Question">The token that the reply must repeat, if the sender wants a reply.</param>
+    /// <param name="AnswerTo">The question token of the message that this one answers.</param>
     public sealed record DigestContexts(
         int BucketsPerShard,
         ImmutableArray<int> Buckets,
@@ -55,13 +56,13 @@ public abstract record GossipMessage
         ulong Question = 0,
         ulong AnswerTo = 0) : GossipMessage;
 
-    /// <summary>Asks for what the sender lacks of one replica.</summary>
-    /// <param name="Token">Repeated in each part of the answer; an answer with another token than the outstanding one is still applied, being data.</param>
+    /// <summary>Requests the dots of one replica that the sender lacks.</summary>
+    /// <param name="Token">Each part of the reply repeats it. A reply with a stale token is still applied, because its dots are valid data.</param>
     public sealed record Pull(ulong Token, ReplicaId Replica, PullPosition Position) : GossipMessage;
 
     /// <summary>One part of the answer to a <see cref="Pull"/>.</summary>
     /// <param name="Dots">Null when the sender has nothing newer.</param>
-    /// <param name="Last">Whether this ends the answer; more may still be missing, and is asked for again.</param>
+    /// <param name="Last">Whether this is the last part of the reply. If dots are still missing, the receiver pulls again.</param>
     public sealed record PullReply(ulong Token, ReplicaId Replica, Dots? Dots, bool Last) : GossipMessage;
 }
 

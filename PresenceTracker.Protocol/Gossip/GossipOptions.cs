@@ -1,69 +1,69 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>The figures of the gossip core. Each default names its source.</summary>
+/// <summary>The options of the gossip core. Each default names its source.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GossipOptions
 {
     /// <summary>Shards of the cluster, 1 to 256. Default 8: one per core of a common server, so that merging spreads over all.</summary>
     public int ShardCount { get; init; } = 8;
 
-    /// <summary>Whether local changes are sent at once. Switched off only by tests that show what the digests repair alone.</summary>
+    /// <summary>Whether local changes are pushed at once. Only tests switch it off, to show what the digests repair on their own.</summary>
     public bool PushEnabled { get; init; } = true;
 
-    /// <summary>Time between digest rounds, before a jitter of a fifth. Default 200 ms: the gossip interval of memberlist (LAN) and foca.</summary>
+    /// <summary>Time between digest rounds, before a jitter of ±20 %. Default 200 ms: the gossip interval of memberlist (LAN) and foca.</summary>
     public TimeSpan RoundInterval { get; init; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Random peers per round. Default 2: with push-pull, 10 nodes are reached in 3 rounds and 1,000 in 7 (99th percentile).</summary>
     public int FanOut { get; init; } = 2;
 
     /// <summary>
-    /// Quiet time after which rounds stop, and in a large cluster as many times longer as rounds are slower there. Default 2 s: ten rounds, more than
-    /// 1,000 nodes need to agree. Our guess.
+    /// Rounds stop after this time without a change. In a large cluster it grows by the same factor as the round interval. Default 2 s (our guess): ten rounds,
+    /// which is more than 1,000 nodes need to converge.
     /// </summary>
     public TimeSpan IdleAfter { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Time between the roots to a blocked peer. Default 1 s: the protocol period of SWIM.</summary>
+    /// <summary>How often a blocked peer gets the root. Default 1 s: the protocol period of SWIM.</summary>
     public TimeSpan BeatInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Estimated bytes of unacknowledged pushes to one peer. Default 256 KB: 20 MB/s at a round trip of 12 ms, and no more memory than that
-    /// when a peer stops. Our guess.
+    /// The limit on unacknowledged pushes to one peer, in estimated bytes. Default 256 KB (our guess): it allows 20 MB/s at a round trip of 12 ms, and a
+    /// stalled peer costs no more memory than that.
     /// </summary>
     public int PushBytesMax { get; init; } = 256 * 1024;
 
-    /// <summary>Age of an unacknowledged push at which its peer gets no more. Default 1 s: one protocol period of SWIM.</summary>
+    /// <summary>A peer gets no more pushes once an unacknowledged push is older than this. Default 1 s: one protocol period of SWIM.</summary>
     public TimeSpan PushAgeMax { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Longest wait before handled pushes are acknowledged. Default 250 ms: a quarter of <see cref="PushAgeMax"/>. Our choice: of ten changes a second each
-    /// had an acknowledgement of its own after 50 ms, and three share one.
+    /// Longest wait before handled pushes are acknowledged. Default 250 ms (our choice): a quarter of <see cref="PushAgeMax"/>. At ten changes a second, three
+    /// changes share an acknowledgement. With 50 ms, each change had its own.
     /// </summary>
     public TimeSpan AckDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Handled and unacknowledged bytes that are acknowledged at once. Default 64 KB: a quarter of <see cref="PushBytesMax"/>.</summary>
+    /// <summary>The receiver acknowledges at once when it has handled this many bytes. Default 64 KB: a quarter of <see cref="PushBytesMax"/>.</summary>
     public int AckBytesMax { get; init; } = 64 * 1024;
 
     /// <summary>
-    /// Time without progress after which a pull is given up and another peer asked; for a small answer, how long in all a peer is asked again and
-    /// again. Default 1 s: one protocol period of SWIM.
+    /// After this time without progress, the node gives up a pull and asks another peer. For a small reply, it limits the total time of all retries to one
+    /// peer. Default 1 s: one protocol period of SWIM.
     /// </summary>
     public TimeSpan PullTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Replicas that are pulled at one time. Default 16: with four parts of 64 KB each, at most 4 MB are under way. Our guess.</summary>
+    /// <summary>Limit on concurrent pulls, one per replica. Default 16 (our guess): with four parts of 64 KB each, at most 4 MB are in flight.</summary>
     public int PullsMax { get; init; } = 16;
 
     /// <summary>Estimated bytes of the contexts in one digest message. Default 56 KB: below the message limit of 64 KB with room for the rest.</summary>
     public int DigestBytesMax { get; init; } = 56 * 1024;
 
     /// <summary>
-    /// How long nodes that see only unsynced peers wait for further seeds before the lowest calls itself synced, and how long a replica that a
-    /// digest names may stay unknown here before it is no longer waited for, if its node is no peer. Default 2 s: two tries of the handshake.
+    /// How long nodes that see only unsynced peers wait for more seeds before the oldest declares itself synced. Also how long a joining node waits for an
+    /// unknown replica that a digest names, if the replica's node is not a peer. Default 2 s: two tries of the handshake.
     /// </summary>
     public TimeSpan AgreementWait { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a node with seeds waits for a first peer before it is ready alone, and for a replica of a peer that its shards do not hold yet. Default 10 s:
-    /// ten tries of the handshake.
+    /// How long a node with seeds waits for its first peer before it becomes ready alone. Also how long it waits for a peer's replica that its shards do not
+    /// hold yet. Default 10 s: ten tries of the handshake.
     /// </summary>
     public TimeSpan AloneWait { get; init; } = TimeSpan.FromSeconds(10);
 

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A pull that was sent and whose answer has not been applied to the end.</summary>
+/// <summary>A pull that was sent and whose answer is not fully applied yet.</summary>
 internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan wait, MonotonicTime now)
 {
     private Dots? _lastPart;
@@ -15,15 +15,15 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     /// <summary>How long the answer may take to begin.</summary>
     public TimeSpan Wait { get; } = wait;
 
-    /// <summary>Whether any of the answer has come.</summary>
+    /// <summary>Whether any part of the answer has arrived.</summary>
     public bool HasBegun { get; private set; }
 
     public MonotonicTime LastProgress { get; private set; } = now;
 
-    /// <summary>Whether the answer brings anything that we lacked when we asked. Its last part reaches the furthest.</summary>
+    /// <summary>Whether the answer has anything that this node lacked when it asked. Checks only the last part, which reaches furthest.</summary>
     public bool IsUseful => _lastPart is { } part && from.Context < part.AsOf && (part.IsDelta || from.CoveredTo < part.To);
 
-    /// <summary>A part of the answer was handed to the shard, or the end of it came.</summary>
+    /// <summary>Records that a part of the answer was passed to the shard, or that the answer has ended.</summary>
     public void Take(Dots? part, bool isLast, MonotonicTime now)
     {
         LastProgress = now;
@@ -32,9 +32,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
         _lastPart = part ?? _lastPart;
     }
 
-    /// <summary>
-    /// Whether the answer is complete and the shard has applied all of it. To ask for more before that would fetch the same once more.
-    /// </summary>
+    /// <summary>Whether the answer is complete and the shard has applied all of it. Pulling again before that would fetch the same dots twice.</summary>
     public bool IsAppliedAt(PullPosition position)
     {
         if (!_isAnswered || _lastPart is not { } part)
@@ -42,14 +40,14 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
             return _isAnswered;
         }
 
-        // A chunk extends what is covered; the one that completes a catch-up moves the context beyond itself instead. A delta moves the context.
+        // A delta advances the context. A chunk extends the covered range, but the chunk that completes a catch-up advances the context past itself instead.
         return part.IsDelta
             ? position.Context >= part.AsOf
             : position.CoveredTo >= part.To || position.Context >= Math.Max(part.To, from.Context + 1);
     }
 }
 
-/// <summary>A peer that is known to hold more of a replica than we do, and up to which context.</summary>
-/// <param name="Silences">How often in a row it did not answer in time.</param>
-/// <param name="SilentFor">How long it was waited for in vain, in all of these.</param>
+/// <summary>A peer that holds more of a replica than this node, and the context that it has reached.</summary>
+/// <param name="Silences">The number of its timeouts in a row.</param>
+/// <param name="SilentFor">The total duration of those timeouts.</param>
 internal readonly record struct PullSource(NodeId Peer, ulong Context, int Silences = 0, TimeSpan SilentFor = default);

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>The nodes held as up or suspect, by address.</summary>
+/// <summary>The nodes that are up or suspect, in address order.</summary>
 internal sealed class PeerTable(Prng prng)
 {
-    // Sorted arrays, and no tree: each round walks over all of them, while one comes or goes rarely.
+    // Sorted arrays instead of a tree: each round iterates over all peers, and peers are rarely added or removed.
     private readonly SortedList<NodeId, Peer> _peers = [];
 
     public int Count => _peers.Count;
 
-    /// <summary>The neighbours in the overlay; null where there is none, and each speaks to all.</summary>
+    /// <summary>The neighbours in the overlay, or null in a full mesh.</summary>
     public ImmutableArray<NodeId>? Neighbors { get; set; }
 
     public IEnumerable<Peer> All => _peers.Values;
@@ -25,14 +25,14 @@ internal sealed class PeerTable(Prng prng)
     public Peer[] Choose(int count, Func<Peer, bool> condition) => prng.Sample(_peers.Values.Where(condition), count);
 }
 
-/// <summary>A node held as up or suspect.</summary>
+/// <summary>A node that is up or suspect.</summary>
 internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
 {
     public NodeId Id { get; } = id;
 
     public bool IsSuspect { get; set; }
 
-    /// <summary>Whether its last digest said that it is synced; null if it has answered none yet.</summary>
+    /// <summary>Whether the peer's last digest message said that it is synced. Null if it has sent none yet.</summary>
     public bool? IsSynced { get; set; }
 
     /// <summary>When it last sent its root; null if it never has.</summary>
@@ -42,34 +42,36 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
 
     public PushReceipts Receipts { get; } = new(options, id, tokens);
 
-    /// <summary>How long it takes to send the contexts of its buckets that differ from ours.</summary>
+    /// <summary>How long the peer takes to send the contexts of the unequal buckets.</summary>
     public AnswerTime DigestAnswers { get; } = new(options);
 
-    /// <summary>How long it takes to begin the answer to a pull.</summary>
+    /// <summary>How long the peer takes to begin its answer to a pull.</summary>
     public AnswerTime PullAnswers { get; } = new(options);
 
-    /// <summary>The difference to it whose contexts we wait for; null if there is none that we know of.</summary>
+    /// <summary>The open request for the peer's differing contexts, or null if there is none.</summary>
     public DigestQuestion? Question { get; set; }
 
-    /// <summary>The reading of its contexts in progress; null when nobody needs one any more.</summary>
+    /// <summary>The current read of the peer's contexts, or null if this node no longer needs them.</summary>
     public DigestReading? Reading { get; set; } = new();
 
     /// <summary>Whether its first digest has been read to the end.</summary>
     public bool IsFirstDigestRead { get; set; }
 
-    /// <summary>Whether this node, which joins, is to reach what the peer had. A peer that was down meanwhile is another object, and is read again.</summary>
+    /// <summary>
+    /// Whether the peer's contexts are part of this node's sync target. A peer that returns from down is a new object, so this node reads it again.
+    /// </summary>
     public bool IsInTarget { get; set; }
 
-    /// <summary>Whether it keeps up with what it is sent, as far as we know.</summary>
+    /// <summary>Whether the peer is not suspect and keeps up with its pushes, as far as this node knows.</summary>
     public bool IsOpen(MonotonicTime now) => Window.IsOpen(now) && !IsSuspect;
 }
 
-/// <summary>How this node and a peer keep up with each other, for those who watch over them.</summary>
-/// <param name="Lag">Operations of the peer that this node has heard of, from whomever, and not applied yet.</param>
-/// <param name="Behind">For how long, at least, the first of these has been missing; zero if there are none.</param>
+/// <summary>How well this node and a peer keep up with each other, for monitoring.</summary>
+/// <param name="Lag">The number of the peer's operations that this node has heard of, from any node, but has not applied yet.</param>
+/// <param name="Behind">A lower bound on how long the oldest of those operations has been missing. Zero if none is missing.</param>
 /// <param name="UnacknowledgedPushes">Pushes to the peer that it has not acknowledged.</param>
-/// <param name="UnacknowledgedBytes">The estimated bytes of these.</param>
-/// <param name="IsBlocked">Whether it gets no pushes until it has acknowledged those.</param>
+/// <param name="UnacknowledgedBytes">The estimated size of those pushes, in bytes.</param>
+/// <param name="IsBlocked">Whether the peer gets no more pushes until it acknowledges the outstanding ones.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PeerProgress(
     NodeId Peer, ulong Lag, TimeSpan Behind, int UnacknowledgedPushes, int UnacknowledgedBytes, bool IsBlocked);
@@ -79,11 +81,11 @@ internal sealed class OwnNode(NodeId id)
 {
     public NodeId Id { get; private set; } = id;
 
-    /// <summary>Own is what the same process writes: it may raise its incarnation's counter while it lives.</summary>
+    /// <summary>Whether this process writes the replica. Ignores the incarnation counter, because a running process may raise it.</summary>
     public bool Owns(ReplicaId replica) =>
         replica.Node.Address == Id.Address && replica.Node.Incarnation.ProcessId == Id.Incarnation.ProcessId;
 
-    /// <summary>A shard begins to write as this replica; if it is our own, it tells of a raised incarnation.</summary>
+    /// <summary>Called when a shard adds a replica. If the replica belongs to this node and has a higher incarnation, adopts that incarnation.</summary>
     public void Learn(ReplicaId replica)
     {
         if (Owns(replica) && replica.Node.Supersedes(Id))

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>Answers the pulls of peers with what the shards hand out.</summary>
+/// <summary>Answers the pulls of peers with dots from the shards.</summary>
 internal sealed class PullServer(PeerTable peers, ContextTable contexts)
 {
     public void Asked(Peer peer, GossipMessage.Pull pull, List<GossipEffect> effects)

@@ -3,23 +3,22 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The replicas of which peers hold more than we do, and the pulls for them: one outstanding per replica, a bounded number in all. Only the
-/// receiver asks, so what arrives is never more than it asked for.
+/// Tracks the replicas on which this node lags, and pulls them. Each replica has at most one outstanding pull, and the total is bounded. The receiver drives
+/// the transfer, so it never gets more than it asked for.
 /// </summary>
 /// <remarks>
-/// An answer that should be small and does not come is asked for again soon, of another source if there is one: a few changes cost less to
-/// fetch twice than to wait for. A large one, and the rest of one that has begun, is waited for: to ask elsewhere would fetch the same over a
-/// link that may just be slow.
+/// If a small answer does not arrive, the node retries soon, with another source if there is one: fetching a few changes twice costs less than waiting. It
+/// waits longer for a large answer, or for the rest of an answer that has begun: the link may just be slow, and a retry would fetch the same data again.
 /// </remarks>
 internal sealed class PullTable(GossipState state)
 {
-    // Operations that are missing. With common metas these are less than 20 KB. Our guess.
+    // An answer counts as small up to this many missing operations (our guess). With typical metas they take less than 20 KB.
     private const ulong SmallMax = 64;
 
     private readonly SortedDictionary<ReplicaId, WantedReplica> _wanted = [];
     private int _outstanding;
 
-    /// <summary>A peer holds the replica, which is held here and not our own, up to that context.</summary>
+    /// <summary>Records that a peer has reached that context of another node's replica, and pulls if this node holds the replica and lags.</summary>
     public void Offer(ReplicaId replica, NodeId peer, ulong context, MonotonicTime now, List<GossipEffect> effects)
     {
         if (state.Contexts.PositionOf(replica) is not { } position || position.Context >= context)
@@ -37,7 +36,7 @@ internal sealed class PullTable(GossipState state)
         StartWaiting(replica, wanted, now, effects);
     }
 
-    /// <summary>A shard lacks what lies before a push; its sender must have it.</summary>
+    /// <summary>A shard found a gap before a push. The sender of the push must have the missing dots.</summary>
     /// <param name="heard">The highest context of the replica that was heard of.</param>
     public void OfferGap(ReplicaId replica, NodeId via, ulong heard, MonotonicTime now, List<GossipEffect> effects)
     {
@@ -47,7 +46,7 @@ internal sealed class PullTable(GossipState state)
         }
     }
 
-    /// <summary>A shard has applied something of the replica.</summary>
+    /// <summary>Called when a shard has applied dots of the replica.</summary>
     public void Moved(ReplicaId replica, MonotonicTime now, List<GossipEffect> effects)
     {
         if (_wanted.TryGetValue(replica, out var wanted))
@@ -56,7 +55,7 @@ internal sealed class PullTable(GossipState state)
         }
     }
 
-    /// <summary>A part of an answer came. Its dots are data whatever its token; only the awaited one counts here.</summary>
+    /// <summary>Handles a part of an answer. The shard applies its dots whatever the token, but only the awaited token advances the pull.</summary>
     public void Answered(Peer from, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
     {
         from.PullAnswers.Answered(reply.Token, now);
@@ -100,7 +99,7 @@ internal sealed class PullTable(GossipState state)
         effects.Add(new GossipEffect.ScheduleTimer(timer, wait - quiet));
     }
 
-    /// <summary>The peer will not answer any more: ask another one at once.</summary>
+    /// <summary>The peer will not answer any more. Moves its pulls to other sources at once.</summary>
     public void Forget(NodeId peer, MonotonicTime now, List<GossipEffect> effects)
     {
         foreach (var (replica, wanted) in _wanted.ToList())
@@ -137,7 +136,7 @@ internal sealed class PullTable(GossipState state)
 
         if (!pull.HasBegun && wanted.Best is null)
         {
-            // A push or the late answer of another peer has brought what was asked for.
+            // A push, or a late answer from another peer, has already delivered the requested dots.
             End(replica, wanted, now, effects);
             return;
         }
@@ -156,7 +155,7 @@ internal sealed class PullTable(GossipState state)
         End(replica, wanted, now, effects);
     }
 
-    /// <summary>The source did not deliver: it is asked again only after it has offered again.</summary>
+    /// <summary>Drops a source that did not deliver. This node asks it again only after a new offer.</summary>
     private void GiveUp(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
     {
         wanted.Remove(wanted.Pull!.Peer);
@@ -186,7 +185,7 @@ internal sealed class PullTable(GossipState state)
         }
     }
 
-    /// <summary>Whatever waits has a source, so at most as many entries as there are pulls are looked at before one is found.</summary>
+    /// <summary>Starts the next waiting pull. Every waiting replica has a source, so the loop skips at most one entry per outstanding pull.</summary>
     private void StartNext(MonotonicTime now, List<GossipEffect> effects)
     {
         if (_outstanding >= state.Options.PullsMax)

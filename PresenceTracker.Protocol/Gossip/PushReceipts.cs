@@ -1,16 +1,16 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The receiver's side of the flow control of pushes from one peer: acknowledges cumulatively what the shards are done with. Shards finish in
-/// any order, so the acknowledgement waits for the lowest push that is still with one.
+/// The receiver's side of flow control for the pushes from one peer. It cumulatively acknowledges the pushes that the shards have handled. Shards finish in any
+/// order, so the acknowledgement stops before the lowest unhandled push.
 /// </summary>
 /// <remarks>
-/// Messages between two nodes stay in order. So a number that is missed is lost for good, and a number that does not rise means that the
-/// sender has forgotten us in between and counts from 1 again.
+/// Messages between two nodes stay in order, so a skipped number means that the push is lost. A number that does not increase means that the sender has
+/// forgotten this node and counts from 1 again.
 /// </remarks>
 internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSource tokens)
 {
-    // More than a window holds of the smallest pushes.
+    // More pushes than a window can hold, even if all have the minimum size.
     private const int UnhandledMax = 8_192;
 
     private readonly SortedDictionary<ulong, int> _unhandled = [];
@@ -24,7 +24,7 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
     /// <summary>Whether a push before this one is lost: numbers have no gaps, and messages between two nodes stay in order.</summary>
     public bool LacksBefore(ulong number) => number > _highest && number - _highest > 1;
 
-    /// <returns>False, and nothing changed, if no correct peer would send it.</returns>
+    /// <returns>False if the push is invalid. Nothing changes in that case.</returns>
     public bool Receive(ulong number, int bytes)
     {
         if (number == 0 || (_unhandled.Count >= UnhandledMax && number > _highest))
@@ -63,7 +63,7 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
         }
     }
 
-    /// <summary>The sender says that <paramref name="lastPush"/> was its last and that it still waits: what has not arrived by now is lost.</summary>
+    /// <summary>The sender still awaits the acknowledgement of its last push, <paramref name="lastPush"/>. Any push that has not arrived is lost.</summary>
     public void Expect(ulong lastPush, List<GossipEffect> effects)
     {
         if (lastPush == 0)
@@ -75,7 +75,7 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
         _highest = lastPush;
         if (Acknowledgeable > 0)
         {
-            // Even when nothing is new: the last acknowledgement may have been lost.
+            // Acknowledge even if nothing is new, because the last acknowledgement may have been lost.
             Send(effects);
         }
     }

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The sender's side of the flow control of pushes to one peer. Akka.Remote has none and buffers without bound, so a peer that does not
-/// acknowledge gets no more; the digests repair what it misses.
+/// The sender's side of flow control for the pushes to one peer. Akka.Remote has no flow control and buffers without bound, so a peer that does not acknowledge
+/// gets no more pushes. The digests repair what it misses.
 /// </summary>
 internal sealed class PushWindow(GossipOptions options)
 {
@@ -15,16 +15,19 @@ internal sealed class PushWindow(GossipOptions options)
 
     public int UnacknowledgedBytes => _bytes;
 
-    /// <summary>Whether <see cref="IsOpen"/> would say no. Changes nothing.</summary>
+    /// <summary>Whether <see cref="IsOpen"/> would return false. Has no side effects.</summary>
     public bool IsBlocked(MonotonicTime now) => _isClosed || IsOlder(now, options.PushAgeMax);
 
-    /// <summary>Whether an acknowledgement is a round later than the peer may take, so that it, or the push, may be lost.</summary>
+    /// <summary>Whether an acknowledgement is more than a round late, so that the acknowledgement or the push may be lost.</summary>
     public bool IsOverdue(MonotonicTime now) => IsOlder(now, options.AckDelay + options.RoundInterval);
 
-    /// <summary>The number of the last push while there is reason to ask for its acknowledgement, else 0.</summary>
+    /// <summary>Returns the number of the last push if the window is closed or an acknowledgement is overdue, else 0.</summary>
     public ulong AwaitedNumber(MonotonicTime now) => _isClosed || IsOverdue(now) ? _last : 0;
 
-    /// <summary>Whether the peer keeps up. Once it has not, it must acknowledge everything before it gets more: half-full windows would leave gap after gap.</summary>
+    /// <summary>
+    /// Whether the peer keeps up. A peer that fell behind must acknowledge everything before it gets more pushes, because reopening a half-full window would
+    /// cause one gap after another.
+    /// </summary>
     public bool IsOpen(MonotonicTime now)
     {
         _isClosed = IsBlocked(now);
@@ -77,7 +80,7 @@ internal enum PushAckOutcome
 {
     Taken,
 
-    /// <summary>The peer had fallen behind and has now caught up with what it was sent; it has missed what it was not.</summary>
+    /// <summary>The peer had fallen behind and has now acknowledged every push. It has missed the pushes that were skipped meanwhile.</summary>
     Reopened,
 
     /// <summary>No such push was ever sent.</summary>

@@ -1,11 +1,11 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>Of which replicas more has been heard than is applied here, how much more, and since when.</summary>
+/// <summary>Tracks the replicas on which this node has heard of more than it has applied: how much is missing, and since when.</summary>
 internal sealed class ReplicationLag(ContextTable contexts)
 {
     private readonly SortedDictionary<ReplicaId, Missing> _missing = [];
 
-    /// <summary>Somebody has the replica, which is not our own, up to that context.</summary>
+    /// <summary>Records that some node has reached that context of the replica. The replica must not be this node's own.</summary>
     public void Heard(ReplicaId replica, ulong context, MonotonicTime now)
     {
         if (contexts.PositionOf(replica) is not { } position || context <= position.Context)
@@ -21,7 +21,7 @@ internal sealed class ReplicationLag(ContextTable contexts)
     /// <summary>The highest context heard of, or 0 if nothing is known to be missing.</summary>
     public ulong HeardOf(ReplicaId replica) => _missing.TryGetValue(replica, out var missing) ? missing.Heard : 0;
 
-    /// <summary>Something of the replica was applied.</summary>
+    /// <summary>Records that a shard has applied dots of the replica.</summary>
     public void Moved(ReplicaId replica, ulong context, MonotonicTime now)
     {
         if (!_missing.TryGetValue(replica, out var known))
@@ -35,14 +35,14 @@ internal sealed class ReplicationLag(ContextTable contexts)
         }
         else if (context >= known.Awaited)
         {
-            // Under a steady load there is always something on its way. What counts is how long that has been so of the same operations.
+            // Under steady load something is always in flight. So restart the clock once the awaited operations have arrived.
             _missing[replica] = new Missing(known.Heard, known.Heard, now);
         }
     }
 
     public void Removed(ReplicaId replica) => _missing.Remove(replica);
 
-    /// <summary>By node; only those with something missing. Costs O(replicas with something missing).</summary>
+    /// <summary>Returns the lag for each node of which something is missing. Costs O(lagging replicas).</summary>
     public SortedDictionary<NodeId, (ulong Operations, TimeSpan Behind)> ByNode(MonotonicTime now)
     {
         var lags = new SortedDictionary<NodeId, (ulong Operations, TimeSpan Behind)>();
@@ -58,6 +58,6 @@ internal sealed class ReplicationLag(ContextTable contexts)
     }
 
     /// <param name="Heard">The highest context heard of.</param>
-    /// <param name="Awaited">That which was the highest at the time.</param>
+    /// <param name="Awaited">The highest context heard of when the clock was last started.</param>
     private readonly record struct Missing(ulong Heard, ulong Awaited, MonotonicTime Since);
 }

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Decides when this node counts as synced: when it has all that synced peers had as it joined, by agreement among nodes that all start anew, or alone. Once synced, it
-/// stays so.
+/// Decides when this node counts as synced: when it has everything that synced peers had when it joined, when nodes that all start fresh agree on it, or when
+/// it is alone. Once synced, it stays synced.
 /// </summary>
 internal sealed class SyncRule(GossipState state)
 {
@@ -29,7 +29,7 @@ internal sealed class SyncRule(GossipState state)
 
     public void SeedsPending(int unanswered) => _unansweredSeeds = unanswered;
 
-    /// <summary>To be told after the peer was added.</summary>
+    /// <summary>Call this after adding the peer.</summary>
     public void PeerAdded(MonotonicTime now, List<GossipEffect> effects)
     {
         _hasMetAnyone = true;
@@ -44,7 +44,7 @@ internal sealed class SyncRule(GossipState state)
         }
     }
 
-    /// <summary>To be told after the peer was removed.</summary>
+    /// <summary>Call this after removing the peer.</summary>
     public void PeerRemoved(Peer peer, MonotonicTime now)
     {
         if (peer.IsSynced == true)
@@ -59,7 +59,8 @@ internal sealed class SyncRule(GossipState state)
     }
 
     /// <summary>
-    /// A replica that is no longer held leaves the target. If its node is still there, a shard begins anew, here or there, and all are read again: what was to be reached went with the replica.
+    /// Removes the replica from the target. If its node is still a peer, a shard has restarted on this node or on that one. This node then reads all peers
+    /// again, because the target lost the context that it had to reach.
     /// </summary>
     public void ReplicaRemoved(ReplicaId replica)
     {
@@ -73,7 +74,7 @@ internal sealed class SyncRule(GossipState state)
         }
     }
 
-    /// <summary>All contexts of a synced peer were read, and these differed from ours.</summary>
+    /// <summary>Adds the differing contexts of a synced peer to the target, after all its contexts were read.</summary>
     public void PeerRead(Peer peer, ImmutableArray<ReplicaContext> read, MonotonicTime now)
     {
         peer.IsInTarget = true;
@@ -88,7 +89,7 @@ internal sealed class SyncRule(GossipState state)
         }
     }
 
-    /// <summary>To be called after every input: any of them may have been what was waited for.</summary>
+    /// <summary>Call this after every input, because any input may complete the sync.</summary>
     public void Evaluate(NodeId self, MonotonicTime now, List<GossipEffect> effects)
     {
         if (IsSynced || !_isStarted)
@@ -123,7 +124,7 @@ internal sealed class SyncRule(GossipState state)
 
     private MonotonicTime? EvaluateAmongPeers(NodeId self, MonotonicTime now, List<GossipEffect> effects)
     {
-        // Deviation: a peer that is itself not synced does not count as one to be read. Two nodes that join at the same time would wait for each other.
+        // Deviation: unsynced peers do not count towards the peers that must be read. Otherwise two nodes that join at the same time would wait for each other.
         var required = Math.Max(1, state.Peers.All.Where(peer => peer.IsSynced != false).Take(PeersRequired).Count());
         var peersRead = state.Peers.All.Count(peer => peer.IsInTarget);
         MonotonicTime? due = null;
@@ -133,7 +134,7 @@ internal sealed class SyncRule(GossipState state)
         }
         else if (peersRead == 0 && state.Peers.All.All(peer => peer.IsSynced == false && Precedes(self, peer.Id)))
         {
-            // Somebody who had it all was there, and may only be held for dead.
+            // Wait longer if a synced peer was lost, because it had the full state and may be wrongly considered dead.
             due = _lostSyncedAt is { } lostAt ? lostAt + state.Options.AloneWait : _firstPeerAt + state.Options.AgreementWait;
             if ((_unansweredSeeds == 0 && _lostSyncedAt is null) || now >= due)
             {

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The contexts that a new node must reach before it is synced: the pointwise maximum of those that synced peers had when they were first read. It does not follow their
-/// later changes, which would make a moving target.
+/// The contexts that a new node must reach before it is synced: the pointwise maximum of the contexts that synced peers had when they were first read. It
+/// ignores their later changes, so that the target does not keep moving.
 /// </summary>
 internal sealed class SyncTarget(GossipState state)
 {
@@ -16,14 +16,14 @@ internal sealed class SyncTarget(GossipState state)
         }
     }
 
-    /// <summary>A replica that is no longer held leaves the target.</summary>
+    /// <summary>Removes a replica that is no longer held from the target.</summary>
     public void Remove(ReplicaId replica) => _missing.Remove(replica);
 
     /// <summary>
-    /// Whether all is here. A replica that is not held yet is waited for, but not for long: its node may be one that the peer reaches and we do not.
-    /// That of a peer has longer, for it only waits for shards that are busy, unless the shard has begun a later epoch.
+    /// Whether this node has reached the target. It waits only briefly for a replica that it does not hold yet, because it may be unable to reach the replica's
+    /// node. It waits longer for the replica of a peer, which only busy shards can delay, unless that shard has begun a later epoch.
     /// </summary>
-    /// <param name="due">If the answer can become yes by waiting alone: when to ask again.</param>
+    /// <param name="due">When to check again, if a timeout alone can make the result true. Otherwise null.</param>
     public bool IsReached(MonotonicTime now, out MonotonicTime? due)
     {
         due = null;
@@ -38,7 +38,7 @@ internal sealed class SyncTarget(GossipState state)
             }
             else if (state.Contexts.PositionOf(replica) is not null)
             {
-                // One that is still on its way is answer enough: asked at each move, the whole target is not looked through each time.
+                // One lagging replica decides the result. This method runs on every move, so it stops here instead of scanning the whole target.
                 due = null;
                 break;
             }

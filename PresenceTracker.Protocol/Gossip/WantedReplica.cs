@@ -1,16 +1,16 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A replica of which peers hold more than we do: which peers, and the pull that is outstanding.</summary>
+/// <summary>A replica on which this node lags: the peers that hold more of it, and the outstanding pull.</summary>
 internal sealed class WantedReplica
 {
-    // Enough to ask elsewhere when a source fails; the next digest names others.
+    // Enough to try another peer when a source fails. The next digest names more sources.
     private const int SourcesMax = 4;
 
     private readonly List<PullSource> _sources = [];
 
     public OutstandingPull? Pull { get; set; }
 
-    /// <summary>Of the sources that were silent the least often the one that offered the most, the latest of equals.</summary>
+    /// <summary>The source with the fewest timeouts. Ties go to the highest context, then to the latest offer.</summary>
     public PullSource? Best => _sources.Count == 0
         ? null
         : _sources.OrderByDescending(source => source.Silences).ThenBy(source => source.Context).Last();
@@ -19,7 +19,7 @@ internal sealed class WantedReplica
 
     public PullSource? Get(NodeId peer) => Has(peer) ? _sources.Find(source => source.Peer == peer) : null;
 
-    /// <summary>The peer offers it, once more perhaps. That says nothing of whether it answers: its gossip may live and its shard hang.</summary>
+    /// <summary>Records a new or repeated offer. Keeps the peer's timeout count, because its gossip may work while its shard hangs.</summary>
     public void Add(NodeId peer, ulong context)
     {
         var source = Get(peer) ?? new PullSource(peer, context);
@@ -32,14 +32,14 @@ internal sealed class WantedReplica
         _sources.Add(source with { Context = Math.Max(source.Context, context) });
     }
 
-    /// <summary>The peer answers, and has it up to that context.</summary>
+    /// <summary>Records that the peer answered and has reached that context, and resets its timeout count.</summary>
     public void Answered(NodeId peer, ulong context)
     {
         Add(peer, context);
         _sources[^1] = _sources[^1] with { Silences = 0, SilentFor = TimeSpan.Zero };
     }
 
-    /// <summary>The peer did not answer in time. In all it is waited for no longer than <paramref name="longest"/> for one offer.</summary>
+    /// <summary>Records a timeout, and drops the peer as a source once its timeouts add up to <paramref name="longest"/>.</summary>
     public void WasSilent(NodeId peer, TimeSpan wait, TimeSpan longest)
     {
         var index = _sources.FindIndex(source => source.Peer == peer);
