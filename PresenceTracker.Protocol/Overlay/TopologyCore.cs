@@ -5,11 +5,12 @@ using PresenceTracker.Protocol.Overlay;
 namespace PresenceTracker.Protocol.Topology;
 
 /// <summary>
-/// Decides by the number of live nodes whether this one speaks to all others, or only to its neighbours in the overlay. Runs the overlay, and the broadcast on its links.
+/// Decides from the number of live nodes whether this node talks to all others (full mesh) or only to its neighbours in the overlay. Runs the overlay, and the
+/// broadcast over its links.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. Nodes need not switch together. A node that speaks to all may miss a broadcast, which its digests then repair; and for a while it
-/// still passes on the broadcasts of others.
+/// Not thread-safe: one actor owns it. Nodes need not switch at the same time. A node in full-mesh mode may miss a broadcast, and its digests repair that.
+/// After it returns to the full mesh, it still forwards the broadcasts of others for a while.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TopologyCore
@@ -45,14 +46,14 @@ public sealed class TopologyCore
     /// <summary>This node under its present incarnation.</summary>
     public NodeId Self { get; private set; }
 
-    /// <summary>The neighbours in the overlay, in no order that means anything; also while the node still or again speaks to all. Changes with the next input.</summary>
+    /// <summary>The neighbours in the overlay, in no particular order, even in full-mesh mode. The next input may change the list.</summary>
     public IReadOnlyList<NodeId> ActiveView => _overlay.ActiveView;
 
-    /// <summary>The nodes with which neighbours can be replaced. Changes with the next input.</summary>
+    /// <summary>The nodes that can replace neighbours. The next input may change the list.</summary>
     public IReadOnlyList<NodeId> PassiveView => _overlay.PassiveView;
 
-    /// <summary>Takes one input and adds what the shell has to do, in this order, to <paramref name="effects"/>.</summary>
-    /// <param name="now">Never before that of an earlier call.</param>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(TopologyInput input, MonotonicTime now, List<TopologyEffect> effects)
     {
         switch (input)
@@ -107,7 +108,7 @@ public sealed class TopologyCore
                 _members.Add(record.Node);
                 break;
             case MembershipEffect.RootDiffers(var node) when _isRunning && _members.Contains(node):
-                // Nothing changes at either of them, and yet no broadcast has told both the same: links may not lead from one to the other.
+                // Both nodes are idle, yet their states differ. The overlay may have no path between them.
                 Give(new OverlayInput.JoinVia(node), now, effects);
                 break;
             case MembershipEffect.SelfRaised(_, var self):
@@ -117,8 +118,8 @@ public sealed class TopologyCore
     }
 
     /// <summary>
-    /// After a cut each of two overlays has all the neighbours that it wants, and HyParView would never join them. So some of the nodes that meet another one ask it in:
-    /// about as many as it can have neighbours, however many meet it. If many come at once, each node asks only now and then.
+    /// After a partition, both overlays have full active views, so HyParView would never merge them. Therefore some of the nodes that meet a node join through
+    /// it: about as many as it can have neighbours, however many meet it. If many nodes appear at once, each node asks at most once per shuffle period.
     /// </summary>
     private void Meet(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
     {
@@ -136,7 +137,7 @@ public sealed class TopologyCore
         Give(new OverlayInput.PeerLost(node), now, effects);
     }
 
-    /// <summary>To the others the old incarnation is gone, with its links; the new one begins anew.</summary>
+    /// <summary>Restarts both cores under the new incarnation, because the other nodes have dropped the old incarnation and its links.</summary>
     private void BecomeAnother(NodeId self)
     {
         Self = self;
@@ -174,7 +175,9 @@ public sealed class TopologyCore
         }
     }
 
-    /// <summary>Runs after each input. Checks whether there are too many nodes now or few enough, and whether gossip and membership still know the right neighbours.</summary>
+    /// <summary>
+    /// Runs after each input. Starts or leaves the overlay as the cluster size requires, and reports changed neighbours to gossip and membership.
+    /// </summary>
     private void Review(MonotonicTime now, List<TopologyEffect> effects)
     {
         var nodes = _members.Count + 1;
@@ -185,7 +188,8 @@ public sealed class TopologyCore
         }
         else
         {
-            // This holds between the two bounds too: others may have seen more nodes, and still speak to their neighbours alone. To hear them, this node must be one.
+            // The overlay runs between the two bounds too. Other nodes may have seen a larger cluster and still talk only to their neighbours, so this node
+            // must be a neighbour to hear them.
             _isLarge |= _options.IsBeyond(nodes);
             _leaveDue = null;
             if (!_isRunning)
@@ -247,7 +251,7 @@ public sealed class TopologyCore
                 effects.Add(new TopologyEffect.SendOverlay(to, message));
                 break;
             case OverlayEffect.SendMessage(var to, _):
-                // Others may name any address. This node speaks only to nodes that have shown by a handshake that they belong to the cluster.
+                // Other nodes may name any address. This node sends only to nodes that have proved by a handshake that they belong to the cluster.
                 _pending.Enqueue(new OverlayInput.PeerLost(to));
                 break;
             case OverlayEffect.ScheduleTimer(var timer, var after):

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Overlay;
 
 namespace PresenceTracker.Protocol.Topology;
 
-/// <summary>All that the topology core asks of its shell. Closed.</summary>
+/// <summary>An action that the topology core asks its shell to carry out. The set of cases is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TopologyEffect
 {
@@ -11,26 +11,28 @@ public abstract record TopologyEffect
     {
     }
 
-    /// <summary>Send to the topology core of that node. Messages to one node must stay in order, those of broadcasts among them; they may be lost.</summary>
+    /// <summary>
+    /// Sends the message to the topology core of that node. Overlay and broadcast messages to one node must stay in one order, but may be lost.
+    /// </summary>
     public sealed record SendOverlay(NodeId To, OverlayMessage Message) : TopologyEffect;
 
-    /// <summary>As <see cref="SendOverlay"/>.</summary>
+    /// <summary>Like <see cref="SendOverlay"/>, for a broadcast message.</summary>
     public sealed record SendBroadcast(NodeId To, BroadcastMessage Message) : TopologyEffect;
 
-    /// <summary>Give the timer back as <see cref="TopologyInput.TimerFired"/>. Never cancelled: a stale one is recognised.</summary>
+    /// <summary>Schedules a <see cref="TopologyInput.TimerFired"/>. The core never cancels a timer: it ignores a stale one.</summary>
     public sealed record ScheduleTimer(TopologyTimer Timer, TimeSpan After) : TopologyEffect;
 
-    /// <summary>A broadcast of another node, which has come from a neighbour. Each is delivered once; in no order.</summary>
+    /// <summary>Delivers another node's broadcast, which a neighbour forwarded. Each broadcast is delivered once, in no particular order.</summary>
     public sealed record Deliver(NodeId Origin, NodeId Via, ImmutableArray<byte> Payload) : TopologyEffect;
 
-    /// <summary>Gossip and membership shall speak to these neighbours only, by rising address, and publish what all must hear; or to all again.</summary>
-    /// <param name="Neighbors">Null for all. Never empty.</param>
+    /// <summary>Tells gossip and membership to talk only to these neighbours and to broadcast news for all nodes, or to return to the full mesh.</summary>
+    /// <param name="Neighbors">The neighbours in address order, or null for the full mesh. Never empty.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : TopologyEffect;
 
-    /// <summary>A peer sent what no correct peer would, or what came too late: to be counted. Nothing else changed.</summary>
+    /// <summary>A peer sent an invalid or late message. The shell counts it. Nothing else changed.</summary>
     public sealed record ReportOverlay(OverlayViolation Violation, NodeId From) : TopologyEffect;
 
-    /// <summary>As <see cref="ReportOverlay"/>.</summary>
+    /// <summary>Like <see cref="ReportOverlay"/>, for a broadcast message.</summary>
     public sealed record ReportBroadcast(BroadcastViolation Violation, NodeId From) : TopologyEffect;
 }
 
@@ -43,15 +45,15 @@ public abstract record TopologyTimer
     }
 
     /// <summary>A timer of the overlay core.</summary>
-    /// <param name="Counter">The counter of the incarnation whose core asked for it.</param>
+    /// <param name="Counter">The incarnation counter of the core that scheduled the timer.</param>
     public sealed record OfOverlay(ulong Counter, OverlayTimer Timer) : TopologyTimer;
 
-    /// <summary>As <see cref="OfOverlay"/>, of the broadcast core.</summary>
+    /// <summary>Like <see cref="OfOverlay"/>, for the broadcast core.</summary>
     public sealed record OfBroadcast(ulong Counter, BroadcastTimer Timer) : TopologyTimer;
 
-    /// <summary>The node has had neighbours for long enough, if it has had some all the time.</summary>
+    /// <summary>The settle time is over. The core ignores this timer if the node was without neighbours at any time meanwhile.</summary>
     public sealed record SettleDue(ulong Token) : TopologyTimer;
 
-    /// <summary>The node has spoken to all for long enough, if it has done so all the time.</summary>
+    /// <summary>It is time to leave the overlay. The core ignores this timer if the cluster has grown again meanwhile.</summary>
     public sealed record LeaveDue(ulong Token) : TopologyTimer;
 }

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Overlay;
 
 namespace PresenceTracker.Protocol.Topology;
 
-/// <summary>All that can happen to the topology core. Closed.</summary>
+/// <summary>An input of the topology core. The set of cases is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TopologyInput
 {
@@ -12,13 +12,13 @@ public abstract record TopologyInput
     {
     }
 
-    /// <summary>A decision of the membership core about a node. The core ignores those that do not say who lives.</summary>
+    /// <summary>A decision of the membership core. The topology core uses only changes of a node's state or incarnation, and unequal roots.</summary>
     public sealed record FromMembership(MembershipEffect Effect) : TopologyInput;
 
     /// <summary>A connection to the node that advertises that address was refused or has closed.</summary>
     public sealed record PeerUnreachable(string Address) : TopologyInput;
 
-    /// <summary>Send this to every node; it is not delivered here. To be asked only while <see cref="TopologyEffect.NeighborsChanged"/> has named neighbours.</summary>
+    /// <summary>Broadcasts the payload to every other node. Allowed only while <see cref="TopologyEffect.NeighborsChanged"/> has named neighbours.</summary>
     public sealed record Publish(ImmutableArray<byte> Payload) : TopologyInput;
 
     /// <summary>A message of another node's overlay core.</summary>

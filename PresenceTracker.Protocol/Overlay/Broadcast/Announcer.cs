@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// The lazy links of Plumtree. Announcements need not be quick, and the paper allows to send many together: they are collected for a while, and
-/// nothing is sent while there is nothing to announce.
+/// Serves the lazy links of Plumtree. Announcements are not urgent, so this class batches them, as the paper allows. It sends nothing while there is nothing to
+/// announce.
 /// </summary>
 internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
 {
@@ -41,6 +41,6 @@ internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, Bro
 }
 
 /// <summary>The sender has this broadcast and has not sent it to the receiver.</summary>
-/// <param name="Hops">Those that it would have made on its way to the receiver.</param>
+/// <param name="Hops">The hop count that the broadcast would have on arrival at the receiver.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Announcement(BroadcastId Id, int Hops);

@@ -1,20 +1,20 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// Sends what this node and others publish to every node, over the links of the overlay: Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007). Payloads
-/// go along a tree that forms by itself; the other links announce what went along it, so that each node notices what it lacks and asks for it.
+/// Spreads broadcasts to every node over the links of the overlay: Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007). Payloads travel along a self-organising
+/// tree. The other links carry announcements, so that each node notices missing payloads and requests them.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. Only broadcasts that the neighbours remember can be repaired here. The digests bring the rest, and all that nodes missed while
-/// they were apart.
+/// Not thread-safe: one actor owns it. It can repair only broadcasts that the neighbours still store. The digests repair the rest, including everything that
+/// nodes missed during a partition.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BroadcastCore
 {
-    // No walk through any cluster is as long; a larger number would be no number of hops.
+    // No path through any cluster is this long, so a higher hop count is invalid.
     private const int HopsMax = 1_000;
 
-    // Our choice: connections to the dead close sooner, and the digests bring what is older.
+    // Our choice: connections to dead nodes close sooner than this, and the digests repair older broadcasts.
     private static readonly TimeSpan RecentFor = TimeSpan.FromSeconds(1);
 
     private static readonly BroadcastMessage.Prune Prune = new();
@@ -45,11 +45,11 @@ public sealed class BroadcastCore
         _announcer = new Announcer(options, _peers, _tokens);
     }
 
-    /// <summary>The neighbours that payloads go to at once, by address. Costs O(neighbours).</summary>
+    /// <summary>The neighbours that get payloads at once, in address order. Costs O(neighbours).</summary>
     public IEnumerable<NodeId> EagerPeers => _peers.Values.Where(peer => peer.IsEager).Select(peer => peer.Id);
 
-    /// <summary>Takes one input and adds what the shell has to do, in this order, to <paramref name="effects"/>.</summary>
-    /// <param name="now">Never before that of an earlier call.</param>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <param name="now">Must not be earlier than in a previous call.</param>
     /// <exception cref="ArgumentException">What is to be published is larger than <see cref="BroadcastOptions.PayloadBytesMax"/>.</exception>
     public void Handle(BroadcastInput input, MonotonicTime now, List<BroadcastEffect> effects)
     {
@@ -77,8 +77,8 @@ public sealed class BroadcastCore
     }
 
     /// <summary>
-    /// Deviation from Plumtree: a new neighbour hears of the broadcasts that began here within the last second, or came from a node that is no neighbour any more. If the
-    /// new one takes the place of neighbours that died, nobody else may have these.
+    /// Deviation from Plumtree: this node announces to a new neighbour the broadcasts of the last second that began here or came from a former neighbour. If
+    /// the new neighbour replaces dead ones, this node may be the only one that has these broadcasts.
     /// </summary>
     private void Welcome(NodeId id, MonotonicTime now, List<BroadcastEffect> effects)
     {
@@ -149,8 +149,8 @@ public sealed class BroadcastCore
     }
 
     /// <summary>
-    /// Plumtree, tree construction: the link over which a payload comes first is or becomes eager; one over which it comes again becomes lazy, at
-    /// both ends, if it is of the <see cref="TreeRoot"/>.
+    /// Plumtree, tree construction: the link that delivers a payload first becomes or stays eager. A link that delivers a duplicate becomes lazy at both ends,
+    /// if the origin of the broadcast is the <see cref="TreeRoot"/>.
     /// </summary>
     private void OnGossip(NodeId from, BroadcastPeer? peer, BroadcastMessage.Gossip gossip, MonotonicTime now, List<BroadcastEffect> effects)
     {
@@ -178,7 +178,7 @@ public sealed class BroadcastCore
         Optimize(peer, have, effects);
     }
 
-    /// <summary>Plumtree, tree repair: the link becomes eager at this end too, and what was missing goes over it.</summary>
+    /// <summary>Plumtree, tree repair: makes the link eager at this end too, and sends the missing payload over it.</summary>
     private void OnGraft(BroadcastPeer peer, BroadcastMessage.Graft graft, List<BroadcastEffect> effects)
     {
         peer.IsEager = true;
@@ -186,8 +186,8 @@ public sealed class BroadcastCore
     }
 
     /// <summary>
-    /// Plumtree, optimisation: a lazy link that is shorter by a threshold takes the place of the eager one. Deviation from the paper, where the announcement is
-    /// compared with a payload that comes later: here announcements wait to be sent together, so that the payload comes first.
+    /// Plumtree, optimisation: a lazy link replaces the eager link if its path is shorter by a threshold. Deviation from the paper, which compares an
+    /// announcement with a payload that arrives later: here announcements are batched, so the payload arrives first.
     /// </summary>
     private void Optimize(BroadcastPeer peer, BroadcastMessage.IHave have, List<BroadcastEffect> effects)
     {
@@ -215,8 +215,8 @@ public sealed class BroadcastCore
     }
 
     /// <remarks>
-    /// Deviation from Plumtree: a suspect gets announcements even over an eager link. Payloads that a stopped or slow node does not read would fill the
-    /// memory of this one, and a node that is doubted in error asks for what it lacks.
+    /// Deviation from Plumtree: a suspect gets only announcements, even over an eager link. Payloads that a stopped or slow node does not read would fill this
+    /// node's memory. A wrongly suspected node requests the payloads that it lacks.
     /// </remarks>
     private void Spread(StoredBroadcast broadcast, List<BroadcastEffect> effects)
     {

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
-/// <summary>All that can happen to the broadcast core. Closed.</summary>
+/// <summary>An input of the broadcast core. The set of cases is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BroadcastInput
 {
@@ -14,10 +14,10 @@ public abstract record BroadcastInput
     /// <summary>The overlay has lost a neighbour.</summary>
     public sealed record NeighborDown(NodeId Peer) : BroadcastInput;
 
-    /// <summary>The membership begins or ceases to doubt that a node lives. Ignored of one that is no neighbour.</summary>
+    /// <summary>The membership starts or stops suspecting a node. The core ignores this if the node is not a neighbour.</summary>
     public sealed record Doubted(NodeId Peer, bool IsSuspect) : BroadcastInput;
 
-    /// <summary>Send this to every node. It is not delivered here.</summary>
+    /// <summary>Broadcasts the payload to every other node. The core does not deliver it locally.</summary>
     public sealed record Publish(ImmutableArray<byte> Payload) : BroadcastInput;
 
     /// <summary>A message from another node.</summary>

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
-/// <summary>A message between the broadcast cores of two nodes. Closed: the wire knows exactly these.</summary>
+/// <summary>A message between the broadcast cores of two nodes. The set of cases is closed: the wire format has exactly these.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BroadcastMessage
 {
@@ -13,14 +13,14 @@ public abstract record BroadcastMessage
     /// <param name="Payload">The bytes as the origin encoded them. Nodes that pass it on do not look into it.</param>
     public sealed record Gossip(BroadcastId Id, int Hops, ImmutableArray<byte> Payload) : BroadcastMessage;
 
-    /// <summary>Announces broadcasts that the sender has passed on over other links than this lazy one.</summary>
+    /// <summary>Announces broadcasts that the sender has, but has not sent over this link.</summary>
     public sealed record IHave(ImmutableArray<Announcement> Announcements) : BroadcastMessage;
 
     /// <summary>Makes the link eager.</summary>
     /// <param name="Missing">The broadcast that the sender lacks and the receiver has announced; null if it lacks none.</param>
     public sealed record Graft(BroadcastId? Missing) : BroadcastMessage;
 
-    /// <summary>Makes the link lazy, because its payload had already come over another one.</summary>
+    /// <summary>Makes the link lazy, because the sender already gets the payloads over another link.</summary>
     public sealed record Prune : BroadcastMessage;
 }
 

@@ -1,17 +1,17 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// The origin whose broadcasts give the tree its form: the first by address. If it is silent for more than 10 s, the next origin to publish takes its place, until one
-/// with a lower address publishes.
+/// The origin whose broadcasts shape the tree: the origin with the lowest address. If it is silent for more than 10 s, the next origin to publish takes its
+/// place, until an origin with a lower address publishes.
 /// </summary>
 /// <remarks>
-/// Deviation from Plumtree, where the broadcasts of every origin do so. Here all origins share one tree. If their broadcasts were under way at the same time, each would
-/// cut another link of the same circle, until the tree is apart. So all nodes agree on one origin, as bridges agree on the root of their spanning tree.
+/// Deviation from Plumtree, where the broadcasts of every origin shape the tree. Here all origins share one tree. Concurrent broadcasts would each prune a
+/// different link of the same cycle, until the tree falls apart. So all nodes agree on one origin, as bridges agree on the root of their spanning tree.
 /// </remarks>
 internal sealed class TreeRoot
 {
-    // Our choice. It must be long enough for an origin that publishes now and then, because nodes that disagree on the root may each cut another link. It must be short,
-    // because without a root new links stay eager.
+    // Our choice. It must be long enough for an origin that publishes only now and then, because nodes that disagree on the root may each prune a different
+    // link. It must be short, because without a root new links stay eager.
     private static readonly TimeSpan SilentMax = TimeSpan.FromSeconds(10);
 
     private NodeId? _root;
@@ -19,20 +19,18 @@ internal sealed class TreeRoot
 
     public bool Is(NodeId origin) => origin == _root;
 
-    /// <summary>A broadcast of that origin has come for the first time, or is published here.</summary>
+    /// <summary>Records that a broadcast of that origin has arrived for the first time, or was published here.</summary>
     public void Heard(NodeId origin, MonotonicTime now)
     {
         if (_root is null || origin.CompareTo(_root) <= 0 || now - _heardAt > SilentMax) (_root, _heardAt) = (origin, now);
     }
 }
 
-/// <summary>
-/// Measures how long payloads take to come once they have been announced or asked for. So long a node waits for one before it asks the next announcer.
-/// </summary>
+/// <summary>Measures how long payloads take to arrive after their announcement or request. A node waits that long before it asks the next announcer.</summary>
 /// <remarks>
-/// Deviation from Plumtree, whose timer is fixed: one that suits a local network asks across continents for what is under way, so that it comes
-/// twice, and the link becomes eager for it. To ask too soon costs more than to ask too late, so the slowest payload of the last minutes
-/// counts. No more than it: where one node after the other had to ask, each would wait longer than the one before.
+/// Deviation from Plumtree, whose timeout is fixed. Across continents, a timeout that suits a LAN requests payloads that are still in flight, so they arrive
+/// twice and the link becomes eager. Asking too early costs more than asking too late, so the timeout is the slowest delay of the last minutes. It has no
+/// margin on top: if several nodes on a path had to ask, each would wait longer than the previous one.
 /// </remarks>
 internal sealed class TreeDelay(BroadcastOptions options)
 {
@@ -72,12 +70,12 @@ internal sealed class BroadcastPeer(NodeId id)
 {
     public NodeId Id { get; } = id;
 
-    /// <summary>Whether broadcasts go to it at once, or are only announced. At first every link is eager.</summary>
+    /// <summary>Whether the neighbour gets payloads at once, instead of announcements. Every link starts eager.</summary>
     public bool IsEager { get; set; } = true;
 
-    /// <summary>Whether it may be dead, or slower than what is sent to it.</summary>
+    /// <summary>Whether the neighbour may be dead, or too slow for its messages.</summary>
     public bool IsSuspect { get; set; }
 
-    /// <summary>The announcements that it gets after the next <see cref="BroadcastOptions.AnnounceInterval"/>, even if its link is eager by then.</summary>
+    /// <summary>The announcements to send after the next <see cref="BroadcastOptions.AnnounceInterval"/>, even if the link is eager by then.</summary>
     public List<Announcement> Announcements { get; } = [];
 }

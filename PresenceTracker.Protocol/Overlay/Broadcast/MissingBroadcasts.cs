@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// Plumtree, tree repair: what is announced may still come by the tree. If it does not in time, the first announcer is asked for it, and its link
-/// becomes eager; then the next one, until it comes.
+/// Plumtree, tree repair: an announced payload may still arrive along the tree. If it does not arrive in time, this node requests it from the first announcer
+/// and makes that link eager. It then tries the other announcers in turn, until the payload arrives.
 /// </summary>
 internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
 {
@@ -23,7 +23,7 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
 
         missing.Announcers.Add(announcer);
 
-        // Otherwise others are to be asked before it, and a timer runs for them.
+        // If there are earlier announcers, a timer is already running for them.
         if (missing.Announcers.Count == 1) Wait(id, missing, _delay.Wait(now), effects);
     }
 
@@ -45,13 +45,13 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
                 (missing.Asked, missing.AskedAt) = (announcer, now);
                 effects.Add(new BroadcastEffect.SendMessage(announcer, new BroadcastMessage.Graft(id)));
 
-                // The last announcer may take the longest time, so that a node with a single announcer far away learns how long answers take.
+                // The last announcer gets the maximum timeout, so that a node with a single distant announcer learns how long answers take.
                 Wait(id, missing, missing.Announcers.Count > 0 ? _delay.Wait(now) : BroadcastOptions.GraftTimeoutMax, effects);
                 return;
             }
         }
 
-        // Nobody is left to ask; if it still comes it is welcome, and if not, the digests find what is missing.
+        // No announcer is left. This node still accepts the payload if it arrives. Otherwise the digests repair the loss.
         _byId.Remove(id);
     }
 
@@ -65,7 +65,7 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
 /// <summary>A broadcast that was announced and has not come.</summary>
 internal sealed class MissingBroadcast
 {
-    /// <summary>The neighbours that have announced it and have not been asked, in the order of their announcements; each once at most.</summary>
+    /// <summary>The neighbours that announced the broadcast and have not been asked yet, in order of announcement and without duplicates.</summary>
     public List<NodeId> Announcers { get; } = [];
 
     /// <summary>When it was announced first.</summary>

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// Remembers which sequences of one origin have come: a bit for each of the last <see cref="Width"/>, as in the anti-replay window of IPsec (RFC 4303 §3.4.3). A sequence
-/// further behind the highest counts as having come. So the window takes the same memory however much comes.
+/// Remembers which sequences of one origin have arrived, with one bit for each of the last <see cref="Width"/>, like the anti-replay window of IPsec (RFC 4303
+/// §3.4.3). An older sequence counts as received, so the window needs constant memory.
 /// </summary>
 internal sealed class SequenceWindow
 {
-    /// <summary>Twice as many as one node with eight shards can flush while a repair takes half a second, as on a LAN.</summary>
+    /// <summary>Twice as many sequences as a node with eight shards can flush during a repair of half a second, as on a LAN.</summary>
     public const int Width = 1_024;
 
     private const int BitsPerWord = 64;

@@ -1,12 +1,11 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>
-/// Decides which nodes are neighbours: the active view of HyParView. Deviation from the paper, where a node adds the one that it has asked: here that one must grant the
-/// request first. So a link has two ends, unless a message that makes or ends it is under way or was lost. In the latter case <see cref="OverlayMessage.KeepLink"/> ends it.
+/// Decides which nodes are neighbours: the active view of HyParView. Deviation from the paper, where a node simply adds the node that it asked: here the other
+/// node must grant the request first. So links are symmetric, unless a message that opens or closes one is in flight or was lost. After a loss,
+/// <see cref="OverlayMessage.KeepLink"/> closes the one-sided link.
 /// </summary>
-/// <remarks>
-/// Messages between two nodes stay in order, so the last message of a node is the one that holds. Only the node that makes requests needs to tell them apart.
-/// </remarks>
+/// <remarks>Messages between two nodes stay in order, so a node's latest message wins. Only the requester needs to tell its requests apart.</remarks>
 internal sealed class Neighborhood
 {
     private static readonly OverlayMessage.Disconnect Disconnect = new();
@@ -31,13 +30,13 @@ internal sealed class Neighborhood
 
     public PassiveView Passive { get; }
 
-    /// <summary>Asks for a link that is worth another one.</summary>
+    /// <summary>Asks the peer for a link. If the peer grants it, this node drops another neighbour if it needs the room.</summary>
     public void Ask(NodeId peer, OverlayStep step)
     {
         if (!Active.Contains(peer)) Request(peer, makesRoom: true, step);
     }
 
-    /// <summary>As <see cref="Ask"/>, for a newcomer at its contact.</summary>
+    /// <summary>Like <see cref="Ask"/>, for a newcomer that asks its contact.</summary>
     public void Join(NodeId contact, OverlayStep step)
     {
         if (Active.Contains(contact)) return;
@@ -46,7 +45,7 @@ internal sealed class Neighborhood
         Await(contact, new PendingRequest(token, IsUrgent: true, MakesRoom: true), new OverlayMessage.Join(token), step);
     }
 
-    /// <summary>The newcomer whose walk ends here needs a neighbour. With too many requests outstanding it is only remembered.</summary>
+    /// <summary>Asks the newcomer whose walk ends here for a link. If too many requests are outstanding, only adds it to the passive view.</summary>
     public void Welcome(NodeId newcomer, OverlayStep step)
     {
         if (_requests.Count < _options.RequestsMax)
@@ -60,8 +59,8 @@ internal sealed class Neighborhood
     }
 
     /// <summary>
-    /// HyParView, active view management: a request of high priority is always granted, even if a random neighbour must be dropped for it; one of
-    /// low priority only if there is a free place.
+    /// HyParView, active view management: a node always grants a high-priority request, even if it must drop a random neighbour. It grants a low-priority
+    /// request only if it has a free slot.
     /// </summary>
     public void OnRequest(NodeId peer, ulong token, NeighborPriority priority, OverlayStep step)
     {
@@ -74,12 +73,12 @@ internal sealed class Neighborhood
         }
         else
         {
-            // It is alive, and has room.
+            // The peer is alive and has room, so keep it as a candidate.
             Passive.Learn(peer, []);
         }
     }
 
-    /// <summary>A newcomer is always let in.</summary>
+    /// <summary>Accepts a newcomer. A join is always granted.</summary>
     /// <returns>False if it is a neighbour already.</returns>
     public bool OnJoin(NodeId newcomer, ulong token, OverlayStep step)
     {
@@ -95,7 +94,7 @@ internal sealed class Neighborhood
         {
             step.Report(OverlayViolation.UnawaitedReply, peer);
 
-            // The answer came too late. This node gives the link back, unless there is one by now, or a later request that will be answered.
+            // The answer came too late. Close the link, unless the peer is a neighbour by now or a later request is still outstanding.
             if (reply.IsGranted && !Active.Contains(peer) && !_requests.ContainsKey(peer)) step.Send(peer, Disconnect);
             return;
         }
@@ -111,7 +110,7 @@ internal sealed class Neighborhood
         }
         else
         {
-            // The place was taken meanwhile.
+            // Another node has taken the free slot meanwhile.
             step.Send(peer, Disconnect);
         }
     }
@@ -122,10 +121,10 @@ internal sealed class Neighborhood
 
         GiveUpRequest(peer);
 
-        // It may have asked this node at the same time, and be a neighbour.
+        // The peer may have asked this node at the same time, and so be a neighbour already.
         if (Active.Contains(peer)) return;
 
-        // It may have granted the request all the same.
+        // The peer may have granted the request even though no answer arrived.
         step.Send(peer, Disconnect);
         Passive.Remove(peer);
     }
@@ -137,7 +136,7 @@ internal sealed class Neighborhood
         step.Emit(new OverlayEffect.NeighborDown(peer));
         Passive.Learn(peer, []);
 
-        // It has just made room for another.
+        // The peer has just dropped this node to make room for another, so it would refuse a request.
         Passive.NoteRefusal(peer);
     }
 
@@ -145,12 +144,12 @@ internal sealed class Neighborhood
     {
         if (Active.Contains(peer)) return;
 
-        // If it is being asked, its answer says whether there is a link.
+        // If a request to the peer is outstanding, its answer decides whether there is a link.
         if (!_requests.ContainsKey(peer)) step.Send(peer, Disconnect);
         CheckLinks(step);
     }
 
-    /// <summary>The node is neither neighbour nor candidate any more.</summary>
+    /// <summary>Removes the node from the active and the passive view.</summary>
     public void Lose(NodeId peer, OverlayStep step)
     {
         GiveUpRequest(peer);
@@ -159,8 +158,9 @@ internal sealed class Neighborhood
 
         step.Emit(new OverlayEffect.NeighborDown(peer));
 
-        // Deviation from the paper: a node that loses most of its neighbours within one period sees a mass failure. Some nodes have then lost all neighbours. No message
-        // comes to them, and they notice nothing until they send one. So this node speaks once to each that it remembers, and each then checks its own neighbours.
+        // Deviation from the paper: a node that loses most of its neighbours within one period assumes a mass failure. Some nodes have then lost all their
+        // neighbours. They receive nothing, and notice nothing until they send. So this node sends one message to each node in its passive view, and each
+        // receiver checks its own neighbours.
         if (++_recentlyLost == (_options.ActiveMax / 2) + 1) KeepLinks(Passive.Nodes, step);
     }
 
@@ -195,8 +195,8 @@ internal sealed class Neighborhood
     }
 
     /// <summary>
-    /// HyParView, active view management: the node asks a random one of its passive view, and if that fails or refuses, another. Deviation: it asks one for each free place
-    /// at the same time. If it has no neighbours at all it asks only one, because that one has to make room.
+    /// HyParView, active view management: the node asks a random node of its passive view, and asks another if that node fails or refuses. Deviation: it sends
+    /// one request per free slot in parallel. With no neighbours at all it sends only one, because the receiver has to make room.
     /// </summary>
     public void Refill(OverlayStep step)
     {
@@ -207,7 +207,7 @@ internal sealed class Neighborhood
             Request(candidate, makesRoom: false, step);
         }
 
-        // A few nodes that know nobody but each other are as lost as one alone.
+        // A small group of nodes that know only each other is as isolated as a single node.
         if (places > 0 && _requests.Count == 0 && !_isContactWanted && (isAlone || Passive.Nodes.Count == 0))
         {
             _isContactWanted = true;
@@ -233,8 +233,8 @@ internal sealed class Neighborhood
     private bool IsAwaited(NodeId peer, ulong token, out PendingRequest request) => _requests.TryGetValue(peer, out request!) && request.Token == token;
 
     /// <summary>
-    /// The node has not answered. After a mass failure many contacts are dead too. Then this node does not wait for the next period before it wants another, and tries as
-    /// many as it could remember.
+    /// Gives up an unanswered request. After a mass failure many contacts are dead too, so this node asks for another contact without waiting for the next
+    /// period. It tries as many contacts as its passive view can hold.
     /// </summary>
     private void GiveUpRequest(NodeId peer)
     {
@@ -245,20 +245,20 @@ internal sealed class Neighborhood
     {
         if (request.IsUrgent)
         {
-            // It has left the overlay.
+            // The peer refused an urgent request, so it has left the overlay.
             Passive.Remove(peer);
         }
         else if (Active.Count > 0)
         {
-            // Without neighbours this node asks it again at once, with high priority.
+            // A node without neighbours skips this, and asks the peer again at once with high priority.
             Passive.NoteRefusal(peer);
         }
     }
 
     /// <summary>
-    /// Deviation from the paper: a node that looks for neighbours has lost some, and others may have died at the same moment. So the node that it asks checks its own
-    /// neighbours, and does not refuse for the sake of dead ones. The news of a mass failure goes round in this way. However many ask, a node checks once in the time of a
-    /// request.
+    /// Deviation from the paper: a node that looks for neighbours has lost some, and other nodes may have died at the same time. So the receiver of a request
+    /// checks its own links, to avoid refusing requests because dead neighbours fill its view. This also spreads the news of a mass failure. A node checks at
+    /// most once per request timeout, however many nodes ask.
     /// </summary>
     private void CheckLinks(OverlayStep step)
     {
@@ -296,8 +296,8 @@ internal sealed class Neighborhood
     }
 }
 
-/// <summary>A node was asked to be a neighbour and has not answered.</summary>
-/// <param name="Token">Tells the request from an earlier one, whose timer or answer may still come.</param>
-/// <param name="IsUrgent">Whether only a node outside the overlay refuses it: a join, or a request of high priority.</param>
-/// <param name="MakesRoom">Whether this node gives up a neighbour for it if need be. Otherwise it fills a free place, if there still is one.</param>
+/// <summary>A neighbour request that has not been answered yet.</summary>
+/// <param name="Token">Distinguishes the request from an earlier one, whose timer or answer may still arrive.</param>
+/// <param name="IsUrgent">Whether it is a join or a high-priority request. Only a node outside the overlay refuses those.</param>
+/// <param name="MakesRoom">Whether this node drops a neighbour for the new link if necessary. Otherwise the link needs a free slot.</param>
 internal sealed record PendingRequest(ulong Token, bool IsUrgent, bool MakesRoom);

@@ -1,17 +1,17 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>
-/// Chooses the neighbours of this node where there are too many nodes for each to speak to all: HyParView (Leitão, Pereira, Rodrigues, DSN 2007). Each node has a few
-/// neighbours, symmetrically, and remembers some more nodes with which it replaces those that fail.
+/// Chooses the neighbours of this node in a cluster that is too large for a full mesh: HyParView (Leitão, Pereira, Rodrigues, DSN 2007). Each node has
+/// symmetric links to a few neighbours, and remembers more nodes to replace neighbours that fail.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. It detects no failures itself, and hears of them from the membership. A node is an address and an incarnation, so a restarted one is
-/// another.
+/// Not thread-safe: one actor owns it. It does not detect failures itself: the membership reports them. A node is an address and an incarnation, so a restarted
+/// node is a different node.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OverlayCore
 {
-    // After a restart of many nodes at once they shall not all shuffle at once for ever.
+    // Nodes that restart together must not keep shuffling at the same moment.
     private const double JitterShare = 0.2;
 
     private readonly OverlayOptions _options;
@@ -33,16 +33,16 @@ public sealed class OverlayCore
         _shuffler = new Shuffler(options, self, _neighborhood, _tokens);
     }
 
-    /// <summary>The neighbours, in no order that means anything. Changes with the next input.</summary>
+    /// <summary>The neighbours, in no particular order. The next input may change the list.</summary>
     public IReadOnlyList<NodeId> ActiveView => _neighborhood.Active.Nodes;
 
-    /// <summary>The nodes with which neighbours can be replaced. Changes with the next input.</summary>
+    /// <summary>The nodes that can replace neighbours. The next input may change the list.</summary>
     public IReadOnlyList<NodeId> PassiveView => _neighborhood.Passive.Nodes;
 
     private bool IsRunning => _shuffleDue is not null;
 
-    /// <summary>Takes one input and adds what the shell has to do, in this order, to <paramref name="effects"/>.</summary>
-    /// <param name="now">Never before that of an earlier call.</param>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <param name="now">Must not be earlier than in a previous call.</param>
     /// <exception cref="ArgumentException">This node was told to join via itself.</exception>
     public void Handle(OverlayInput input, MonotonicTime now, List<OverlayEffect> effects)
     {
@@ -154,12 +154,12 @@ public sealed class OverlayCore
     }
 
     /// <summary>
-    /// HyParView, join mechanism: the contact takes the new node in, even if it must drop a random neighbour, and sends a walk for it to each
-    /// other neighbour.
+    /// HyParView, join mechanism: the contact accepts the newcomer, even if it must drop a random neighbour. It then starts a random walk for the newcomer at
+    /// each other neighbour.
     /// </summary>
     private void OnJoin(NodeId newcomer, OverlayMessage.Join join, OverlayStep step)
     {
-        // The answer to its first request may have been lost; one round of walks is enough.
+        // A newcomer may join twice if the first answer was lost. One round of walks is enough.
         if (!_neighborhood.OnJoin(newcomer, join.Token, step)) return;
 
         foreach (var neighbor in _neighborhood.Active.Nodes.Where(neighbor => neighbor != newcomer))
@@ -169,14 +169,14 @@ public sealed class OverlayCore
     }
 
     /// <summary>
-    /// HyParView, join mechanism: a walk ends when no hops are left, or where there is nobody to go on to; that node becomes a neighbour of the new
-    /// one. The node with PRWL hops to go remembers it. Deviation: the new node is asked, so that the link has both ends.
+    /// HyParView, join mechanism: a walk ends when no hops are left or there is no next node. The last node becomes a neighbour of the newcomer. The node with
+    /// PRWL hops to go adds the newcomer to its passive view. Deviation: the last node asks the newcomer first, so that the link is symmetric.
     /// </summary>
     private void OnForwardJoin(NodeId from, OverlayMessage.ForwardJoin walk, OverlayStep step)
     {
         var newcomer = walk.Newcomer;
 
-        // The walk has come back to its newcomer, or names a life that is over.
+        // The walk has returned to its newcomer, or names a superseded incarnation.
         if (newcomer.Address == _self.Address || KnownAt(newcomer.Address) is { } known && known.Supersedes(newcomer)) return;
 
         if (walk.HopsLeft > 0 && _neighborhood.Active.Pick(node => node != from && node.Address != newcomer.Address) is { } next)
@@ -207,10 +207,10 @@ public sealed class OverlayCore
         }
     }
 
-    /// <summary>Whether the sender is the latest life at its address. If it is, earlier lives there are lost.</summary>
+    /// <summary>Whether the sender is the latest known incarnation at its address. If so, removes earlier incarnations from both views.</summary>
     private bool IsLatestLife(NodeId from, OverlayStep step)
     {
-        // Of a neighbour nothing more needs to be known: what others say of a later life comes true when that speaks.
+        // A neighbour needs no further check. A later incarnation that other nodes report replaces it only when that incarnation sends a message itself.
         var neighbor = _neighborhood.Active.At(from.Address);
         if (neighbor == from) return true;
 
@@ -242,7 +242,7 @@ public sealed class OverlayCore
     };
 }
 
-/// <summary>The handling of one input: when it happens, and what is to be done because of it.</summary>
+/// <summary>The time of one input, and the list that collects its effects.</summary>
 internal readonly record struct OverlayStep(MonotonicTime Now, List<OverlayEffect> Effects)
 {
     public void Emit(OverlayEffect effect) => Effects.Add(effect);

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>All that can happen to the overlay core. Closed.</summary>
+/// <summary>An input of the overlay core. The set of cases is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayInput
 {
@@ -8,28 +8,28 @@ public abstract record OverlayInput
     {
     }
 
-    /// <summary>The node takes part from now on. Before that, and after <see cref="Left"/>, it refuses everybody.</summary>
+    /// <summary>The node takes part in the overlay from now on. Before this input, and after <see cref="Left"/>, it refuses every request.</summary>
     public sealed record Started : OverlayInput;
 
     /// <summary>
-    /// Ask that node to be let in: the answer to <see cref="OverlayEffect.ContactWanted"/>, and the way to join two overlays that have learnt of
-    /// each other.
+    /// Tells the core to join through that node. This answers <see cref="OverlayEffect.ContactWanted"/>, and also merges two overlays that have discovered each
+    /// other.
     /// </summary>
     public sealed record JoinVia(NodeId Contact) : OverlayInput;
 
     /// <summary>
-    /// The node is down, removed or superseded, or it reads too slowly: a slow neighbour holds up all that goes through it, so that the paper has it treated as
-    /// failed.
+    /// The node is down, removed, superseded or not a member. The paper also treats a slow neighbour as failed, because it delays all traffic that passes
+    /// through it. Here slowness alone does not cause this input.
     /// </summary>
     public sealed record PeerLost(NodeId Peer) : OverlayInput;
 
     /// <summary>
-    /// The connection with that address broke or cannot be opened. The node there is lost if it is a neighbour or is being asked. Otherwise this node still remembers it,
-    /// because it may have been cut off itself.
+    /// The connection to that address broke or cannot be opened. The core drops the node there if it is a neighbour or a request to it is outstanding.
+    /// Otherwise the core keeps it in the passive view, because this node may be the one that is cut off.
     /// </summary>
     public sealed record PeerUnreachable(string Address) : OverlayInput;
 
-    /// <summary>The node takes its leave of its neighbours. It may be started again.</summary>
+    /// <summary>The node disconnects from its neighbours and leaves the overlay. It may be started again.</summary>
     public sealed record Left : OverlayInput;
 
     /// <summary>A message from another node.</summary>

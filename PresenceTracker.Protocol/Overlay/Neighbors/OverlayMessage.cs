@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>A message between the overlay cores of two nodes. Closed: the wire knows exactly these.</summary>
+/// <summary>A message between the overlay cores of two nodes. The set of cases is closed: the wire format has exactly these.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayMessage
 {
@@ -8,45 +8,45 @@ public abstract record OverlayMessage
     {
     }
 
-    /// <summary>A newcomer asks its contact to be let in. Always granted, with <see cref="NeighborReply"/>.</summary>
+    /// <summary>A newcomer asks its contact for a link. A contact that takes part in the overlay always grants it, with <see cref="NeighborReply"/>.</summary>
     public sealed record Join(ulong Token) : OverlayMessage;
 
-    /// <summary>A random walk that ends at a further neighbour for the newcomer.</summary>
+    /// <summary>A random walk that finds another neighbour for the newcomer.</summary>
     /// <param name="HopsLeft">At zero the walk ends.</param>
     public sealed record ForwardJoin(NodeId Newcomer, int HopsLeft) : OverlayMessage;
 
     /// <summary>Asks the receiver to become a neighbour.</summary>
     public sealed record NeighborRequest(ulong Token, NeighborPriority Priority) : OverlayMessage;
 
-    /// <summary>The answer to <see cref="NeighborRequest"/> and to <see cref="Join"/>. A sender that grants it already holds the receiver as a neighbour.</summary>
+    /// <summary>The answer to <see cref="NeighborRequest"/> or <see cref="Join"/>. If the sender grants it, the sender has already added the link.</summary>
     public sealed record NeighborReply(ulong Token, bool IsGranted) : OverlayMessage;
 
-    /// <summary>The sender does not hold the receiver as a neighbour (any more).</summary>
+    /// <summary>The receiver is not, or no longer, in the sender's active view.</summary>
     public sealed record Disconnect : OverlayMessage;
 
     /// <summary>
-    /// The sender holds the receiver as a neighbour, or remembers it and has just lost most of its own. A receiver that does not hold the sender answers with
-    /// <see cref="Disconnect"/>, and checks its own neighbours.
+    /// Checks a link. A node sends it to its neighbours, and to its passive view when it has just lost most of its neighbours. If the sender is not a neighbour
+    /// of the receiver, the receiver answers with <see cref="Disconnect"/> and checks its own links.
     /// </summary>
     public sealed record KeepLink : OverlayMessage;
 
     /// <summary>A random walk that exchanges parts of passive views with the node at its end.</summary>
     /// <param name="Token">Repeated in the <see cref="ShuffleReply"/>, which goes to the origin directly.</param>
     /// <param name="HopsLeft">At zero the walk ends.</param>
-    /// <param name="Nodes">Nodes that the origin knows; it is not among them.</param>
+    /// <param name="Nodes">Nodes that the origin knows, without the origin itself.</param>
     public sealed record Shuffle(NodeId Origin, ulong Token, int HopsLeft, ImmutableArray<NodeId> Nodes) : OverlayMessage;
 
-    /// <summary>The answer from the end of the walk, with nodes that it knows.</summary>
+    /// <summary>The answer from the last node of the walk, with nodes from its passive view.</summary>
     public sealed record ShuffleReply(ulong Token, ImmutableArray<NodeId> Nodes) : OverlayMessage;
 }
 
-/// <summary>How much a node depends on being taken as a neighbour.</summary>
+/// <summary>How urgently the requester needs a neighbour.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum NeighborPriority
 {
-    /// <summary>It has others: it is taken only where there is room.</summary>
+    /// <summary>The requester has other neighbours. The receiver accepts it only if there is room.</summary>
     Low = 0,
 
-    /// <summary>It has none: room is made for it.</summary>
+    /// <summary>The requester has no neighbours. The receiver makes room for it.</summary>
     High = 1,
 }

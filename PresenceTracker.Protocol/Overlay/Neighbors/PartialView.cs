@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>A bounded set of nodes, of each address one life. Small, so that a list is quicker than anything sorted or hashed.</summary>
+/// <summary>A bounded set of nodes with one incarnation per address. It is small, so a list is faster than a sorted or hashed set.</summary>
 internal sealed class PartialView(int capacity, Prng prng)
 {
     private readonly List<NodeId> _nodes = new(capacity);
@@ -13,7 +13,7 @@ internal sealed class PartialView(int capacity, Prng prng)
 
     public bool Contains(NodeId node) => _nodes.Contains(node);
 
-    /// <summary>The life of that address that is in the view.</summary>
+    /// <summary>Returns the node with that address, or null if the view has none.</summary>
     public NodeId? At(string address)
     {
         foreach (var node in _nodes)
@@ -39,7 +39,7 @@ internal sealed class PartialView(int capacity, Prng prng)
         var seen = 0;
         foreach (var node in _nodes)
         {
-            // Each of those seen so far is the picked one with the same probability.
+            // Reservoir sampling: each matching node seen so far has the same chance of being picked.
             if (condition(node) && prng.Next(++seen) == 0) picked = node;
         }
 

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>The nodes with which neighbours can be replaced. They may be dead by now: nobody looks before one is needed.</summary>
+/// <summary>The nodes that can replace neighbours. They may be dead, because this node does not check them until it needs one.</summary>
 internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialView active, Prng prng)
 {
     private readonly PartialView _nodes = new(options.PassiveMax, prng);
@@ -8,16 +8,16 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
 
     public IReadOnlyList<NodeId> Nodes => _nodes.Nodes;
 
-    /// <summary>The life of that address that is in the view.</summary>
+    /// <summary>Returns the node with that address, or null if the view has none.</summary>
     public NodeId? At(string address) => _nodes.At(address);
 
     /// <summary>
-    /// Takes the node in unless it is this one, a neighbour, or a life before one that is known. In a full view it takes the place of
-    /// one that <paramref name="expendable"/> names, or of a random one.
+    /// Adds the node, unless it is this node, a neighbour, or an earlier incarnation of a known node. If the view is full, it evicts a node from
+    /// <paramref name="expendable"/>, or else a random node.
     /// </summary>
     public void Learn(NodeId node, ImmutableArray<NodeId> expendable)
     {
-        // Own earlier lives are no peers either.
+        // Earlier incarnations of this node are not peers either.
         if (node.Address == self.Address || IsKnownInThisOrALaterLife(node)) return;
 
         if (_nodes.At(node.Address) is { } earlier) Remove(earlier);
@@ -33,7 +33,7 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
         _refusers.Remove(node);
     }
 
-    /// <summary>The node has no room for this one: it is not asked again until <see cref="ForgetRefusals"/>.</summary>
+    /// <summary>Records that the node has no room. This node does not ask it again until <see cref="ForgetRefusals"/>.</summary>
     public void NoteRefusal(NodeId node)
     {
         if (_nodes.Contains(node)) _refusers.Add(node);
@@ -42,7 +42,7 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
     public void ForgetRefusals() => _refusers.Clear();
 
     /// <summary>Picks the node to ask next; null if there is none.</summary>
-    /// <param name="isAsked">Whether that node is being asked already.</param>
+    /// <param name="isAsked">Whether a request to that node is already outstanding.</param>
     public NodeId? PickCandidate(Func<NodeId, bool> isAsked) => _nodes.Pick(node => !_refusers.Contains(node) && !isAsked(node));
 
     /// <summary>Distinct random nodes, at most that many.</summary>
@@ -52,7 +52,7 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
         active.At(node.Address) is { } neighbor && neighbor.Incarnation >= node.Incarnation
         || _nodes.At(node.Address) is { } known && known.Incarnation >= node.Incarnation;
 
-    // As in the paper, those that were sent away come first: they are remembered where they were sent to.
+    // As in the paper, evict the nodes that were sent in the shuffle first, because the receiver now remembers them.
     private NodeId Expendable(ImmutableArray<NodeId> expendable)
     {
         foreach (var node in expendable)

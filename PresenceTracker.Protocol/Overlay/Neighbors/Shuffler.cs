@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>
-/// Keeps the passive view fresh: passive view management of HyParView, after Cyclon. A node exchanges known nodes with the one at the end of a random walk. So passive
-/// views become a random sample of all nodes, and the dead leave them.
+/// Keeps the passive view fresh: passive view management of HyParView, after Cyclon. A node exchanges known nodes with the node at the end of a random walk. So
+/// passive views become a random sample of all nodes, and dead nodes drop out of them.
 /// </summary>
 internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood neighborhood, TokenSource tokens)
 {
@@ -10,8 +10,7 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
     private ImmutableArray<NodeId> _sent = [];
 
     /// <summary>
-    /// The exchange list has the node itself, k_a of its neighbours and k_p of its passive view. Deviation: the first receiver is not named to
-    /// itself.
+    /// The exchange list has the node itself, k_a of its neighbours and k_p nodes of its passive view. Deviation: the list omits the first receiver.
     /// </summary>
     public void Begin(OverlayStep step)
     {
@@ -27,12 +26,12 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
     }
 
     /// <summary>
-    /// While hops are left and there is a neighbour other than the sender, the list goes on to a random one; else this node takes it, and
-    /// answers the origin with as many nodes of its own passive view.
+    /// Forwards the list to a random neighbour other than the sender and the origin, if hops are left and there is one. Otherwise this node accepts the list
+    /// and answers the origin with the same number of nodes from its own passive view.
     /// </summary>
     public void OnShuffle(NodeId from, OverlayMessage.Shuffle shuffle, OverlayStep step)
     {
-        // It has come back, or is from an earlier life.
+        // The shuffle has returned to its origin, or comes from an earlier incarnation of this node.
         if (shuffle.Origin.Address == self.Address) return;
 
         if (shuffle.HopsLeft > 0 && neighborhood.Active.Pick(node => node != from && node != shuffle.Origin) is { } next)
