@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Remembers during a catch-up the presences whose dot is dead. A presence that was shown as gone stays readable until a later dot of the same (topic, key, owner) arrives
-/// (then it was an update) or the catch-up ends (then it left). No dot of a presence comes back once a later operation on it is known. Empty whenever the replica is settled.
+/// Remembers, during a catch-up, the presences whose dot is dead. Such a presence stays readable until a later dot of the same (topic, key, owner) arrives (an
+/// update) or the catch-up ends (a leave). A dot never comes back once a later operation on its presence is known. Empty whenever the replica is settled.
 /// </summary>
 internal sealed class Departures
 {
@@ -12,8 +12,8 @@ internal sealed class Departures
 
     public bool IsEmpty => _byDot.Count == 0;
 
-    /// <summary>The presence is gone from the entries; readers keep it for now.</summary>
-    /// <param name="dot">The dot it is known to have now: its own, or that of an update whose entry has not been seen.</param>
+    /// <summary>Records a presence that was removed from the entries. Readers keep it for now.</summary>
+    /// <param name="dot">The latest known dot of the presence: its own, or the dot of an update whose entry has not arrived.</param>
     public void Await(Presence presence, ulong dot, bool isShown) => Add(new Departure(presence, dot, IsAwaited: true, isShown));
 
     /// <summary>Remembers that every dot of the presence below <paramref name="dot"/> is dead.</summary>
@@ -22,7 +22,7 @@ internal sealed class Departures
     /// <summary>Whether a later dot of the same id is known.</summary>
     public bool IsDead(Presence entry) => _dots.TryGet(entry, out var known) && entry.Dot < known;
 
-    /// <summary>Takes out the presence that readers still have for the id of this one, because its next dot has come.</summary>
+    /// <summary>Removes the departure with the same id as this presence, because its next dot has arrived. Returns it only if it was awaited.</summary>
     public Departure? Take(Presence like)
     {
         if (!_dots.Remove(like, out var dot) || !_byDot.Remove(dot, out var departure))
@@ -33,13 +33,13 @@ internal sealed class Departures
         return departure.IsAwaited ? departure : null;
     }
 
-    /// <summary>Takes out the presence that stands for <paramref name="dot"/>.</summary>
+    /// <summary>Removes and returns the awaited departure whose latest known dot is <paramref name="dot"/>.</summary>
     public Departure? TakeByDot(ulong dot) =>
         _byDot.TryGetValue(dot, out var departure) && departure.IsAwaited ? Take(departure.Presence) : null;
 
     public ImmutableArray<Departure> All => [.. _byDot.Values];
 
-    /// <summary>Takes out what readers still see, by dot, because the replica is hidden. Which dots are dead stays known.</summary>
+    /// <summary>Takes the presences that readers still see, in dot order, because the replica is being hidden. Their dots stay known as dead.</summary>
     public List<Presence> TakeShown()
     {
         var shown = _byDot.Values.Where(departure => departure.IsShown).ToList();
@@ -65,8 +65,8 @@ internal sealed class Departures
     }
 }
 
-/// <param name="Presence">A presence with the id whose dots are dead below <paramref name="Dot"/>.</param>
-/// <param name="Dot">The dot that it stands for.</param>
-/// <param name="IsAwaited">Whether what became of the presence is still to come; if not, only the death of older dots is remembered.</param>
-/// <param name="IsShown">Whether it is in the readable state.</param>
+/// <param name="Presence">A presence of the id. All dots of that id below <paramref name="Dot"/> are dead.</param>
+/// <param name="Dot">The latest known dot of the id.</param>
+/// <param name="IsAwaited">Whether we still wait to learn if the presence was updated or left. If false, the departure only marks older dots as dead.</param>
+/// <param name="IsShown">Whether the presence is in the readable state.</param>
 internal sealed record Departure(Presence Presence, ulong Dot, bool IsAwaited, bool IsShown);

@@ -9,14 +9,14 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="To">Upper end of the range, inclusive.</param>
 /// <param name="AsOf">The version V of the replica that the entries show; at least <paramref name="To"/>.</param>
 /// <param name="Horizon">
-/// The highest version of the replica that the sender knew of when it made the message; above <paramref name="AsOf"/> in a part of a delta
-/// that was too large for one message, and from a sender that is itself catching up. What died between the two may be missing from the
-/// entries, and a presence that this message shows as gone may have a later dot up to the horizon.
+/// The highest version of the replica that the sender knew when it built the message. It is above <paramref name="AsOf"/> if a delta was split into several
+/// messages, or if the sender is itself catching up. The entries may lack dots that died between the two versions. A presence that this message shows as gone
+/// may have a later dot, up to the horizon.
 /// </param>
-/// <param name="Entries">The live entries, by rising dot.</param>
+/// <param name="Entries">The live entries, in dot order.</param>
 /// <param name="Removals">
-/// For a delta (<paramref name="To"/> = <paramref name="AsOf"/>), every removal with a sequence in (from, to], by rising sequence, those of
-/// dots at or below <paramref name="From"/> too, so that the receiver's own log stays exact. Default (not empty) for a chunk.
+/// For a delta (<paramref name="To"/> = <paramref name="AsOf"/>), every removal with a sequence in (from, to], in sequence order. This includes removals of
+/// dots at or below <paramref name="From"/>, so that the receiver's own log stays exact. Default (not empty) for a chunk.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Dots(
@@ -31,8 +31,8 @@ public sealed record Dots(
     /// <summary>Whether the message carries the log segment (from, to] beside the entries.</summary>
     public bool IsDelta => !Removals.IsDefault;
 
-    /// <summary>Whether the parts fit together, so that taking the message in breaks no invariant of the receiver.</summary>
-    /// <param name="shardCount">Shards of the cluster; null if topics may be in any.</param>
+    /// <summary>Whether the fields are consistent, so that applying the message breaks no invariant of the receiver.</summary>
+    /// <param name="shardCount">The cluster's shard count; null to accept a topic in any shard.</param>
     internal bool IsWellFormed(int? shardCount)
     {
         if (From >= To || To > AsOf || AsOf > Horizon || (IsDelta && To != AsOf))
@@ -76,16 +76,16 @@ public sealed record Dots(
         (IsDelta ? $", {Removals.Length} removed" : "");
 }
 
-/// <summary>The part of a replica that a receiver has, which decides what it must be sent next.</summary>
+/// <summary>How much of a replica a receiver has. The sender uses it to decide what to send next.</summary>
 /// <param name="Context">
-/// The highest contiguous sequence applied: a sender whose log reaches back to it answers with deltas from here.
+/// The highest contiguous sequence applied. A sender whose log reaches back this far answers with deltas from here.
 /// </param>
 /// <param name="CoveredTo">
-/// Where the chunks of a catch-up in progress go on: every dot up to here is known as of a version above the context. Zero when none is.
+/// Where the next chunk of a running catch-up begins: every dot up to here is known as of a version above the context. Zero if no catch-up runs.
 /// </param>
 /// <param name="CoveredAsOf">
-/// The lowest version that a dot up to <paramref name="CoveredTo"/> is known as of. A sender whose log reaches back to it sends the
-/// operations since beside the next chunks, so that one pass of chunks is enough however much changes meanwhile. Zero when none is.
+/// The lowest version as of which a dot up to <paramref name="CoveredTo"/> is known. A sender whose log reaches back this far sends the later operations with
+/// the next chunks, so one pass of chunks is enough however much changes meanwhile. Zero if no catch-up runs.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PullPosition(ulong Context, ulong CoveredTo, ulong CoveredAsOf);
@@ -94,16 +94,16 @@ public readonly record struct PullPosition(ulong Context, ulong CoveredTo, ulong
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ApplyVerdict
 {
-    /// <summary>The replica is as new as the message's sender holds it.</summary>
+    /// <summary>The message was applied, and the receiver is now as up to date on the replica as the sender.</summary>
     Applied,
 
-    /// <summary>Taken in, but something before or beside it is missing and must be asked for.</summary>
+    /// <summary>The message was applied, but other dots are still missing and the receiver must request them.</summary>
     Incomplete,
 
-    /// <summary>Everything in it was known.</summary>
+    /// <summary>The receiver already knew everything in the message.</summary>
     Stale,
 
-    /// <summary>The membership has not told of the replica, or is about to hide or purge it: dropped, the next round repairs it.</summary>
+    /// <summary>Membership has not announced the replica, or is hiding or purging it. The message is dropped, and the next round repairs the loss.</summary>
     UnknownReplica,
 
     /// <summary>Someone else claims to write this replica's own dots: dropped and counted.</summary>
@@ -112,6 +112,6 @@ public enum ApplyVerdict
     /// <summary>The message contradicts itself, or names a topic of another shard: dropped and counted.</summary>
     Malformed,
 
-    /// <summary>The message would scatter what is known over too many ranges: dropped and counted.</summary>
+    /// <summary>The message would split the known dots into too many ranges: dropped and counted.</summary>
     TooScattered,
 }

@@ -3,16 +3,16 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>Makes the messages that bring a peer up to date on one replica, none of them larger than the limit.</summary>
 internal static class DotsBuilder
 {
-    // About as many as a message holds.
+    // About the number of entries that fit into one message.
     private const ulong EntriesExpected = 256;
 
     /// <summary>
-    /// Deltas from the peer's context if the log reaches back to it, otherwise chunks from where the peer's chunks end. Always as of this
-    /// node's own context of the replica.
+    /// Builds deltas from the peer's context if the log reaches back that far, and otherwise chunks from where the peer's chunks end. The messages are always
+    /// as of this node's own context of the replica.
     /// </summary>
     /// <remarks>
-    /// Deviation: beside the next chunks go, where the log reaches, the operations since the chunks before. They lift what is covered to
-    /// the same version; without them each pass of chunks would end as far behind as the pass took.
+    /// Deviation: if the log reaches back far enough, we send the operations since the previous chunks along with the next chunks. They lift the covered range
+    /// to the same version. Without them, each pass of chunks would end as far behind as the pass took.
     /// </remarks>
     public static ImmutableArray<Dots> Build(ReplicaState replica, PullPosition position, int bytesMax, int partsMax)
     {
@@ -31,14 +31,14 @@ internal static class DotsBuilder
                 return parts.ToImmutable();
             }
 
-            // By the time of the next pull the log may no longer reach back this far, and the chunks so far would have been for nothing.
+            // At the next pull the log may no longer reach back this far, and the chunks sent so far would be wasted.
             parts.Clear();
         }
 
         var chunksTo = version;
         if (position.CoveredTo > 0 && position.CoveredAsOf >= replica.Log.Start && position.CoveredAsOf < version)
         {
-            // One part at least is left for the chunks, or they would never go on.
+            // Leaves at least one part for the chunks, or they would never advance.
             AddDeltas(parts, replica, position.CoveredAsOf, bytesMax, partsMax - 1);
             chunksTo = parts.Count > 0 ? position.CoveredAsOf : version;
         }
@@ -70,10 +70,10 @@ internal static class DotsBuilder
         return part.To;
     }
 
-    /// <summary>The delta from <paramref name="from"/>, ending early, as of its own end, where it would grow too large.</summary>
+    /// <summary>Builds the delta from <paramref name="from"/>. If it would grow too large, it ends early and is as of its own end.</summary>
     private static Dots DeltaFrom(ReplicaState replica, ulong from, ulong version, int bytesMax)
     {
-        // One more than fits, so that a cut is noticed.
+        // Fetches one more removal than fits, to detect that the delta must be cut.
         var removals = replica.Log.Between(from, version, (bytesMax / Removal.EncodedBytesMax) + 1);
         var entries = ImmutableArray.CreateBuilder<Presence>((int)Math.Min(version - from, EntriesExpected));
         var bytes = 0;
@@ -97,7 +97,7 @@ internal static class DotsBuilder
             to = LastFitting();
         }
 
-        // The removal at a cut's own sequence belongs to it: an update's entry and its removal share the sequence.
+        // The delta includes the removal at the sequence where it is cut, because an update's entry and its removal share one sequence.
         var end = removal;
         while (end < removals.Length && removals[end].Sequence <= to)
         {

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Applies "dots (from, to], as of V" to what is held of a replica. Commutative, associative and idempotent, because only the replica writes
-/// its sequences; costs O(message).
+/// Applies "dots (from, to], as of V" to the stored state of a replica, in O(message). The merge is commutative, associative and idempotent, because only the
+/// replica writes its sequences.
 /// </summary>
 /// <remarks>
 /// After "An Optimized Conflict-free Replicated Set" (Bieniusa et al., 2012) and "Delta State Replicated Data Types" (Almeida, Shoker and
-/// Baquero, 2016). Deviation: no dot cloud and no context on the wire; a message names one contiguous range of one replica, and what a
-/// receiver knows of older dots is kept as ranges, each with the version it is known as of.
+/// Baquero, 2016). Deviation: no dot cloud and no context on the wire. A message names one contiguous range of one replica. The receiver keeps its knowledge of
+/// older dots as ranges, each with the version as of which it is known.
 /// </remarks>
 internal static class DotsMerge
 {
@@ -31,8 +31,8 @@ internal static class DotsMerge
     }
 
     /// <summary>
-    /// Operations are applied by rising sequence, so that an update whose entry is missing (it died before V) still links the presence that
-    /// readers have to what happened to it next.
+    /// Applies the operations in sequence order. An update whose entry is missing (it died before V) then still links the presence that readers see to the next
+    /// operation on it.
     /// </summary>
     private static void ApplyInOrder(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh, Listing listing, MonotonicTime? now)
     {
@@ -111,7 +111,7 @@ internal static class DotsMerge
         {
             if (held.Dot > entry.Dot)
             {
-                // The owner has one live dot for an id at a time: a lower one than the one that is held is dead.
+                // An id has one live dot at a time, so a dot below the stored dot is dead.
                 return;
             }
 
@@ -152,7 +152,8 @@ internal static class DotsMerge
     }
 
     /// <summary>
-    /// A chunk says what is live as of V; what is held in its range and not named is dead, and stays readable until its fate is known.
+    /// A chunk lists the entries that are live as of V. A stored entry in its range that it omits is dead, but stays readable until we learn whether it was
+    /// updated or left.
     /// </summary>
     private static void DropMissing(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh)
     {
@@ -186,7 +187,7 @@ internal static class DotsMerge
     }
 
     /// <summary>
-    /// The log stays contiguous up to the context only if a delta moved the context exactly to its own end; otherwise it begins anew there.
+    /// The log stays contiguous up to the context only if a delta moved the context exactly to the delta's end. Otherwise the log restarts at the context.
     /// </summary>
     private static void MoveLog(ReplicaState replica, Dots dots, ulong contextBefore)
     {
@@ -212,9 +213,9 @@ internal static class DotsMerge
     }
 
     /// <summary>
-    /// Every dot up to the horizon is covered as of some version. What was live at the horizon lay in one of the ranges since before that
-    /// range was covered, so it is held; and a presence that is not held has left. The ranges may still differ in age, and hold what has
-    /// died since; but nothing that readers wait for can come any more.
+    /// Runs when every dot up to the horizon is covered as of some version. An entry that was live at the horizon already lay in its range when that range was
+    /// covered, so it is stored. A presence that is not stored has therefore left. The ranges may still differ in age and contain entries that have died since,
+    /// but no update that readers wait for can still arrive.
     /// </summary>
     private static void Settle(ReplicaState replica, Listing listing)
     {

@@ -3,14 +3,14 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The live entries of one replica by dot: pages of sorted arrays, so that an entry takes little more than its place in one. Dots come mostly in
-/// rising order, which fills each page.
+/// Stores the live entries of one replica by dot, in pages of sorted arrays, so that an entry costs little more than its array slot. Dots mostly arrive in
+/// ascending order, which fills each page.
 /// </summary>
 internal sealed class EntriesByDot
 {
     private const int PageMax = 128;
 
-    // The smallest dot that may be in a page rises from each to the next.
+    // Sorted by the smallest dot that each page may contain.
     private readonly List<Page> _pages = [];
 
     public ulong HighestDot => _pages.Count == 0 ? 0 : _pages[^1].Last.Dot;
@@ -18,7 +18,7 @@ internal sealed class EntriesByDot
     public Presence? Get(ulong dot) =>
         _pages.Count > 0 && _pages[PageOf(dot)] is var page && page.IndexOf(dot) is var index and >= 0 ? page.Items[index] : null;
 
-    /// <returns>Whether there was none with that dot.</returns>
+    /// <returns>True if the entry was added; false if its dot already exists.</returns>
     public bool Add(Presence entry)
     {
         if (_pages.Count == 0)
@@ -51,7 +51,7 @@ internal sealed class EntriesByDot
         return true;
     }
 
-    /// <returns>Whether there was one with that dot.</returns>
+    /// <returns>Whether an entry with that dot existed.</returns>
     public bool Remove(ulong dot)
     {
         var number = _pages.Count == 0 ? 0 : PageOf(dot);
@@ -74,7 +74,7 @@ internal sealed class EntriesByDot
         return true;
     }
 
-    /// <summary>Those with a dot in (from, to], by rising dot. Must be used up before the entries change.</summary>
+    /// <summary>Returns the entries with a dot in (from, to], in dot order. The caller must finish enumerating before the entries change.</summary>
     public IEnumerable<Presence> Between(ulong from, ulong to)
     {
         if (from >= to || _pages.Count == 0)
@@ -99,7 +99,7 @@ internal sealed class EntriesByDot
         }
     }
 
-    /// <summary>The same, by falling dot.</summary>
+    /// <summary>Returns the entries with a dot in (from, to], in descending dot order.</summary>
     public IEnumerable<Presence> BetweenDescending(ulong from, ulong to)
     {
         if (from >= to || _pages.Count == 0)
@@ -133,7 +133,7 @@ internal sealed class EntriesByDot
 
     private Span<Page> Pages => CollectionsMarshal.AsSpan(_pages);
 
-    /// <summary>Makes one page of two that stand side by side, if they are small.</summary>
+    /// <summary>Merges a page with the next page if both are small.</summary>
     private void Merge(int number)
     {
         if (number + 1 < _pages.Count && _pages[number].Count + _pages[number + 1].Count <= PageMax * 3 / 4)
@@ -143,7 +143,7 @@ internal sealed class EntriesByDot
         }
     }
 
-    /// <summary>The page in which the dot is, or would be.</summary>
+    /// <summary>Returns the index of the page that contains the dot, or would contain it.</summary>
     private int PageOf(ulong dot)
     {
         var (low, high) = (0, _pages.Count - 1);
@@ -156,14 +156,14 @@ internal sealed class EntriesByDot
         return low;
     }
 
-    /// <param name="First">No entry here has a lower dot, and none of an earlier page as high a one.</param>
+    /// <param name="First">A lower bound of the dots in this page. All dots in earlier pages are below it.</param>
     private record struct Page(ulong First, Presence[] Items, int Count)
     {
         public readonly Presence Last => Items[Count - 1];
 
         public static Page Of(Presence[] items) => new(items[0].Dot, items, items.Length);
 
-        /// <returns>Where the dot is; if it is not, the complement of where it would be.</returns>
+        /// <returns>The index of the dot; if it is absent, the complement of the index where it would be inserted.</returns>
         public readonly int IndexOf(ulong dot)
         {
             if (dot < First)
@@ -171,7 +171,7 @@ internal sealed class EntriesByDot
                 return ~0;
             }
 
-            // Each dot is above the one before, so this one lies no further on; and where few have gone, it lies just there.
+            // Dots rise by at least 1, so the index is at most dot - First. If few entries were removed, the dot is right there.
             var high = (int)Math.Min((ulong)Count - 1, dot - First);
             var low = 0;
             var middle = high;
@@ -212,7 +212,7 @@ internal sealed class EntriesByDot
             Items[Count] = null!;
         }
 
-        /// <summary>Takes out what stands from an index on.</summary>
+        /// <summary>Moves the entries from this index on into a new page.</summary>
         public Page SplitOff(int index)
         {
             var rest = Of(Items[index..Count]);

@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// How a shard begins an epoch after a crash. Until it has its own presences again, knows the nodes and has caught up with what readers saw
-/// of them, readers keep what the epoch before had published, and writes wait: they would not find what was there before them.
+/// Tracks how a shard begins an epoch after a crash. The shard must get its own presences back, learn the nodes, and catch up with what readers saw of them.
+/// Until then readers keep the state that the previous epoch published, and writes wait, because they would miss earlier presences.
 /// </summary>
 internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
 {
@@ -13,7 +13,7 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     private int _operationsWaiting;
     private bool _isOver = true;
 
-    /// <summary>Whether a write must wait, if only behind those that have waited longer.</summary>
+    /// <summary>Whether a write must wait, either for the rebuild or behind earlier writes that still wait.</summary>
     public bool MustWait => !_isOver || _waiting.Count > 0;
 
     /// <summary>The shard has been told of every node that is up.</summary>
@@ -22,10 +22,10 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     /// <summary>The shard has all own presences.</summary>
     public bool IsReplayed { get; set; }
 
-    /// <summary>The time for it is over.</summary>
+    /// <summary>The rebuild has timed out.</summary>
     public bool IsDue { get; set; }
 
-    /// <summary>Whether this epoch has all that the one before had published, or readers shall wait no longer.</summary>
+    /// <summary>Whether this epoch has everything that the previous epoch published, or the rebuild has timed out.</summary>
     public bool IsComplete => !_isOver && (IsDue || (IsIntroduced && IsReplayed && set.LiveReplicas.All(HasReachedTarget)));
 
     public void Start(PublishedState before)
@@ -38,7 +38,8 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     }
 
     /// <summary>
-    /// A node that is up, as it is now. If its shard has begun an epoch since readers saw it, they saw at least what that one was announced with.
+    /// Notes the current record of a node that is up. If its shard has begun a new epoch since readers saw it, the rebuild must reach at least the context with
+    /// which that epoch was announced.
     /// </summary>
     public void Introduce(NodeRecord node)
     {
@@ -49,7 +50,7 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
         }
     }
 
-    /// <returns>Whether it waits; if not, there is no room for what it asks.</returns>
+    /// <returns>True if the write was queued; false if the queue has no room for its operations.</returns>
     public bool TryWait(ReplicationInput.Write write)
     {
         if (write.MayBeRefused)
@@ -72,7 +73,7 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
         _targets.Clear();
     }
 
-    /// <summary>Takes out the next write that has waited.</summary>
+    /// <summary>Dequeues the next waiting write.</summary>
     public bool TryTake(out ReplicationInput.Write write)
     {
         if (!_waiting.TryDequeue(out write))

@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Gossip;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// When own operations leave the shard: the first at once, then one batch at most per flush window, so that a burst becomes a few messages
-/// and a single change never waits.
+/// Decides when the shard sends its own operations: the first at once, then at most one batch per flush window. So a burst becomes a few messages, and a single
+/// change never waits.
 /// </summary>
 internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, TimeSpan length, TokenSource tokens)
 {
@@ -12,7 +12,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, TimeS
     private MonotonicTime _end;
     private ulong? _timer;
 
-    /// <summary>After each turn.</summary>
+    /// <summary>Call this after each turn.</summary>
     public void TurnCompleted(MonotonicTime now, List<ReplicationEffect> effects)
     {
         if (set.Context == _flushedTo)
@@ -20,7 +20,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, TimeS
             return;
         }
 
-        // A timer of an actor system may be several windows late; what is written after the end does not wait for it.
+        // An actor system's timer may fire several windows late, so a write after the window's end does not wait for the timer.
         if (now < _end)
         {
             if (_timer is null)
@@ -36,7 +36,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, TimeS
         (_flushedTo, _end) = (set.Context, now + length);
         reports.Report(set.Self, effects);
 
-        // Empty when more was written in one window than the log holds: the digests bring it.
+        // Empty if one window had more writes than the log holds. The peers then catch up through the digests.
         if (!deltas.IsEmpty)
         {
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.LocalChange(deltas)));

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Presences that are held: their connection broke, their node is gone, or their successor is still on its way. They stay listed until a deadline, or until
-/// something else takes their place.
+/// Presences that are held because their connection broke, their node is gone, or their successor has not arrived yet. They stay listed until a deadline, or
+/// until another presence takes their place.
 /// </summary>
 internal sealed class Holds
 {
@@ -27,10 +27,10 @@ internal sealed class Holds
     /// <param name="reason">Why the presence leaves at the deadline.</param>
     public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason) => Add(presence, new Hold((deadline, ++_order), reason, Hidden: null));
 
-    /// <param name="hidden">Of a node that is gone: says why it is, at the deadline.</param>
+    /// <param name="hidden">The visibility of the replica whose node is gone. It supplies the leave reason at the deadline.</param>
     public void Add(Presence presence, MonotonicTime deadline, Visibility hidden) => Add(presence, new Hold((deadline, ++_order), hidden.Reason, hidden));
 
-    /// <summary>The presence goes on as another one, and is held as long.</summary>
+    /// <summary>Moves the hold to the updated presence and keeps its deadline.</summary>
     public void Move(Presence previous, Presence presence)
     {
         if (_byPresence.Remove(previous, out var hold))
@@ -42,7 +42,7 @@ internal sealed class Holds
 
     public bool Contains(Presence presence) => _byPresence.Contains(presence);
 
-    /// <summary>Why the presence was held; null if it is not.</summary>
+    /// <summary>Why the presence is held; null if it is not held.</summary>
     public LeaveReason? ReasonOf(Presence presence) => _byPresence.TryGet(presence, out var hold) ? hold.Reason : null;
 
     public ImmutableArray<Presence> Of(NodeId process) => [.. _byDeadline.Values.Where(presence =>
@@ -51,7 +51,7 @@ internal sealed class Holds
     /// <summary>How many presences of a key in a topic are held.</summary>
     public int CountOf(string topic, string key) => _countByKey.Count > 0 && _countByKey.TryGet((topic, key), out var count) ? count : 0;
 
-    /// <summary>Ends the hold, and says for which reason the presence would have left at its end.</summary>
+    /// <summary>Ends the hold, and returns the reason with which the presence would have left at the deadline.</summary>
     public bool Remove(Presence presence, out LeaveReason reason)
     {
         if (!_byPresence.Remove(presence, out var hold))

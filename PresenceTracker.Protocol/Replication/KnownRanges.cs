@@ -1,14 +1,14 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The knowledge that a receiver has of one replica: disjoint ranges of dots by rising dot, each with the version it is known as of. In the steady state this is the one
-/// range (0, context] as of context; there are more only during a catch-up.
+/// What a receiver knows of one replica: disjoint ranges of dots in dot order, each with the version as of which it is known. In the steady state there is one
+/// range, (0, context] as of context. There are more only during a catch-up.
 /// </summary>
 internal sealed class KnownRanges
 {
     /// <summary>
-    /// Chunks come in order from one peer, so a catch-up has a handful of ranges. Once there are more, only what begins where something is
-    /// known already is taken in: that is what is asked for, and fills the gaps.
+    /// Chunks come in order from one peer, so a catch-up has a handful of ranges. At this limit the receiver accepts only messages that begin within the
+    /// contiguous known dots. Pulls ask for exactly those messages, and they fill the gaps.
     /// </summary>
     public const int RangesMax = 1_024;
 
@@ -32,7 +32,7 @@ internal sealed class KnownRanges
     public bool HasRoomFor(ulong from) => _ranges.Count < RangesMax || from <= ContiguousTo;
 
     /// <summary>
-    /// The parts of (from, to] that are known as of less than <paramref name="asOf"/>: only there does a message say something new.
+    /// Returns the parts of (from, to] that are unknown, or known as of a version below <paramref name="asOf"/>. A message has news only for these parts.
     /// </summary>
     public List<(ulong From, ulong To)> OlderThan(ulong from, ulong to, ulong asOf)
     {
@@ -63,14 +63,14 @@ internal sealed class KnownRanges
     }
 
     /// <summary>
-    /// A message covered (from, to] as of <paramref name="asOf"/>; a delta says in addition what happened to all older dots since <paramref
-    /// name="from"/>.
+    /// Records that a message covered (from, to] as of <paramref name="asOf"/>. A delta also says what happened to all older dots since
+    /// <paramref name="from"/>.
     /// </summary>
     public void Cover(ulong from, ulong to, ulong asOf, bool isDelta)
     {
         if (isDelta && from == Context && asOf == to && _ranges is [{ From: 0 } only] && only.To == from && only.AsOf == from)
         {
-            // The next operations of a replica of which everything is known, as nearly always: all is known as of their end.
+            // The common case: the replica is fully known and the delta has its next operations. Everything is then known as of the delta's end.
             _ranges[0] = new KnownRange(0, to, to);
             (Context, ContiguousTo) = (to, to);
             return;
@@ -80,7 +80,7 @@ internal sealed class KnownRanges
         var position = from;
         foreach (var range in _ranges)
         {
-            // A delta carries every removal of (from, V]; whoever knew a range at `from` or later knows it at V by applying them.
+            // A delta carries every removal of (from, V]. So a range that was known as of `from` or later is now known as of V.
             var lifted = isDelta && range.AsOf >= from ? range with { AsOf = Math.Max(range.AsOf, asOf) } : range;
             var overlapFrom = Math.Max(range.From, from);
             var overlapTo = Math.Min(range.To, to);

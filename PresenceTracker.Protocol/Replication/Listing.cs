@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The readable state, with the presences in it that are only held. Of a lease that several nodes list, each ends its own once it lists a
-/// newer one.
+/// The readable state, including the presences that are only held. If several nodes hold the same lease, each node ends its own presence once it lists a newer
+/// one.
 /// </summary>
 /// <param name="self">The own replica.</param>
-/// <param name="version">Where the versions of the views go on.</param>
-/// <param name="untrackOwn">Untracks an own presence that nobody asked to end, so that the peers hear of it.</param>
+/// <param name="version">The version from which the views continue to count.</param>
+/// <param name="untrackOwn">Untracks an own presence that ends without a caller's request, so that the peers learn of the end.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)
 {
     // A presence waits for its successor for its leave grace, within these bounds. We guess that the minimum covers a busy node, and the maximum a lost push. A longer
@@ -17,14 +17,18 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     private readonly ReadableState _readable = new(version);
     private readonly Holds _holds = new();
 
-    // Other nodes' presences of leases that are, or were, listed from a newer holder too. Who holds them ends them, or is gone: then they are not held.
+    // Other nodes' presences of leases for which a newer holder is or was listed too. Their own node ends them. If that node is gone, they leave without a
+    // hold.
     private readonly LookupSet<Presence> _superseded = new(ReferenceEqualityComparer.Instance);
 
     public ulong Version => _readable.Version;
 
     public MonotonicTime? NextHoldDeadline => _holds.NextDeadline;
 
-    /// <summary>Lists a presence. What is held for the same topic and key gives way to it, except leases and presences of the same process that are in their leave grace.</summary>
+    /// <summary>
+    /// Lists a presence. It replaces held presences of the same topic and key, except those in their leave grace that are leases or belong to the same remote
+    /// process.
+    /// </summary>
     public void Join(Presence presence)
     {
         if (_holds.CountOf(presence.Topic, presence.Key) == 0)
@@ -39,7 +43,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         YieldTo(presence);
     }
 
-    /// <param name="text">With <see cref="LeaveReason.Removed"/>, why.</param>
+    /// <param name="text">The reason text for <see cref="LeaveReason.Removed"/>.</param>
     public void Leave(Presence presence, LeaveReason reason, string? text = null)
     {
         _holds.Remove(presence, out _);
@@ -63,7 +67,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
     }
 
-    /// <summary>Lists a presence whose node is back, unless it was held meanwhile and is listed still.</summary>
+    /// <summary>Lists a presence whose node is back. If the presence was held meanwhile and is still listed, this only ends the hold.</summary>
     public void Return(Presence presence)
     {
         if (Release(presence))
@@ -76,7 +80,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
     }
 
-    /// <summary>As <see cref="Exchange"/>, by the owner: what is held stays held as long.</summary>
+    /// <summary>Like <see cref="Exchange"/>, for an update by the owner: a held presence stays held until the same deadline.</summary>
     public void Update(Presence previous, Presence presence)
     {
         _holds.Move(previous, presence);
@@ -107,8 +111,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         return highest;
     }
 
-    /// <summary>The node of the presence is gone: it leaves, or is held if it has a leave grace.</summary>
-    /// <param name="hidden">Knows why, and may know better by the end of the grace.</param>
+    /// <summary>Handles a presence whose node is gone: it leaves, or is held if it has a leave grace.</summary>
+    /// <param name="hidden">Supplies the leave reason, which may change before the grace ends.</param>
     public void LeaveOrHold(Presence presence, Visibility hidden, MonotonicTime now)
     {
         if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
@@ -120,19 +124,22 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             Leave(presence, hidden.Reason);
             if (presence.Term > 0 && _superseded.Count > 0 && NewestOf(presence) is { } newest)
             {
-                // Its holder may not have heard of the one that is gone.
+                // The holder of the newest remaining presence may never have heard of the presence that just left.
                 _superseded.Remove(newest);
             }
         }
     }
 
-    /// <summary>The connection of the presence broke.</summary>
+    /// <summary>Holds a presence whose connection broke, for its leave grace.</summary>
     public void Hold(Presence presence, MonotonicTime now) => _holds.Add(presence, now + presence.LeaveGrace, LeaveReason.ConnectionLost);
 
-    /// <summary>Whether it is held for its leave grace. One that waits for its successor does not count, because nothing more of its own node concerns it.</summary>
+    /// <summary>
+    /// Whether the presence is held for its leave grace. A presence that waits for its successor does not count, because its own node sends nothing more about
+    /// it.
+    /// </summary>
     public bool IsHeld(Presence presence) => _holds.ReasonOf(presence) is not (null or LeaveReason.Replaced);
 
-    /// <summary>What is held of a process, whatever its counter.</summary>
+    /// <summary>Returns the held presences of a process, whatever its incarnation counter.</summary>
     public ImmutableArray<Presence> HeldOf(NodeId node) => _holds.Of(node);
 
     /// <returns>Whether it was held.</returns>
@@ -152,7 +159,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     {
         var held = _readable.GetByKey(presence.Topic, presence.Key).Where(_holds.Contains).ToList();
 
-        // Another node's presence that is held and comes back under a new dot was never away. An own one is live until it is untracked.
+        // If another node's held presence comes back under a new dot, readers see no leave. An own presence stays live until it is untracked.
         if (held.Find(present => present.IsSameAs(presence) && present.Replica != self && IsHeld(present)) is { } previous)
         {
             held.Remove(previous);
@@ -163,8 +170,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             _readable.Join(presence);
         }
 
-        // A held lease stays: its program may renew it through another node. A presence of the same process stays too: the process is back, and says itself who has left.
-        // One that only waits for a successor has ended already, and gives way to any.
+        // A held lease stays, because its program may renew it through another node. A presence of the same remote process stays too, because that process is
+        // back and reports its own leaves. A presence that only waits for a successor has already ended, so any new presence replaces it.
         foreach (var present in held.Where(present => _holds.ReasonOf(present) == LeaveReason.Replaced
             || (present.Term == 0 && (present.Replica == self || present.Node.Incarnation.ProcessId != presence.Node.Incarnation.ProcessId))))
         {
@@ -174,8 +181,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>
-    /// Ends the own presence of a lease if there is a newer one, now that <paramref name="presence"/> is listed, and notes those of other nodes to which that applies.
-    /// One that is only held leaves: its holder is gone and ends nothing.
+    /// Runs after <paramref name="presence"/> is listed. Ends the own presence of its lease if a newer one exists, and marks other nodes' older presences as
+    /// superseded. An older presence that is only held leaves at once, because its holder is gone and cannot end it.
     /// </summary>
     private void YieldTo(Presence presence)
     {

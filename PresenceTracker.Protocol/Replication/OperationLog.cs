@@ -3,18 +3,18 @@ using System.Runtime.CompilerServices;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The removals of one replica with a sequence in (<see cref="Start"/>, context], without a gap. A node serves deltas only from where its
-/// log begins; below that, chunks.
+/// The removals of one replica with a sequence in (<see cref="Start"/>, context], without a gap. A node serves deltas only from where its log begins. For older
+/// positions it serves chunks.
 /// </summary>
 internal sealed class OperationLog(LogBudget budget)
 {
-    /// <summary>The bytes that one pair takes in memory.</summary>
+    /// <summary>The bytes that one removal takes in memory.</summary>
     public static readonly int BytesPerRemoval = Unsafe.SizeOf<Removal>();
 
-    // One array for all would be copied each time it grows, and be so large that the garbage collector frees it only when it looks at everything.
+    // A single array would be copied each time it grows, and would become so large that only a full garbage collection frees it.
     private const int PageMax = 256;
 
-    // By rising sequence. None is empty, and all are full but the last.
+    // In sequence order. No page is empty, and all pages but the last are full.
     private readonly List<Removal[]> _pages = [];
     private int _lastCount;
 
@@ -23,7 +23,7 @@ internal sealed class OperationLog(LogBudget budget)
 
     public int Count { get; private set; }
 
-    /// <summary>For how many removals it holds memory, used or not: these the budget counts.</summary>
+    /// <summary>How many removals the log has memory for, used or not. The budget counts this number.</summary>
     public int Capacity { get; private set; }
 
     public void Append(Removal removal)
@@ -36,7 +36,7 @@ internal sealed class OperationLog(LogBudget budget)
 
         if (_lastCount == _pages[^1].Length)
         {
-            // By a quarter of all and not twofold: little of what the budget counts is then empty, and an operation costs O(1) all the same.
+            // Grows by a quarter of the whole log instead of doubling. So little of the budget is unused, and an append still costs O(1).
             Replace(_pages.Count - 1, 0, Math.Min(PageMax, _lastCount + Math.Max(1, Count / 4)));
         }
 
@@ -44,7 +44,7 @@ internal sealed class OperationLog(LogBudget budget)
         Count++;
     }
 
-    /// <summary>Begins anew at a context that was reached otherwise than by a delta.</summary>
+    /// <summary>Clears the log and restarts it at a context that was not reached by a delta.</summary>
     public void RestartAt(ulong context)
     {
         DropOldest(Count);
@@ -67,7 +67,7 @@ internal sealed class OperationLog(LogBudget budget)
 
         var between = ImmutableArray.CreateBuilder<Removal>();
 
-        // From the newest back: mostly little more than that is asked for.
+        // Searches backwards from the newest page, because most requests ask only for recent removals.
         var page = _pages.Count;
         while (page > 0 && _pages[page - 1][CountOf(page - 1) - 1].Sequence > from)
         {
@@ -126,7 +126,7 @@ internal sealed class OperationLog(LogBudget budget)
         }
     }
 
-    /// <summary>Puts another page in the place of one, with what that has from an index on.</summary>
+    /// <summary>Replaces a page with a new array of this capacity, which keeps the page's removals from an index on.</summary>
     private void Replace(int page, int from, int capacity)
     {
         var removals = new Removal[capacity];

@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks, renews and ends the leases that one epoch of a shard holds. Remembers which leases of others were ended through this node, so that a holder which could not hear
-/// of it does so when it is back.
+/// Tracks, renews and ends the leases that one epoch of a shard holds. Also remembers which leases of other nodes were ended through this node, so that a
+/// holder that missed the end learns of it when it returns.
 /// </summary>
 internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 {
@@ -15,16 +15,16 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     /// <summary>When the own lease was tracked or renewed last; 0 if there is none.</summary>
     public MonotonicTime RenewedAt(PresenceId id) => _renewedAt.TryGet(id, out var at) ? at : default;
 
-    /// <summary>The presence is not here any more.</summary>
+    /// <summary>Forgets the renewal time of a presence that is no longer on this node.</summary>
     public void Forget(PresenceId id) => _renewedAt.Remove(id);
 
-    /// <summary>Tracks or renews. A renewal keeps the term; a lease that is new here is above every term that is known of it.</summary>
+    /// <summary>Tracks or renews a lease. A renewal keeps the term. A lease that is new on this node gets a term above all its known terms.</summary>
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
         _renewedAt[track.Id] = now;
         if (set.Own(track.Id) is null)
         {
-            // An end that is remembered still counts for a holder that is cut off, whose presence is older than this one.
+            // A remembered end still applies to a holder that is cut off and whose presence is older than the new one.
             var term = set.NextTerm(track.Id);
             _ended.TrackedAnew(track.Id, term);
             return set.Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, term, track.Since);
@@ -54,7 +54,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         return set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
     }
 
-    /// <summary>The lease lives again, with whatever holder; of two, the term decides.</summary>
+    /// <summary>Forgets the end of a lease that some node holds again. If two nodes hold it, the term decides.</summary>
     public void ForgetEnd(LeaseEnd end) => _ended.Forget(end);
 
     public TrackResult EndAgain(WriteOperation.EndLeaseAgain end) =>
@@ -62,7 +62,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
             : set.Untrack(end.Id, RemovalCause.Untracked);
 
-    /// <summary>Lists a presence of the epoch before again.</summary>
+    /// <summary>Lists a presence of the previous epoch again.</summary>
     public void Replay(Presence presence, MonotonicTime renewedAt)
     {
         set.Track(presence.Id, presence.Ref, presence.Meta, presence.LeaveGrace, presence.Term, presence.SinceUnixSeconds);
@@ -73,18 +73,18 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     }
 
     /// <summary>
-    /// A node is back, or has another name: what was ended and it still held when it was last heard is ended there before anybody sees it, if all goes
-    /// well. What it was being told of is forgotten with its going.
+    /// Handles a node that is back or has a new incarnation. Repeats the ends of the leases that it still held when it was last heard, so that they normally
+    /// end there before any reader sees them. Requests that were on their way to the node were dropped when it went away.
     /// </summary>
     public void HolderReturned(NodeId holder, MonotonicTime now, List<ReplicationEffect> effects) =>
         Repeat(holder, set.HeldAt(holder.Address, _ended.Ids(now)), now, effects);
 
-    /// <summary>If this turn has listed a lease that was ended here, has its holder end it, unless it was renewed since, or tracked anew.</summary>
+    /// <summary>If this turn listed a lease that was ended here, asks its holder to end it, unless it has been renewed or tracked again since.</summary>
     public void TurnCompleted(Turn turn, MonotonicTime now, List<ReplicationEffect> effects)
     {
         if (!_ended.IsEmpty)
         {
-            // A presence that takes the place of another holder's held one comes as an update.
+            // A presence that replaces another holder's held presence appears as an update.
             var listed = turn.Diffs.SelectMany(diff => diff.Events)
                 .Where(change => change is { Kind: not PresenceEventKind.Left, Presence.Term: > 0 } && change.Previous?.Node != change.Presence.Node && change.Presence.Replica != set.Self)
                 .Select(change => change.Presence);

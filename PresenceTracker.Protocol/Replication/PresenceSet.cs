@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// remove takes away exactly the dots that it has observed, and there are no tombstones.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one shard owns it. Calls change it within a turn; <see cref="CompleteTurn"/> hands out what changed for readers.
+/// Not thread-safe: one shard owns it. Calls change it within a turn, and <see cref="CompleteTurn"/> returns what changed for readers.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PresenceSet
@@ -19,7 +19,7 @@ public sealed class PresenceSet
     private readonly LogBudget _budget = new();
     private readonly List<PresenceId> _ownEnded = [];
 
-    /// <param name="version">Where the versions of the views go on: those of the epoch before, if there was one.</param>
+    /// <param name="version">The version from which the views continue to count: the last version of the previous epoch, if there was one.</param>
     public PresenceSet(ReplicaId self, PresenceSetOptions options, ulong version = 0)
     {
         _options = options;
@@ -38,13 +38,13 @@ public sealed class PresenceSet
     /// <summary>When <see cref="ExpireHolds"/> is due next; null if nothing is held.</summary>
     public MonotonicTime? NextHoldDeadline => _listing.NextHoldDeadline;
 
-    /// <summary>Every replica held, hidden ones too, by replica. For tests: that none is kept for ever shows nowhere else.</summary>
+    /// <summary>All stored replicas, hidden ones too, sorted by id. Tests have no other way to check that no replica is kept for ever.</summary>
     internal IEnumerable<ReplicaId> Replicas => _replicas.Ids;
 
     /// <summary>The bytes that the logs of all replicas take.</summary>
     internal long LogBytes => _budget.Bytes;
 
-    /// <summary>The replicas of nodes that are up, the own one included, by replica: those that take part in digests.</summary>
+    /// <summary>The replicas of nodes that are up, including the own replica, sorted by id. Only these take part in digests.</summary>
     public IEnumerable<ReplicaId> LiveReplicas => _replicas.LiveIds;
 
     /// <summary>The version of the readable state after the last turn.</summary>
@@ -55,17 +55,17 @@ public sealed class PresenceSet
 
     public bool IsLive(ReplicaId replica) => _replicas.IsLive(replica);
 
-    /// <summary>Takes the replicas that may have come to <see cref="LiveReplicas"/>, or gone, since the last call.</summary>
+    /// <summary>Takes the replicas that may have entered or left <see cref="LiveReplicas"/> since the last call.</summary>
     public IReadOnlyList<ReplicaId> TakeChangedReplicas() => _replicas.TakeChanged();
 
-    /// <summary>Where this set stands on a replica; null if the membership has not told of it.</summary>
+    /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
     public PullPosition? PositionOf(ReplicaId replica) =>
         _replicas.Get(replica) is { } state ? new PullPosition(state.Context, state.Known.CoveredTo, state.Known.CoveredAsOf) : null;
 
-    /// <summary>Whether everything of the replica that was live at that version is here, or what became of it.</summary>
+    /// <summary>Whether this set has every entry of the replica that was live at that version, or the later update or removal of the entry.</summary>
     public bool HasAllSince(ReplicaId replica, ulong version) => _replicas.Get(replica) is { } state && state.HasAllSince(version);
 
-    /// <summary>The own presence of this id, held ones too.</summary>
+    /// <summary>Returns the own presence with this id, even if it is only held.</summary>
     public Presence? Own(PresenceId id) => _self.Get(id);
 
     /// <summary>
@@ -75,21 +75,21 @@ public sealed class PresenceSet
     public IEnumerable<Presence> HeldAt(string address, IEnumerable<PresenceId> ids) => _replicas.HeldAt(address, ids);
 
     /// <summary>
-    /// The term of a lease that this node takes: above every one of the same topic, key and owner that it knows, hidden ones too.
+    /// Returns the term for a lease that this node takes. It is above every known term of the same topic, key and owner, including hidden presences.
     /// </summary>
     public int NextTerm(PresenceId id)
     {
         var highest = Math.Max(_replicas.HighestTermOf(id), _listing.HighestTermOf(id));
 
-        // So many take-overs there are not; but no peer can make the number run over.
+        // No lease is taken over this often. The check keeps a peer from making the term overflow.
         return highest == int.MaxValue ? highest : highest + 1;
     }
 
     /// <summary>
-    /// Lists a presence of this node. Nothing changes if the owner already tracks the key in the topic. A lease of which another node lists a
-    /// newer presence ends in the same turn, as <see cref="Turn.OwnEnded"/> tells.
+    /// Lists a presence of this node. If the owner already tracks the key in the topic, this only ends a hold of that presence. If another node has a newer
+    /// presence of the same lease, the own presence ends in the same turn, and <see cref="Turn.OwnEnded"/> reports it.
     /// </summary>
-    /// <param name="term">Of a lease: <see cref="NextTerm"/>, or what it had before a crash. 0 for other owners.</param>
+    /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
     /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
     public TrackResult Track(PresenceId id, string @ref, Meta meta, TimeSpan leaveGrace, int term = 0, long since = 0)
     {
@@ -107,11 +107,11 @@ public sealed class PresenceSet
     }
 
     /// <summary>
-    /// Gives a presence of this node another meta and ref. A structurally equal meta changes nothing, unless the grace is another one. What is held stays held: an update may
-    /// have been under way when its connection broke.
+    /// Gives a presence of this node a new meta and ref. A structurally equal meta changes nothing, unless the leave grace differs. A held presence stays held,
+    /// because the update may have been in flight when its connection broke.
     /// </summary>
     /// <param name="expectedRef">If not null, the ref that the presence must still have.</param>
-    /// <param name="leaveGrace">If not null, the grace that it has from now on.</param>
+    /// <param name="leaveGrace">If not null, the new leave grace.</param>
     public TrackResult Update(PresenceId id, string @ref, Meta meta, string? expectedRef = null, TimeSpan? leaveGrace = null)
     {
         if (_self.Get(id) is not { } existing)
@@ -131,12 +131,12 @@ public sealed class PresenceSet
             : Replace(existing, @ref, meta, grace);
     }
 
-    /// <summary>Tells everybody of a presence of this node anew: it gets another ref, and keeps its meta.</summary>
+    /// <summary>Announces a presence of this node again. It gets a new ref and keeps its meta.</summary>
     public TrackResult Refresh(PresenceId id, string @ref) =>
         _self.Get(id) is { } existing ? Replace(existing, @ref, existing.Meta, existing.LeaveGrace) : new TrackResult(TrackStatus.NotTracked, null);
 
     /// <summary>Ends a presence of this node.</summary>
-    /// <param name="text">With <see cref="RemovalCause.Removed"/>, why; null otherwise.</param>
+    /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public TrackResult Untrack(PresenceId id, RemovalCause cause, string? text = null)
     {
         if (_self.Get(id) is not { } existing)
@@ -153,8 +153,8 @@ public sealed class PresenceSet
     }
 
     /// <summary>
-    /// The connection that owns the presence broke: it is held until its leave grace ends or another presence of the same topic and key
-    /// appears. Without a grace it ends at once. Told again, nothing changes: the grace runs from the first time.
+    /// Holds a presence whose connection broke, until its leave grace ends or another presence of the same topic and key appears. Without a grace the presence
+    /// ends at once. A repeated call changes nothing: the grace runs from the first call.
     /// </summary>
     public TrackResult Disconnect(PresenceId id, MonotonicTime now)
     {
@@ -179,7 +179,7 @@ public sealed class PresenceSet
     /// <summary>Ends the holds whose grace is over.</summary>
     public void ExpireHolds(MonotonicTime now) => _listing.ExpireHolds(now);
 
-    /// <summary>Takes in a message of another node's dots.</summary>
+    /// <summary>Applies a message with another node's dots.</summary>
     /// <param name="now">A presence that was replaced waits for its successor from this time on, until <see cref="ExpireHolds"/> ends it. With null it leaves at once.</param>
     public ApplyVerdict Apply(Dots dots, MonotonicTime? now = null)
     {
@@ -188,7 +188,7 @@ public sealed class PresenceSet
             return dots.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
         }
 
-        // The walk hides by falling dots, so what came in below it would be shown, and hidden again in the next slice.
+        // The walk hides in descending dot order. An entry that arrived below its position would be shown, and then hidden again in the next slice.
         if (_replicas.Get(dots.Replica) is not { Visibility.Walk: not WalkDirection.Hiding } replica)
         {
             return ApplyVerdict.UnknownReplica;
@@ -229,29 +229,29 @@ public sealed class PresenceSet
             ? []
             : DotsBuilder.Build(_self, new PullPosition(from, 0, 0), _options.MessageBytesMax, partsMax: int.MaxValue);
 
-    /// <summary>Holds and shows the replica of a node that is up, or of one that came back after it was removed.</summary>
+    /// <summary>Stores and shows the replica of a node that is up, or that came back after it was removed.</summary>
     public void NodeUp(NodeRecord node) => _replicas.NodeUp(node);
 
     /// <summary>Hides a silent node's presences, slice by slice; its state is kept.</summary>
     public void NodeDown(NodeId node, MonotonicTime now) => _replicas.Hide(node, LeaveReason.NodeDown, isPurge: false, now);
 
     /// <summary>
-    /// A node that was down lives: it is shown once it has caught up to its own first digest, or when <see cref="ShowReturned"/> is called.
+    /// Handles a node that was down and is alive again. It is shown once this set has caught up with its first digest, or when <see cref="ShowReturned"/> is
+    /// called.
     /// </summary>
     public void NodeReturned(NodeRecord node) => _replicas.NodeReturned(node);
 
-    /// <summary>The contexts of the first digest of a node that returned.</summary>
+    /// <summary>Shows the replica of a returned node once it reaches this context, which comes from the node's first digest.</summary>
     public void ShowOnceAt(ReplicaId replica, ulong context) => _replicas.ShowOnceAt(replica, context);
 
-    /// <summary>A node that returned has had its time to catch up: what is known of it is shown.</summary>
+    /// <summary>Shows the known presences of a returned node whose time to catch up is over.</summary>
     public void ShowReturned(NodeId node) => _replicas.ShowReturned(node);
 
     /// <summary>Purges a node's presences, slice by slice.</summary>
     public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => _replicas.Hide(node, reason, isPurge: true, now);
 
     /// <summary>
-    /// The process at an address raised its own incarnation: the old replica stays visible until the shard's next epoch, which follows, is
-    /// complete.
+    /// Handles a process that raised its own incarnation. Its shard then begins a new epoch, and the old replica stays visible until that epoch is complete.
     /// </summary>
     public void NodeRenamed(NodeId old, NodeRecord node) => _replicas.NodeRenamed(old, node);
 
@@ -266,7 +266,7 @@ public sealed class PresenceSet
         return HasWalks;
     }
 
-    /// <summary>Hands out what this turn changed for readers.</summary>
+    /// <summary>Ends the turn and returns what it changed for readers.</summary>
     public Turn CompleteTurn()
     {
         var turn = _listing.CompleteTurn();

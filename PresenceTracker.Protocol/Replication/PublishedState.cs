@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The state that readers of a shard see, as its shell keeps it across epochs. Read by a new epoch, until its first <see cref="ReplicationEffect.Publish"/>;
-/// nobody else changes it meanwhile.
+/// The state that readers of a shard see, which the shell keeps across epochs. A new epoch reads it until its first <see cref="ReplicationEffect.Publish"/>.
+/// Nothing else changes it meanwhile.
 /// </summary>
 /// <param name="Version">The version of the last turn that was published.</param>
 /// <param name="Topics">Every topic with a presence in it.</param>
-/// <param name="Contexts">How far readers see each replica.</param>
+/// <param name="Contexts">The context up to which readers see each replica.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PublishedState(
     ulong Version,
@@ -17,14 +17,14 @@ public sealed record PublishedState(
 }
 
 /// <summary>
-/// Everything that one turn of a shard changed for its readers; published together, so that lists, counts and diffs agree.
+/// Everything that one turn of a shard changed for its readers. It is published together, so that lists, counts and diffs agree.
 /// </summary>
 /// <param name="Version">The version of the shard's readable state after the turn.</param>
-/// <param name="Diffs">One per topic that changed, by topic.</param>
+/// <param name="Diffs">One diff for each topic that changed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Turn(ulong Version, ImmutableArray<TopicDiff> Diffs)
 {
-    /// <summary>Own presences that ended in this turn without being asked to: their hold was over, or their lease is with another node.</summary>
+    /// <summary>Own presences that ended in this turn without a caller's request, because their hold ended or their lease moved to another node.</summary>
     public ImmutableArray<PresenceId> OwnEnded { get; init; } = [];
 
     public bool IsEmpty => Diffs.IsEmpty;

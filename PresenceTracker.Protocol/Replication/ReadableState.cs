@@ -3,18 +3,18 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The state that readers of a shard see: a view for each topic. It changes step by step within a turn, and is handed out at its end. The diff is the result of the change,
-/// and is never found by comparing.
+/// The state that readers of a shard see: a view for each topic. It changes step by step within a turn, and is published when the turn ends. Each change
+/// records its own event, so a diff never comes from comparing views.
 /// </summary>
 internal sealed class ReadableState(ulong version)
 {
-    // Few turns change more topics, or more in one topic. What these needed is not kept for others.
+    // Few turns change more topics than this, or have more events in one topic. Memory beyond this limit is not kept for reuse.
     private const int KeptMax = 1_000;
 
     // A TopicView, or a TopicTurn while this turn changes the topic. One table, because each look-up hashes the name again.
     private readonly LookupTable<string, object> _topics = new();
 
-    // Those of this turn in the order in which they were changed first, then others that were used before: most turns need no new ones.
+    // First the topics of this turn, in the order of their first change, then spare objects from earlier turns. So most turns need no new ones.
     private readonly List<TopicTurn> _turns = [];
     private int _turnCount;
     private object _mark = new();
@@ -34,7 +34,7 @@ internal sealed class ReadableState(ulong version)
         turn.Events.Add(PresenceEvent.Joined(presence));
     }
 
-    /// <param name="text">With <see cref="LeaveReason.Removed"/>, why.</param>
+    /// <param name="text">The reason text for <see cref="LeaveReason.Removed"/>.</param>
     public void Leave(Presence presence, LeaveReason reason, string? text = null)
     {
         var turn = TurnOf(presence.Topic);
@@ -42,7 +42,7 @@ internal sealed class ReadableState(ulong version)
         turn.Events.Add(PresenceEvent.Left(presence, reason) with { ReasonText = text });
     }
 
-    /// <summary>Puts one presence in another's place in one step, so that no reader sees the gap. What reads alike is no event.</summary>
+    /// <summary>Replaces a presence in one step, so that no reader sees a gap. There is no event if both presences look the same to readers.</summary>
     public void Exchange(Presence previous, Presence presence)
     {
         var turn = TurnOf(presence.Topic);
@@ -98,7 +98,7 @@ internal sealed class ReadableState(ulong version)
         return turn;
     }
 
-    /// <summary>What a turn changes in one topic. Used again for others.</summary>
+    /// <summary>The changes of one turn in one topic. Later turns reuse the object.</summary>
     private sealed class TopicTurn
     {
         private static readonly TopicView Nothing = TopicView.Empty("");
@@ -109,7 +109,7 @@ internal sealed class ReadableState(ulong version)
 
         public List<PresenceEvent> Events { get; } = new(1);
 
-        /// <summary>Null if there are none, as mostly.</summary>
+        /// <summary>Null if there are none, which is the usual case.</summary>
         public List<Presence>? Exchanged { get; set; }
 
         public void Begin(TopicView before, object? mark)

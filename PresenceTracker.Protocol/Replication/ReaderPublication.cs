@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Publishes what each turn of a shard changed. While it is held back, readers keep what the epoch before had published; at the release that
-/// is exchanged in one diff a topic.
+/// Publishes what each turn of a shard changed. While publishing is held back, readers keep the state that the previous epoch published. The release replaces
+/// that state, with one diff per topic.
 /// </summary>
 internal sealed class ReaderPublication(PublishedState before)
 {
@@ -51,7 +51,7 @@ internal sealed class ReaderPublication(PublishedState before)
         }
     }
 
-    /// <param name="version">Of the readable state now.</param>
+    /// <param name="version">The current version of the readable state.</param>
     public void Release(ulong version, List<ReplicationEffect> effects)
     {
         _isHeldBack = false;

@@ -3,7 +3,7 @@ using System.Text;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// One pair of the operation log: at <paramref name="Sequence"/> the replica took the dot <paramref name="Removed"/> away.
+/// One record of the operation log: at <paramref name="Sequence"/> the replica removed the dot <paramref name="Removed"/>.
 /// </summary>
 /// <param name="Sequence">The sequence of the update or untrack.</param>
 /// <param name="Removed">The dot that is dead from then on; always below <paramref name="Sequence"/>.</param>
@@ -13,16 +13,16 @@ namespace PresenceTracker.Protocol.Replication;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Removal(ulong Sequence, ulong Removed, RemovalCause Cause)
 {
-    /// <summary>The most bytes that one takes on the wire without a text: a sequence, a dot and a cause as varints, with their tags and lengths.</summary>
+    /// <summary>The most bytes that a removal without text takes on the wire: a sequence, a dot and a cause as varints, with their tags and lengths.</summary>
     public const int EncodedBytesMax = 26;
 
-    // A tag and a length; and the lengths around it may take a byte more.
+    // A tag and a length. The enclosing lengths may also grow by a byte.
     private const int TextOverheadBytes = 8;
 
-    /// <summary>With <see cref="RemovalCause.Removed"/>, why; null otherwise.</summary>
+    /// <summary>The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</summary>
     public string? Text { get; init; }
 
-    /// <summary>The most bytes that this one takes on the wire.</summary>
+    /// <summary>The most bytes that this removal takes on the wire.</summary>
     public int EncodedBytes => Text is null ? EncodedBytesMax : EncodedBytesMax + TextOverheadBytes + Encoding.UTF8.GetByteCount(Text);
 }
 

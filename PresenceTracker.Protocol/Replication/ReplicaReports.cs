@@ -2,12 +2,12 @@ using PresenceTracker.Protocol.Gossip;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Tells the gossip, and readers, which replicas a shard holds and how far it is with each.</summary>
+/// <summary>Tells the gossip core and the readers which replicas a shard stores, and how much of each it has.</summary>
 internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publication)
 {
     private readonly SortedDictionary<ReplicaId, PullPosition> _reported = [];
 
-    /// <summary>After anything that may have added, hidden or removed replicas.</summary>
+    /// <summary>Call this after anything that may have added, hidden or removed replicas.</summary>
     public void ReportChanged(List<ReplicationEffect> effects)
     {
         var changed = set.TakeChangedReplicas();
@@ -40,7 +40,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         }
     }
 
-    /// <summary>After a change of one replica. That of a node which is down or removed has no place in a digest.</summary>
+    /// <summary>Call this after one replica has changed. It skips the replica of a node that is down or removed, because digests leave that out.</summary>
     public void Report(ReplicaId replica, List<ReplicationEffect> effects)
     {
         if (_reported.TryGetValue(replica, out var reported) && set.PositionOf(replica) is { } position && position != reported)
@@ -51,7 +51,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         }
     }
 
-    /// <summary>The epoch is over. Readers keep the contexts: the next epoch must get there.</summary>
+    /// <summary>Withdraws all replicas from the gossip when the epoch ends. Readers keep the contexts, because the next epoch must reach them.</summary>
     public void Withdraw(List<ReplicationEffect> effects)
     {
         foreach (var replica in _reported.Keys)

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>The part of one replica that a shard holds: its live entries by dot, the ranges that are known, and the recent operations.</summary>
+/// <summary>What a shard stores of one replica: its live entries by dot, the known ranges, and the recent operations.</summary>
 internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 {
     private readonly EntriesByDot _entries = new();
     private readonly LookupSet<Presence> _byId = new(PresenceIdentity.Comparer);
 
-    // Whoever has written a presence asks for it next.
+    // Caches the last inserted presence, because its writer looks it up next.
     private Presence? _last;
 
     public ReplicaId Id { get; } = id;
@@ -19,18 +19,19 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 
     public Visibility Visibility { get; } = new(isShown);
 
-    /// <summary>What was held of the process when it came back. What is still held once all of the replica is here and shown has left meanwhile.</summary>
+    /// <summary>
+    /// The presences of the process that were held when it came back. Any that are still held once the replica is complete and shown have left meanwhile.
+    /// </summary>
     public ImmutableArray<Presence> HeldBefore { get; set; } = [];
 
-    /// <summary>What has left, and stays listed until the replica is shown. One for all replicas of a process.</summary>
+    /// <summary>Presences that have left but stay listed until the replica is shown. All replicas of a process share one list.</summary>
     public List<(Presence Presence, LeaveReason Reason, string? Text)> Leaving { get; init; } = [];
 
-    /// <summary>The highest version of the replica that any message told of; the replica is caught up once its context is there.</summary>
+    /// <summary>The highest version of the replica that any message has named. The replica is caught up once its context reaches this version.</summary>
     public ulong Horizon { get; set; }
 
     /// <summary>
-    /// Everything that was live at this version is held. A dot up to here that is not held is therefore dead, whatever an older message
-    /// says of it.
+    /// Every entry that was live at this version is stored. So a dot up to here that is not stored is dead, whatever an older message says.
     /// </summary>
     public ulong SettledAt { get; set; }
 
@@ -39,12 +40,14 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     public bool IsCaughtUp => Context >= Horizon;
 
     /// <summary>
-    /// Whether whatever was live at the horizon is held. Before that a presence may be missing though the context is past its track: a chunk,
-    /// or a delta that was cut, lacks what was updated later, and the update comes with another.
+    /// Whether every entry that was live at the horizon is stored. Until then a presence may be missing although the context is past its track. A chunk or a
+    /// cut delta lacks the entries that were updated later, and those updates arrive in another message.
     /// </summary>
     public bool IsSettled => Known.ContiguousTo >= Horizon;
 
-    /// <summary>Whether what was live at that version is held, or what became of it; not if that version is not known.</summary>
+    /// <summary>
+    /// Whether every entry that was live at that version is stored, or its later update or removal was applied. False if the version is null.
+    /// </summary>
     public bool HasAllSince(ulong? version) => Context >= version && IsSettled;
 
     public ulong HighestDot => _entries.HighestDot;
@@ -78,9 +81,9 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
         if (_last?.Dot == presence.Dot) _last = null;
     }
 
-    /// <summary>The live entries with a dot in (from, to], by rising dot. Must be used up before the entries change.</summary>
+    /// <summary>Returns the live entries with a dot in (from, to], in dot order. The caller must finish enumerating before the entries change.</summary>
     public IEnumerable<Presence> Between(ulong from, ulong to) => _entries.Between(from, to);
 
-    /// <summary>The same, by falling dot.</summary>
+    /// <summary>Returns the live entries with a dot in (from, to], in descending dot order.</summary>
     public IEnumerable<Presence> BetweenDescending(ulong from, ulong to) => _entries.BetweenDescending(from, to);
 }

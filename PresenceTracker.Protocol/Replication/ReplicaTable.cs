@@ -3,14 +3,14 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The replicas of one shard. Only what the membership says creates, hides, shows or removes one. What is here, and what it costs, follows
-/// the nodes that live, never the number of past restarts.
+/// The replicas of one shard. Only membership decisions create, hide, show or remove a replica. The table's size and cost depend on the live nodes, never on
+/// the number of past restarts.
 /// </summary>
 internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget)
 {
     private readonly SortedDictionary<ReplicaId, ReplicaState> _replicas = new() { [self.Id] = self };
 
-    // The same, of one address each: by replica, and few.
+    // The same replicas, grouped by address. Each list is short and sorted by id.
     private readonly LookupTable<string, List<ReplicaState>> _byAddress = new() { [self.Id.Node.Address] = [self] };
 
     // The nodes that are up or suspect.
@@ -18,19 +18,19 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     private readonly SortedSet<ReplicaId> _walking = [];
 
-    // Replicas that have come or gone since the last report, or whose node has. Without this set each node that joins would cost a look at all replicas.
+    // Replicas that were added or removed since the last report, or whose node came or went. Without this set, each join would cost a scan of all replicas.
     private readonly SortedSet<ReplicaId> _changed = [self.Id];
 
     public IEnumerable<ReplicaId> Ids => _replicas.Keys;
 
-    /// <summary>Those of nodes that are up or suspect.</summary>
+    /// <summary>The replicas of nodes that are up or suspect.</summary>
     public IEnumerable<ReplicaId> LiveIds => _replicas.Keys.Where(replica => _liveNodes.Contains(replica.Node));
 
     public bool HasWalks => _walking.Count > 0;
 
     public bool IsLive(ReplicaId id) => _liveNodes.Contains(id.Node) && _replicas.ContainsKey(id);
 
-    /// <summary>The replicas that may have become live since the last call, or may be so no more.</summary>
+    /// <summary>Takes the replicas that may have become live, or stopped being live, since the last call.</summary>
     public IReadOnlyList<ReplicaId> TakeChanged()
     {
         if (_changed.Count == 0) return [];
@@ -62,7 +62,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void NodeUp(NodeRecord node)
     {
-        // Removed a moment ago and back already: the purge turns round where it stands.
+        // If the node was removed a moment ago and is already back, the purge reverses from its current position.
         if (ComeBack(node) is { } known && ReplacedBy(known) is null)
         {
             Show(known);
@@ -73,7 +73,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void ShowOnceAt(ReplicaId id, ulong context)
     {
-        // A digest may arrive after the word that its node is down or removed; it must not bring the node back.
+        // A digest may arrive after its node was declared down or removed. It must not bring the node back.
         if (Get(id) is { } replica && _liveNodes.Contains(id.Node))
         {
             replica.Visibility.ShowAt = context;
@@ -102,7 +102,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             Hide(replica, reason, isPurge, now);
             if (ReplacedBy(replica) is { } old)
             {
-                // The replica that is still shown in place of this one goes with it.
+                // Also purges the older replica that is still shown in place of this one.
                 Hide(old, reason, isPurge: true, now);
             }
         }
@@ -120,28 +120,28 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void EpochRaised(NodeId node, ShardEpoch epoch)
     {
-        // A node that is away brings its epochs along when it returns.
+        // A node that is away reports its epochs when it returns.
         if (epoch.Shard == self.Id.Shard && _liveNodes.Contains(node) && OfNode(node).LastOrDefault() is { } latest)
         {
             AddReplacing(latest, new NodeRecord(node, 0, [epoch]));
         }
     }
 
-    /// <summary>Shows a replica that waited for its context to be here.</summary>
+    /// <summary>Shows a waiting replica once its context has reached the target.</summary>
     public void ContextMoved(ReplicaState replica)
     {
         var visibility = replica.Visibility;
         if (ReplacedBy(replica) is { } old)
         {
-            // A process that raised its counter before its shards started has written nothing under the old one, and no epoch follows that
-            // would say when the new one is complete. Where nothing ever came of the old one, there is nothing to keep visible.
+            // A process that raised its counter before its shards started wrote nothing under the old counter, and no new epoch follows to say when the new
+            // replica is complete. If no message of the old replica ever arrived, there is nothing to keep visible.
             var isDue = replica.HasAllSince(visibility.CompleteAt) || old.Horizon == 0;
             if (isDue && _liveNodes.Contains(replica.Id.Node))
             {
                 VisibilityWalk.Replace(old, replica, listing);
                 Drop(old);
 
-                // It is complete with the first that comes of it.
+                // Without an announced target, the replica counts as complete once its first operation arrives.
                 visibility.CompleteAt ??= 1;
             }
         }
@@ -166,7 +166,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    /// <summary>Where the logs take too much memory together, the longest forgets its older half.</summary>
+    /// <summary>While the logs together take too much memory, the longest log drops its older half.</summary>
     public void TrimLogs(int bytesMax)
     {
         while (budget.Bytes > bytesMax)
@@ -232,14 +232,14 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    /// <summary>Stops hiding and purging replicas of the node, wherever that stands.</summary>
+    /// <summary>Stops hiding and purging the node's replicas, however far the walks have got.</summary>
     /// <returns>The node's replica if some replica of the process was known before; null if none was.</returns>
     private ReplicaState? ComeBack(NodeRecord node)
     {
         SetLive(node.Node, isLive: true);
         var id = node.ReplicaOf(self.Id.Shard);
 
-        // It may have raised its own incarnation while it was away.
+        // The node may have raised its own incarnation while it was away.
         if (At(node.Node.Address).FindLast(replica => replica.Id.Node.Incarnation.ProcessId == node.Node.Incarnation.ProcessId) is not { } latest)
         {
             var added = new ReplicaState(id, budget, isShown: true) { HeldBefore = listing.HeldOf(node.Node) };
@@ -266,11 +266,11 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         NoteWalk(replica);
     }
 
-    /// <summary>The older replica that is still there in this one's stead.</summary>
+    /// <summary>Returns the older replica that still stands in for this replica; null if there is none.</summary>
     private ReplicaState? ReplacedBy(ReplicaState replica) => replica.Visibility.Replaces is { } old ? Get(old) : null;
 
     /// <summary>
-    /// Adds the replica that takes over from <paramref name="latest"/>, hidden until it is complete; an older one is ignored.
+    /// Adds the replica that takes over from <paramref name="latest"/>, hidden until it is complete. Does nothing unless that replica is newer.
     /// </summary>
     private void AddReplacing(ReplicaState latest, NodeRecord node)
     {
@@ -282,12 +282,12 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
         var replica = new ReplicaState(id, budget, isShown: false) { HeldBefore = latest.HeldBefore, Leaving = latest.Leaving };
 
-        // After a mere change of its name, the shard's next epoch follows and says when it is complete.
+        // If only the incarnation changed, the shard's next epoch follows and announces when it is complete.
         replica.Visibility.CompleteAt = id.Epoch > latest.Id.Epoch ? node.EpochOf(id.Shard).CompleteAt : null;
         replica.Visibility.Replaces = latest.Id;
         if (ReplacedBy(latest) is { } stillShown)
         {
-            // The one in between was never complete, so it was never shown.
+            // The replica in between was never complete, so it was never shown.
             replica.Visibility.Replaces = stillShown.Id;
             Drop(latest);
         }

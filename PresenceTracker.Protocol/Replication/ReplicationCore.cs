@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// One epoch of one shard: takes what callers write, what peers send and what the membership decides into the presence set, and says what
-/// readers, peers and callers must be told of it, and when.
+/// One epoch of one shard. Applies callers' writes, peers' messages and membership decisions to the presence set, and decides what to tell readers, peers and
+/// callers, and when.
 /// </summary>
 /// <remarks>Not thread-safe: one actor owns it. After an exception only <see cref="ReplicationInput.Ended"/> may follow.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -28,16 +28,16 @@ public sealed class ReplicationCore
     private (MonotonicTime Due, ulong Token)? _hold;
 
     /// <param name="self">The replica that this epoch writes.</param>
-    /// <param name="before">The state that readers see of the epoch before; empty for epoch 0.</param>
+    /// <param name="before">The state of the previous epoch that readers see; empty for epoch 0.</param>
     public ReplicationCore(ReplicationOptions options, ReplicaId self, PublishedState before)
     {
         _options = options;
         _before = before;
 
-        // A timer of an earlier epoch may fire after the crash, and is none of this one's.
+        // A timer of an earlier epoch may fire after the crash, so its token must not match a token of this epoch.
         _tokens = new TokenSource((ulong)self.Epoch << 32);
 
-        // A later epoch tells readers its own state as a later version, also if it is empty.
+        // A later epoch publishes its state under a higher version, even if that state is empty.
         _set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1);
         _leases = new OwnLeases(_set, options);
         _publication = new ReaderPublication(before);
@@ -49,20 +49,20 @@ public sealed class ReplicationCore
     /// <summary>The replica that this epoch writes.</summary>
     public ReplicaId Self => _set.Self;
 
-    /// <summary>The token of the write that is being carried out: whoever catches an exception sees by it whose fault it is. Else null.</summary>
+    /// <summary>The token of the write in progress, or null. Code that catches an exception reads it to find the write that caused it.</summary>
     public ulong? Writing { get; private set; }
 
-    /// <summary>Every replica held, hidden ones too: for a simulator to see that nothing of the dead is kept.</summary>
+    /// <summary>All stored replicas, hidden ones too. A simulator checks that no replica of a dead node is kept.</summary>
     internal IEnumerable<ReplicaId> Replicas => _set.Replicas;
 
     /// <summary>The bytes that the logs of all replicas take. A simulator checks that they are bounded.</summary>
     internal long LogBytes => _set.LogBytes;
 
-    /// <summary>How far it has one of them, for a simulator to see that nothing is missing.</summary>
+    /// <summary>How much of a replica this core has. A simulator checks that nothing is missing.</summary>
     internal PullPosition? PositionOf(ReplicaId replica) => _set.PositionOf(replica);
 
     /// <summary>Takes one input and adds what the shell has to do, in this order, to <paramref name="effects"/>.</summary>
-    /// <param name="now">Never before that of an earlier call.</param>
+    /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(ReplicationInput input, MonotonicTime now, List<ReplicationEffect> effects)
     {
         switch (input)
@@ -99,7 +99,7 @@ public sealed class ReplicationCore
 
         if (_rebuild.IsComplete)
         {
-            // The new state replaces the one that the epoch before had published, and the writes go on.
+            // The new state replaces the state that the previous epoch published, and the writes resume.
             _rebuild.Finish();
             _publication.Release(_set.Version, effects);
             WriteWaiting(now, effects);
@@ -151,7 +151,7 @@ public sealed class ReplicationCore
         var results = new WriteResult[write.Operations.Length];
         for (var i = 0; i < results.Length; i++)
         {
-            // With the presence as it is now: a later operation of the same turn may change or end it.
+            // Each result captures the presence now, because a later operation of the same turn may change or end it.
             var operation = write.Operations[i];
             results[i] = ResultOf(operation, Write(operation, now));
         }
@@ -161,14 +161,14 @@ public sealed class ReplicationCore
 
     private WriteResult ResultOf(WriteOperation operation, TrackResult result)
     {
-        // A presence that has just ended is not here, which needs no look-up.
+        // A presence that has just ended needs no look-up.
         if (result.Status == TrackStatus.Untracked || _set.Own(operation.Id) is not { } own)
         {
             _leases.Forget(operation.Id);
             return new WriteResult(result, null, default);
         }
 
-        // A renewal that came too late: the presence is here, but whoever counts its time down must not begin anew.
+        // The renewal came too late. The presence is still here, but its expiry timer must not restart.
         if (result.Status == TrackStatus.NotTracked) return new WriteResult(result, null, default);
 
         return new WriteResult(result, own, own.Term > 0 ? _leases.RenewedAt(operation.Id) : default);
@@ -195,7 +195,7 @@ public sealed class ReplicationCore
         return result.Status == TrackStatus.AlreadyTracked && track.OrUpdate ? _set.Update(track.Id, track.Ref, track.Meta) : result;
     }
 
-    /// <summary>Lists presences of the epoch before again, with the refs that they had.</summary>
+    /// <summary>Lists presences of the previous epoch again, with the refs that they had.</summary>
     private void Replay(ReplicationInput.Replayed replayed, MonotonicTime now, List<ReplicationEffect> effects)
     {
         foreach (var (presence, renewedAt, _) in replayed.Presences)
@@ -203,7 +203,7 @@ public sealed class ReplicationCore
             _leases.Replay(presence, renewedAt);
         }
 
-        // The disconnected ones come last, because a presence that is held gives way to one that is tracked.
+        // Disconnects come last, because tracking a presence would replace a held presence of the same key.
         foreach (var (presence, _, _) in replayed.Presences.Where(one => one.IsDisconnected))
         {
             if (_set.Disconnect(presence.Id, now).Status != TrackStatus.Tracked)
@@ -222,7 +222,7 @@ public sealed class ReplicationCore
         }
     }
 
-    /// <summary>Carries out the next slice of the writes that have waited; in turns of their own, so that nothing else waits for all of them.</summary>
+    /// <summary>Carries out the next slice of the waiting writes. Each slice has its own turn, so that other inputs do not wait for all of them.</summary>
     private void WriteWaiting(MonotonicTime now, List<ReplicationEffect> effects)
     {
         var left = _options.WaitingOperationsPerTurn;
@@ -282,7 +282,7 @@ public sealed class ReplicationCore
             return;
         }
 
-        // If the sender has more than this push, the next one brings it. If none comes, a digest names it.
+        // If the sender has more than this push, the next push brings the rest. If no push comes, a digest reveals the rest.
         if (verdict == ApplyVerdict.Incomplete && _set.PositionOf(delivery.Dots.Replica)?.Context < delivery.Dots.To)
         {
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.GapFound(delivery.Dots.Replica, delivery.From)));
@@ -354,8 +354,8 @@ public sealed class ReplicationCore
         }
     }
 
-    /// <summary>Ends a turn: says what it changed, and sees to what is due later.</summary>
-    /// <param name="answers">To those who asked for it.</param>
+    /// <summary>Ends a turn: publishes its changes and schedules the work that is due later.</summary>
+    /// <param name="answers">The answers to the callers whose writes ran in this turn.</param>
     private void CompleteTurn(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
         var turn = _set.CompleteTurn();
@@ -380,7 +380,7 @@ public sealed class ReplicationCore
 
         effects.AddRange(answers);
 
-        // These follow the answers, because this turn may have tracked them. A presence that was tracked again has not ended.
+        // These effects follow the answers, because this turn may also have tracked the presences. A presence that was tracked again has not ended.
         foreach (var id in turn.OwnEnded)
         {
             if (_set.Own(id) is not null) continue;

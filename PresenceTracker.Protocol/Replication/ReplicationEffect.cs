@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>All that the replication core asks of its shell, to be carried out in order. Closed.</summary>
+/// <summary>Everything that the replication core asks of its shell. The shell carries out the effects in order. The set of subtypes is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationEffect
 {
@@ -28,38 +28,38 @@ public abstract record ReplicationEffect
     /// <param name="Results">In the order of its operations.</param>
     public sealed record Written(ulong Token, ImmutableArray<WriteResult> Results) : ReplicationEffect;
 
-    /// <summary>A write was not taken, for too much waits until the epoch is rebuilt. Nothing was changed.</summary>
+    /// <summary>A write was refused, because too many operations already wait for the epoch's rebuild. Nothing changed.</summary>
     public sealed record WriteRefused(ulong Token) : ReplicationEffect;
 
-    /// <summary>An own presence ended without being asked to: its hold was over, or its lease is with another node.</summary>
+    /// <summary>An own presence ended without a caller's request, because its hold ended or its lease moved to another node.</summary>
     public sealed record OwnEnded(PresenceId Id) : ReplicationEffect;
 
     /// <summary>
-    /// Have the lease core tell this node of these ends: it holds, or may still hold, leases that were ended while it could not hear of it.
+    /// Have the lease core send these ends to the holder. It holds, or may still hold, leases that were ended while it was unreachable.
     /// </summary>
     public sealed record RepeatEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
 
-    /// <summary>So many ends of leases were forgotten before their time, for more came than are remembered: to be counted.</summary>
+    /// <summary>Count this many lease ends as forgotten early, because more arrived than the shard can remember.</summary>
     public sealed record ReportEndsForgotten(int Count) : ReplicationEffect;
 
-    /// <summary>Tells the outcome of dots that the gossip delivered, which is counted.</summary>
+    /// <summary>Count the outcome of a message of dots that the gossip delivered.</summary>
     public sealed record ReportDots(ApplyVerdict Verdict, int EntryCount) : ReplicationEffect;
 
     /// <summary>Give the timer back as <see cref="ReplicationInput.TimerFired"/>. Never cancelled: a stale token is ignored.</summary>
-    /// <param name="After">Zero: behind what has already come.</param>
+    /// <param name="After">Zero queues the timer behind the inputs that have already arrived.</param>
     public sealed record ScheduleTimer(ReplicationTimer Timer, TimeSpan After) : ReplicationEffect;
 
-    /// <summary>Give back the own presences of the epoch before: <see cref="ReplicationInput.Replayed"/>.</summary>
+    /// <summary>Send the own presences of the previous epoch as <see cref="ReplicationInput.Replayed"/>.</summary>
     public sealed record RequestReplay(int Epoch) : ReplicationEffect;
 
-    /// <summary>Tell of every node that is up, and then <see cref="ReplicationInput.Introduced"/>.</summary>
+    /// <summary>Announce every node that is up, and then send <see cref="ReplicationInput.Introduced"/>.</summary>
     public sealed record RequestIntroduction : ReplicationEffect;
 
-    /// <summary>Tell the membership core: an epoch above 0 has all own presences again, and peers may be told of it.</summary>
+    /// <summary>Tell the membership core that an epoch above 0 has all its own presences again, so that it may announce the epoch to peers.</summary>
     public sealed record AnnounceEpoch(ShardEpoch Epoch) : ReplicationEffect;
 }
 
-/// <summary>The timers of the replication core. Each carries a token, so that one that is no longer wanted is recognised.</summary>
+/// <summary>The timers of the replication core. Each carries a token, so that the core can recognise a stale timer.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationTimer(ulong Token)
 {
@@ -75,7 +75,7 @@ public abstract record ReplicationTimer(ulong Token)
     /// <summary>A node that returned has had its time to catch up.</summary>
     public sealed record ShowDue(NodeId Node, ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>Another slice of the writes that have waited for the epoch is to be carried out.</summary>
+    /// <summary>The next slice of the writes that waited for the rebuild is due.</summary>
     public sealed record WaitingDue(ulong Token) : ReplicationTimer(Token);
 
     /// <summary>A new epoch has had its time to catch up with what readers saw before the crash.</summary>

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>All that can happen to the replication core of a shard. Closed.</summary>
+/// <summary>Every input of a shard's replication core. The set of subtypes is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationInput
 {
@@ -16,27 +16,29 @@ public abstract record ReplicationInput
     public sealed record Started : ReplicationInput;
 
     /// <summary>
-    /// The last input, also after a core has thrown: the epoch is over, by a crash or for good. The gossip must not offer it any more; readers
-    /// keep what they have.
+    /// The last input, sent even after the core has thrown: the epoch has crashed or ended for good. The gossip must stop offering the epoch. Readers keep what
+    /// they have.
     /// </summary>
     public sealed record Ended : ReplicationInput;
 
     /// <summary>
-    /// Carry out what callers of this node ask, in their order and in one turn, so that they share what a turn costs. Each is answered as if it had been alone.
+    /// Writes from callers of this node. They run in order and in one turn, so that they share the cost of the turn. Each gets the answer that it would get
+    /// alone.
     /// </summary>
     public sealed record Writes(IReadOnlyList<Write> All) : ReplicationInput;
 
     /// <summary>The request of one caller.</summary>
     /// <param name="Token">Given back in <see cref="ReplicationEffect.Written"/>.</param>
-    /// <param name="Operations">May be empty: then the answer only says that the epoch has all that readers saw of the one before.</param>
+    /// <param name="Operations">May be empty. The answer then only says that the epoch has everything that readers saw of the previous epoch.</param>
     /// <param name="MayBeRefused">
-    /// Whether <see cref="ReplicationEffect.WriteRefused"/> is an answer: not to the end of a presence whose owner is gone, which nobody asks for again.
+    /// Whether the core may answer with <see cref="ReplicationEffect.WriteRefused"/>. False for the end of a presence whose owner is gone, because nobody would
+    /// retry it.
     /// </param>
     public readonly record struct Write(ulong Token, ImmutableArray<WriteOperation> Operations, bool MayBeRefused);
 
-    /// <summary>Own presences of the epoch before, in answer to <see cref="ReplicationEffect.RequestReplay"/>.</summary>
-    /// <param name="Epoch">That of the request. What an earlier epoch asked for is ignored: it may have been ended since.</param>
-    /// <param name="IsLast">Whether this is all.</param>
+    /// <summary>Own presences of the previous epoch, in answer to <see cref="ReplicationEffect.RequestReplay"/>.</summary>
+    /// <param name="Epoch">The epoch of the request. The core ignores answers to an earlier epoch, because those presences may have ended since.</param>
+    /// <param name="IsLast">Whether this is the last batch.</param>
     public sealed record Replayed(int Epoch, ImmutableArray<ReplayedPresence> Presences, bool IsLast) : ReplicationInput;
 
     /// <summary>The shard has been told of every node that is up, in answer to <see cref="ReplicationEffect.RequestIntroduction"/>.</summary>
@@ -55,8 +57,8 @@ public abstract record ReplicationInput
     public sealed record TimerFired(ReplicationTimer Timer) : ReplicationInput;
 }
 
-/// <summary>An own presence of the epoch before, as the shell has kept it.</summary>
-/// <param name="RenewedAt">Of a lease: as <see cref="WriteResult.RenewedAt"/>.</param>
+/// <summary>An own presence of the previous epoch, as the shell has kept it.</summary>
+/// <param name="RenewedAt">For a lease, the same as <see cref="WriteResult.RenewedAt"/>.</param>
 /// <param name="IsDisconnected">Whether its connection has broken, and it is only held.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplayedPresence(Presence Presence, MonotonicTime RenewedAt, bool IsDisconnected);

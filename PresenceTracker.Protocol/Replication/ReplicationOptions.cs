@@ -7,37 +7,37 @@ public sealed record ReplicationOptions
     /// <summary>The limits of the presence set.</summary>
     public PresenceSetOptions Set { get; init; } = new();
 
-    /// <summary>How long own operations are collected before they leave, while they come faster than that. Default 5 ms: far below what a person notices.</summary>
+    /// <summary>How long the shard batches its own operations during a burst before it sends them. Default 5 ms: far below what a person notices.</summary>
     public TimeSpan FlushWindow { get; init; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>At the latest after this a node that returned is shown with what is known of it. Default 1 s: one protocol period of SWIM.</summary>
+    /// <summary>The longest that a returned node may catch up before its known presences are shown. Default 1 s: one protocol period of SWIM.</summary>
     public TimeSpan ShowReturnedAfter { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long readers keep what a crashed epoch had published, and writes wait, while the next one catches up. Default 2 s: a pull that
-    /// is lost is asked for again after 1 s.
+    /// How long a new epoch may catch up after its replay. Meanwhile readers keep the state that the crashed epoch published, and writes wait. Default 2 s,
+    /// because a lost pull is retried after 1 s.
     /// </summary>
     public TimeSpan RebuildMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How many operations of callers may wait for that; more are refused. Default 10,000: 5,000 a second for <see cref="RebuildMax"/>, with metas of
-    /// 4 KB no more than 40 MB.
+    /// How many operations of callers may wait for a rebuild. The shard refuses any more. Default 10,000: that is 5,000 a second for <see cref="RebuildMax"/>,
+    /// and at most 40 MB with metas of 4 KB.
     /// </summary>
     public int WaitingOperationsMax { get; init; } = 10_000;
 
-    /// <summary>How many of the operations that have waited are carried out per turn. Default 1,000: the largest batch of one caller.</summary>
+    /// <summary>How many waiting operations the shard carries out per turn. Default 1,000: the largest batch of one caller.</summary>
     public int WaitingOperationsPerTurn { get; init; } = 1_000;
 
     /// <summary>
-    /// How many ends of leases are remembered, to be repeated to holders that return. Default 1,024: with names of usual length, 0.2 MB; in a
-    /// node of 8 shards, the ends of 80 s at 100 in a second. Our guess.
+    /// How many lease ends the shard remembers, to repeat them to holders that return. The default of 1,024 is our guess. It takes 0.2 MB with names of usual
+    /// length, and covers 80 s at 100 ends a second on a node with 8 shards.
     /// </summary>
     public int EndedLeasesMax { get; init; } = 1_024;
 
-    /// <summary>For how long. Default 20 min: for so long a silent node is kept.</summary>
+    /// <summary>How long the shard remembers a lease end. Default 20 min: as long as a silent node is kept.</summary>
     public TimeSpan EndedLeasesKeptFor { get; init; } = TimeSpan.FromMinutes(20);
 
-    /// <summary>How many parts one pull is answered with. Default 4: as many chunks may be outstanding, 64 KB each.</summary>
+    /// <summary>The most parts in the answer to one pull. Default 4: that many chunks of 64 KB each may be outstanding.</summary>
     public int PullPartsMax { get; init; } = 4;
 }
 
@@ -46,8 +46,7 @@ public sealed record ReplicationOptions
 public sealed record PresenceSetOptions
 {
     /// <summary>
-    /// Shards of the cluster: what a peer sends of a topic that belongs to another shard is malformed. Default null: a set by itself, which takes
-    /// any topic.
+    /// The cluster's shard count. A peer's message is malformed if it names a topic of another shard. Default null: a standalone set, which accepts any topic.
     /// </summary>
     public int? ShardCount { get; init; }
 
@@ -58,7 +57,7 @@ public sealed record PresenceSetOptions
     public int OperationLogBytesMax { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// An upper bound of the bytes of one message. Default 60,000: with the envelope below 64 KB, which is half of Akka.Remote's frame.
+    /// The most bytes in one message. Default 60,000: with its envelope the message stays below 64 KB, which is half of Akka.Remote's frame.
     /// </summary>
     public int MessageBytesMax { get; init; } = 60_000;
 

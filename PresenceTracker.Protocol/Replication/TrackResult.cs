@@ -15,7 +15,7 @@ public enum TrackStatus
     /// <summary>The presence has the new meta and a new ref.</summary>
     Updated = 2,
 
-    /// <summary>The new meta equals the present one; nothing changed, and nobody is told.</summary>
+    /// <summary>The new meta equals the current meta. Nothing changed, and nobody is notified.</summary>
     Unchanged = 3,
 
     /// <summary>The presence is no longer listed.</summary>
@@ -28,7 +28,8 @@ public enum TrackStatus
     Conflict = 6,
 
     /// <summary>
-    /// The node that holds the lease did not answer, and only it can end the presence: that leaves with its node or when its lease runs out.
+    /// The node that holds the lease did not answer, and only that node can end the presence. The presence leaves when that node does, or when its lease
+    /// expires.
     /// </summary>
     Unanswered = 7,
 }

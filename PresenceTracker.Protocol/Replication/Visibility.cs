@@ -1,44 +1,44 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Which entries of a replica are in the readable state. A walk shows or hides them in slices; everything up to one dot is shown, so that a
-/// reversal turns round where it stands.
+/// Tracks which entries of a replica are in the readable state. A walk shows or hides them in slices. All entries up to one dot are shown, so a walk can
+/// reverse from its current position.
 /// </summary>
 internal sealed class Visibility(bool isShown)
 {
-    // Updates, in the middle of a walk, of entries that are shown already: their new dots lie above the walk's position.
+    // The new dots of shown entries that were updated during a walk. They lie above the walk's position.
     private readonly SortedSet<ulong> _shownAbove = [];
 
     private bool _isAway;
 
-    /// <summary>Every entry with a dot up to here is shown; the highest number when all are, and all that will come.</summary>
+    /// <summary>Every entry with a dot up to here is shown. The maximum value means that all present and future entries are shown.</summary>
     public ulong ShownThrough { get; set; } = isShown ? ulong.MaxValue : 0;
 
     public WalkDirection Walk { get; private set; } = WalkDirection.None;
 
-    /// <summary>Why the entries leave that are hidden. A node that was held for dead may yet say that it left.</summary>
+    /// <summary>The leave reason of the hidden entries. It can change, because a node that was declared down may still say that it left.</summary>
     public LeaveReason Reason { get; private set; }
 
     /// <summary>Whether the replica is dropped once everything is hidden.</summary>
     public bool IsPurge { get; private set; }
 
-    /// <summary>The replica is shown once its context is here: a node that returns must not flash its old state first.</summary>
+    /// <summary>The replica is shown once its context reaches this value, so that a returning node does not briefly show its old state.</summary>
     public ulong? ShowAt { get; set; }
 
-    /// <summary>The replica that is still shown in this one's stead until this one is complete; it may be gone by now.</summary>
+    /// <summary>The older replica that is shown instead until this replica is complete. It may have been dropped by now.</summary>
     public ReplicaId? Replaces { get; set; }
 
-    /// <summary>The context at which this replica takes the place of the one that it replaces; null while that is not known.</summary>
+    /// <summary>The context at which this replica takes the place of the older replica; null while it is unknown.</summary>
     public ulong? CompleteAt { get; set; }
 
     public bool IsAllShown => ShownThrough == ulong.MaxValue;
 
-    /// <summary>Whether the node is there, and what it has is soon shown, or being shown.</summary>
+    /// <summary>Whether the node is present and its entries are being shown, or soon will be.</summary>
     public bool IsToBeShown => !_isAway && !IsAllShown;
 
     public bool IsShown(ulong dot) => dot <= ShownThrough || (_shownAbove.Count > 0 && _shownAbove.Contains(dot));
 
-    /// <summary>An entry that is shown got a new dot by an update, and stays shown.</summary>
+    /// <summary>Keeps a shown entry visible after an update gave it this new dot.</summary>
     public void KeepShown(ulong dot)
     {
         if (dot > ShownThrough)
@@ -47,10 +47,10 @@ internal sealed class Visibility(bool isShown)
         }
     }
 
-    /// <summary>The entry with this dot is gone.</summary>
+    /// <summary>Forgets the dot of an entry that was removed.</summary>
     public void Forget(ulong dot) => _shownAbove.Remove(dot);
 
-    /// <summary>The node is back: the walk that hides it stops where it stands, until the replica may be shown.</summary>
+    /// <summary>Handles the node's return: the hiding walk stops at its current position until the replica may be shown.</summary>
     public void Return()
     {
         _isAway = false;

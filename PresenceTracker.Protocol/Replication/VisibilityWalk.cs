@@ -14,8 +14,8 @@ internal static class VisibilityWalk
             : HideSlice(replica, listing, entriesMax, now);
 
     /// <summary>
-    /// Lists a presence no more that its owner has ended. What is held of a node that is back stays until the replica is shown: who has reloaded a page meanwhile is there by another
-    /// connection, which is not listed yet.
+    /// Unlists a presence that its owner has ended. A held presence of a returned node stays until the replica is shown, because a user who reloaded the page
+    /// meanwhile has a new connection that is not listed yet.
     /// </summary>
     public static void Leave(ReplicaState replica, Listing listing, Presence presence, LeaveReason reason, string? text = null)
     {
@@ -29,7 +29,7 @@ internal static class VisibilityWalk
         }
     }
 
-    /// <summary>Ends what was held of the process and has left meanwhile, as far as that is known, if all of the replica is shown.</summary>
+    /// <summary>Once the whole replica is shown, ends the held presences of its process that are known to have left meanwhile.</summary>
     public static void EndHeld(ReplicaState replica, Listing listing)
     {
         if (!replica.Visibility.IsAllShown) return;
@@ -45,7 +45,7 @@ internal static class VisibilityWalk
         replica.HeldBefore = [];
     }
 
-    /// <summary>Hides presences whose dot is dead, but which readers still see, with the replica that they belong to.</summary>
+    /// <summary>Hides the presences whose dot is dead but which readers still see, because their replica is being hidden.</summary>
     public static void HideDepartures(ReplicaState replica, Listing listing, MonotonicTime now)
     {
         EndLeaving(replica, listing);
@@ -56,12 +56,12 @@ internal static class VisibilityWalk
     }
 
     /// <summary>
-    /// Puts a replica that is complete in the place of the older one of the same shard, in one diff. What reads alike in both is no event:
-    /// a shard that crashed and came back is not seen to have been away.
+    /// Replaces the older replica of a shard with the complete new replica, in one diff. A presence that looks the same in both causes no event, so readers do
+    /// not notice that a shard crashed and came back.
     /// </summary>
     /// <remarks>
-    /// Deviation from the slices of every other walk: done in one turn, because the pairing of old and new entries has no single position
-    /// that a reversal could turn round at. It happens after a crash of a shard only.
+    /// Deviation from the slices of every other walk: this runs in one turn, because the pairing of old and new entries has no single position from which it
+    /// could reverse. It runs only after a shard has crashed or its node has raised its incarnation.
     /// </remarks>
     public static void Replace(ReplicaState old, ReplicaState replica, Listing listing)
     {
