@@ -7,14 +7,16 @@ using System.Text.Json.Serialization.Metadata;
 namespace PresenceTracker;
 
 /// <summary>
-/// How an application's types are written and read: with the web defaults, and with the public fields of those without a property that can be set, as games often have them.
-/// Another type has its fields for itself, as everywhere in System.Text.Json. The tracker and the client for .NET are built with this file too.
+/// Serializes an application's types with the web defaults. If a type has no settable property, as is common in games, its public fields are included. Other
+/// types keep their fields out, as usual in System.Text.Json. The tracker and the client for .NET compile this file too.
 /// </summary>
 internal static class ApplicationJson
 {
     public static JsonSerializerOptions Options { get; } = new(JsonSerializerDefaults.Web) { TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { TakeFields } } };
 
-    /// <summary>Whether a value has another of its own type in it, and that one too, without end, as a vector has the one of length 1.</summary>
+    /// <summary>
+    /// Whether a read-only property returns its own value type, so that serializing it would never end. A vector's normalized vector is an example.
+    /// </summary>
     public static bool IsEndless(JsonTypeInfo type, JsonPropertyInfo property) => property.PropertyType == type.Type && type.Type.IsValueType && property.Set is null;
 
     private static void TakeFields(JsonTypeInfo type)
@@ -28,7 +30,7 @@ internal static class ApplicationJson
 
         foreach (var field in type.Type.GetFields(own).Where(IsWritten))
         {
-            // A property of the same name may be made of the field.
+            // The type may already have a JSON property with the field's name.
             var name = field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? type.Options.PropertyNamingPolicy?.ConvertName(field.Name) ?? field.Name;
             var same = type.Properties.FirstOrDefault(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
             if (same is { Get: null, Set: null }) type.Properties.Remove(same);
@@ -52,7 +54,7 @@ internal static class ApplicationJson
         }
     }
 
-    // System.Text.Json throws for the types that are named here.
+    // System.Text.Json throws for these field types.
     private static bool IsWritten(FieldInfo field) =>
         ConditionOf(field) != JsonIgnoreCondition.Always
         && field.FieldType != typeof(IntPtr)
@@ -64,7 +66,7 @@ internal static class ApplicationJson
         if (field.GetCustomAttribute<JsonConverterAttribute>() is not { } attribute) return null;
         var converter = attribute.CreateConverter(field.FieldType) ?? (JsonConverter)Activator.CreateInstance(attribute.ConverterType!)!;
 
-        // One for an enum serves a field that may be null too.
+        // Going through the options lets an enum's converter serve a nullable field too.
         return new JsonSerializerOptions(JsonSerializerOptions.Web) { Converters = { converter } }.GetConverter(field.FieldType);
     }
 

@@ -3,19 +3,19 @@ using System.Collections;
 namespace PresenceTracker.Protocol.Presences;
 
 /// <summary>
-/// The presences of one key in a topic, by node and age: one for each device or connection of a user. Immutable; equal to another only if it
-/// is the same one.
+/// The presences of one key in a topic, sorted by node and age: one for each device or connection of a user. Immutable. Two values are equal only if they share
+/// the same underlying object.
 /// </summary>
 public readonly record struct KeyPresences : IReadOnlyList<Presence>
 {
-    // A user has one to three, and an array of so few is the smallest and quickest. A key that all share has thousands, of which a change must
-    // not copy all; from here on a tree costs a change less than an array.
+    // A user has one to three presences, and for so few an array is smallest and fastest. A key that everybody shares has thousands, and a change must not copy
+    // them all. Above this size, changing a tree costs less than copying an array.
     private const int ArrayMax = 16;
 
     private static readonly IComparer<Presence> ByAge = Comparer<Presence>.Create(Compare);
 
-    // The Presence if there is one, a Presence[] or an ImmutableSortedSet<Presence>; null if there are none. One field, because most keys have one
-    // presence, and cost no more than it.
+    // A single Presence, a Presence[] or an ImmutableSortedSet<Presence>; null if there are none. Most keys have one presence, and with a single field they
+    // need no extra object.
     private readonly object? _presences;
 
     private KeyPresences(object presences) => _presences = presences;
@@ -53,7 +53,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
     };
 
     /// <summary>O(log n).</summary>
-    /// <exception cref="InvariantViolationException">It is not among them.</exception>
+    /// <exception cref="InvariantViolationException">The presence is not in this list.</exception>
     internal KeyPresences Without(Presence presence)
     {
         if (ReferenceEquals(_presences, presence))

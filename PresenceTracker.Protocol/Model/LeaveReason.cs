@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Presences;
 public enum LeaveReason
 {
     /// <summary>
-    /// It left while this node was cut off for longer than the operation logs reach, and only the outcome was learnt.
+    /// It left, but only the outcome is known. For example, this node was cut off for longer than the operation logs reach back.
     /// </summary>
     Unobserved = 0,
 
@@ -29,6 +29,6 @@ public enum LeaveReason
     /// <summary>Its node was silent for too long, or was restarted.</summary>
     NodeDown = 7,
 
-    /// <summary>Somebody else ended it: a moderator, an operator. <see cref="PresenceEvent.ReasonText"/> says why.</summary>
+    /// <summary>Somebody else, such as a moderator or an operator, ended it. <see cref="PresenceEvent.ReasonText"/> says why.</summary>
     Removed = 8,
 }

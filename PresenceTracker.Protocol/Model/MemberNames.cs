@@ -3,12 +3,12 @@ using System.Text.Json;
 namespace PresenceTracker.Protocol.Presences;
 
 /// <summary>
-/// Sees at a glance that the few plain names of a small JSON object are all different and none is reserved, as in nearly every meta. In any doubt
-/// the parser decides, which takes twice as long as everything else that is done to take a meta in.
+/// A fast check that the unescaped member names of a small JSON object are distinct and not reserved, as in nearly every meta. If the check is unsure, the
+/// parser decides, which takes twice as long as all other work to accept a meta.
 /// </summary>
 internal ref struct MemberNames(ReadOnlySpan<byte> json, Span<MemberNames.Name> open)
 {
-    /// <summary>So many may be in the objects that are open at once.</summary>
+    /// <summary>The most names that the currently open objects may have together.</summary>
     public const int CountMax = 32;
 
     private readonly ReadOnlySpan<byte> _json = json;
@@ -16,7 +16,7 @@ internal ref struct MemberNames(ReadOnlySpan<byte> json, Span<MemberNames.Name> 
     private int _count;
     private bool _isInDoubt;
 
-    /// <summary>Whether the text is an object without duplicate or reserved members; false also if that is not sure.</summary>
+    /// <summary>Whether the text is an object without duplicate or reserved members. Also false if the check is unsure.</summary>
     public readonly bool ArePlain => !_isInDoubt;
 
     public void Take(ref readonly Utf8JsonReader reader)
@@ -55,6 +55,6 @@ internal ref struct MemberNames(ReadOnlySpan<byte> json, Span<MemberNames.Name> 
         return !name.StartsWith("phx_ref"u8);
     }
 
-    /// <summary>Where a name stands in the text, and how deep its object is.</summary>
+    /// <summary>The position of a name in the text, and the depth of its object.</summary>
     internal readonly record struct Name(int Start, int Length, int Depth);
 }

@@ -12,10 +12,10 @@ public sealed class Meta
 
     private const int ReasonCharactersMax = 300;
 
-    // Far more than any number type holds.
+    // Allows a far larger exponent than any number type holds.
     private const int ExponentCharactersMax = 5;
 
-    // The wire of Phoenix adds them.
+    // The Phoenix wire format adds these members.
     private static readonly string[] Reserved = ["phx_ref", "phx_ref_prev"];
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -24,7 +24,7 @@ public sealed class Meta
 
     private Meta(ReadOnlyMemory<byte> utf8) => Utf8 = utf8;
 
-    /// <summary>What can be a meta, in words.</summary>
+    /// <summary>Describes a valid meta, for error messages.</summary>
     public static string Allowed { get; } =
         $"a JSON object of at most {DepthMax} levels without duplicate members, {string.Join(" or ", Reserved)}";
 
@@ -35,10 +35,10 @@ public sealed class Meta
     public ReadOnlyMemory<byte> Utf8 { get; }
 
     /// <summary>
-    /// Takes any JSON object without duplicate members and without the members <c>phx_ref</c> and <c>phx_ref_prev</c>, which the wire
-    /// adds. The size limit is an option of the tracker and not checked here.
+    /// Accepts any JSON object without duplicate members and without the members <c>phx_ref</c> and <c>phx_ref_prev</c>, which the wire format adds. The size
+    /// limit is an option of the tracker, and this method does not check it.
     /// </summary>
-    /// <returns>Null and an <paramref name="error"/> that says what is wrong, or the meta.</returns>
+    /// <returns>The meta, or null with an <paramref name="error"/> that says what is wrong.</returns>
     public static Meta? TryParse(ReadOnlySpan<byte> utf8, out string? error)
     {
         try
@@ -93,15 +93,15 @@ public sealed class Meta
 
     public override string ToString() => Encoding.UTF8.GetString(Utf8.Span);
 
-    /// <summary>Text that was found to be a meta before.</summary>
+    /// <summary>Wraps text that was already validated as a meta.</summary>
     internal static Meta Of(ReadOnlyMemory<byte> utf8) => new(utf8);
 
-    // The parser repeats a word that it does not know, however long.
+    // The parser's message quotes an unknown token in full, however long it is.
     private static string ReasonOf(JsonException malformed) => malformed.Message.Length <= ReasonCharactersMax
         ? malformed.Message
         : $"at byte {malformed.BytePositionInLine} of line {malformed.LineNumber}, from 0";
 
-    // The parser takes these as they come, and every later comparison or reading of the value throws.
+    // The parser accepts these faults, but every later comparison or read of the value would throw.
     private static string? TokenFaultOf(ReadOnlySpan<byte> utf8, out bool hasPlainNames)
     {
         hasPlainNames = false;
@@ -147,14 +147,14 @@ public sealed class Meta
         }
         catch (JsonException duplicate)
         {
-            // All else was found before.
+            // The token check has already found every other fault.
             return $"a duplicate member: {ReasonOf(duplicate)}";
         }
     }
 
     private static bool IsText(in Utf8JsonReader reader)
     {
-        // Into a buffer of the pool: the text itself is not wanted.
+        // Copies into a pooled buffer, because we only need to know whether the copy succeeds.
         var text = ArrayPool<byte>.Shared.Rent(reader.ValueSpan.Length);
         try
         {

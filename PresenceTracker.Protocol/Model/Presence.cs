@@ -9,8 +9,8 @@ public sealed class Presence
     // Field tags, lengths, the dot, the grace and the term on the wire, rounded up: see the schema of the wire.
     private const int EncodedOverheadBytes = 48;
 
-    // Ref, owner and meta in UTF-8, one after the other. No other presence shares them. There may be millions, and three objects would take twice as much.
-    // Before the meta stands the term, if there is one: few have it, and a field would cost all of them 8 bytes.
+    // Ref, owner and meta in UTF-8, one after the other. No other presence shares them. There may be millions of presences, and three objects would take twice
+    // the memory. The term, if any, precedes the meta: few presences have one, and a field would cost every presence 8 bytes.
     private readonly byte[] _text;
     private readonly int _leaveGraceMilliseconds;
     private readonly uint _sinceUnixSeconds;
@@ -26,7 +26,7 @@ public sealed class Presence
         Encoding.UTF8.GetBytes(id.Owner, _text.AsSpan(_refBytes));
     }
 
-    /// <summary>As the other constructor, of a ref and an owner in UTF-8.</summary>
+    /// <summary>Like the other constructor, but takes the ref and the owner in UTF-8.</summary>
     public Presence(
         ReplicaId replica, ulong dot, string topic, string key, ReadOnlySpan<byte> owner, ReadOnlySpan<byte> @ref, Meta meta, TimeSpan leaveGrace, int term)
         : this(replica, dot, topic, key, @ref.Length, owner.Length, meta, leaveGrace, term)
@@ -65,30 +65,30 @@ public sealed class Presence
     public string Key { get; private set; }
 
     /// <summary>
-    /// The hash of <see cref="Key"/> by <see cref="StringComparer.Ordinal"/>, another number in each process. Kept for tables that find presences by their key: when one
-    /// grows, the strings are in no cache.
+    /// The hash of <see cref="Key"/> by <see cref="StringComparer.Ordinal"/>, which differs in each process. It is stored for tables that find presences by
+    /// key, because the strings are not in the CPU cache when such a table grows.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public int KeyHash { get; }
 
-    /// <summary>The owner with which the presence ends, as text: its kind, a colon, and its name. Made anew at each call.</summary>
+    /// <summary>The owner with which the presence ends, as text: its kind, a colon, and its name. Each call allocates a new string.</summary>
     public string Owner => Encoding.UTF8.GetString(OwnerUtf8.Span);
 
-    /// <summary><see cref="Owner"/> as it is kept.</summary>
+    /// <summary><see cref="Owner"/> as it is stored, in UTF-8.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(_refBytes, _ownerBytes);
 
     /// <summary>
-    /// Short, printable and unique; <c>phx_ref</c> on the wire of Phoenix clients. New at each track and update, kept across a restart of a shard.
-    /// Made anew at each call.
+    /// A short, printable and unique id, which Phoenix clients see as <c>phx_ref</c>. Each track and update makes a new ref, and a restart of a shard keeps it.
+    /// Each call allocates a new string.
     /// </summary>
     public string Ref => Encoding.UTF8.GetString(RefUtf8.Span);
 
-    /// <summary><see cref="Ref"/> as it is kept.</summary>
+    /// <summary><see cref="Ref"/> as it is stored, in UTF-8.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, _refBytes);
 
-    /// <summary>Made anew at each call, without a copy of its text.</summary>
+    /// <summary>The meta. Each call allocates a new object, but does not copy the text.</summary>
     public Meta Meta => Meta.Of(_text.AsMemory(MetaStart));
 
     /// <summary>
@@ -97,13 +97,13 @@ public sealed class Presence
     public TimeSpan LeaveGrace => TimeSpan.FromMilliseconds(_leaveGraceMilliseconds);
 
     /// <summary>
-    /// How often the lease was taken over, from 1, as the terms of Raft count elections; 0 for other owners, which never move to another node.
+    /// The term of a lease, as in Raft: it starts at 1 and rises with each takeover. 0 for other owners, which never move to another node.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public int Term => _termBytes == 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(_text.AsSpan(TermStart));
 
     /// <summary>
-    /// Since when it is listed, in Unix seconds by the clock of its node; an update does not change it. 0 if that node runs a release that does not tell.
+    /// When the presence was tracked, in Unix seconds by its node's clock. An update does not change it. 0 if that node runs a release that does not send it.
     /// </summary>
     public long SinceUnixSeconds
     {
@@ -124,15 +124,15 @@ public sealed class Presence
 
     private int MetaStart => TermStart + _termBytes;
 
-    /// <summary>Whether this is its <see cref="Owner"/>.</summary>
+    /// <summary>Whether the text equals the presence's <see cref="Owner"/>.</summary>
     public bool IsOwnedBy(string owner) =>
         Ascii.Equals(OwnerUtf8.Span, owner)
-        // Text with other characters has more bytes than characters.
+        // Non-ASCII text has more bytes than characters.
         || (OwnerUtf8.Length > owner.Length && Owner == owner);
 
     /// <summary>
-    /// Of two presences of one lease, whether this is the newer one: of a higher term, or of the same and a higher node, so that two nodes
-    /// that took the lease over at once agree on one of them.
+    /// Whether this presence is newer than another presence of the same lease. The higher term wins. With equal terms the higher node wins, so that two nodes
+    /// that took the lease over at the same time agree.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsNewerThan(Presence other) => Term != other.Term ? Term > other.Term : Node.CompareTo(other.Node) > 0;
@@ -142,11 +142,11 @@ public sealed class Presence
     /// <summary>Whether both are the same (topic, key, owner).</summary>
     internal bool IsSameAs(Presence other) => Topic == other.Topic && Key == other.Key && OwnerUtf8.Span.SequenceEqual(other.OwnerUtf8.Span);
 
-    /// <summary>Whether readers see the same: a new epoch of a shard rewrites the dots, and nothing that a reader sees.</summary>
+    /// <summary>Whether both presences look the same to readers. A new epoch of a shard rewrites the dots, but nothing that a reader sees.</summary>
     internal bool ReadsLike(Presence other) =>
         RefUtf8.Span.SequenceEqual(other.RefUtf8.Span) && IsSameAs(other) && Meta.StructurallyEquals(other.Meta);
 
-    /// <summary>Takes strings in place of its own equal ones, so that a topic, and a key in it, is in memory once however many presences have it.</summary>
+    /// <summary>Replaces the topic and key with equal shared strings, so that each topic, and each key in it, is in memory only once.</summary>
     internal void ShareNames(string topic, string key)
     {
         Topic = topic;

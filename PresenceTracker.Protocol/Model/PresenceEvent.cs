@@ -16,7 +16,7 @@ public readonly record struct PresenceEvent(
     /// <summary>Why it left; null for joins and updates.</summary>
     public LeaveReason? LeaveReason => Kind == PresenceEventKind.Left ? Reason : null;
 
-    /// <summary>With <see cref="LeaveReason.Removed"/>, what was given as the reason; may be empty. Null otherwise.</summary>
+    /// <summary>The reason text for <see cref="LeaveReason.Removed"/>, which may be empty. Null otherwise.</summary>
     public string? ReasonText
     {
         get => _extras?.ReasonText;
@@ -24,8 +24,8 @@ public readonly record struct PresenceEvent(
     }
 
     /// <summary>
-    /// Names the event, the same on every node, so that whoever is told twice can drop the second. A presence whose node was silent may leave and return several times: those who tell each
-    /// event on one node have another id for each.
+    /// Identifies the event and is the same on every node, so that a receiver can drop duplicates. A presence whose node was silent may leave and return
+    /// several times. Handlers that get each event on only one node get a different id each time.
     /// </summary>
     public string Id
     {
@@ -34,7 +34,8 @@ public readonly record struct PresenceEvent(
     }
 
     /// <summary>
-    /// When the node that tells it saw it happen, by that node's clock: to put into order what several nodes tell of one key. Null in the diffs of a subscription.
+    /// When the reporting node saw the event, by that node's clock. Use it to order the events that several nodes report for one key. Null in the diffs of a
+    /// subscription.
     /// </summary>
 #pragma warning disable RS0030 // Handlers are given it by the shell; the core has no clock.
     public DateTimeOffset? At
@@ -74,7 +75,7 @@ public readonly record struct PresenceEvent(
 
     private sealed record Extras(string? ReasonText, string? Id, long AtTicks)
     {
-        /// <summary>Null if there are none, so that equal events have equal fields.</summary>
+        /// <summary>Returns null if no extra is set, so that equal events have equal fields.</summary>
         public static Extras? Of(string? reasonText, string? id, long atTicks) =>
             reasonText is null && id is null && atTicks == 0 ? null : new Extras(reasonText, id, atTicks);
     }
@@ -86,6 +87,6 @@ public enum PresenceEventKind
     Joined = 0,
     Left = 1,
 
-    /// <summary>Its meta changed; an event of its own, not a leave and a join.</summary>
+    /// <summary>The meta changed. This is one event, not a leave and a join.</summary>
     Updated = 2,
 }

@@ -34,7 +34,7 @@ internal sealed class PresenceIdentity : IEqualityComparer<Presence>, IAlternate
 
     public Presence Create(PresenceId id) => throw new NotSupportedException($"{id} alone makes no presence");
 
-    // The hashes of strings differ in each process, so that nobody can choose names that collide; as a seed they lend that to the owner's.
+    // String hashes differ in each process, so nobody can choose names that collide. Using them as the seed protects the owner's hash too.
     private static int HashOf(string topic, int keyHash, ReadOnlySpan<byte> owner) => (int)XxHash3.HashToUInt64(
         owner, ((long)StringComparer.Ordinal.GetHashCode(topic) << 32) | (uint)keyHash);
 }

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace PresenceTracker.Protocol.Identity;
 
-/// <summary>Hashes that are equal in every process and on every machine; the hash codes of strings differ in each.</summary>
+/// <summary>Hashes that are equal in every process and on every machine, unlike the hash codes of strings.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StableHash
 {

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Presences;
 
 /// <summary>The changes that readers of one topic see. Folding every diff after a snapshot gives the list at each step.</summary>
-/// <param name="Before">The topic before; equal to <see cref="After"/> of the diff before.</param>
+/// <param name="Before">The topic before the changes; equal to <see cref="After"/> of the previous diff.</param>
 /// <param name="After">The topic after.</param>
 /// <param name="Events">The changes in their order; empty only if readers see none.</param>
 public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray<PresenceEvent> Events)
@@ -9,7 +9,8 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
     public string Topic => After.Topic;
 
     /// <summary>
-    /// Presences in the place of others that read alike, as after a restart of a shard: no events, but whoever keeps presences keeps these instead.
+    /// Presences that replaced others which look the same to readers, as after a restart of a shard. They cause no events, but code that stores presences must
+    /// store these instead.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ImmutableArray<Presence> Exchanged { get; init; } = [];
@@ -31,8 +32,8 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
         Events.Select(e => e.Presence.Key).Distinct(StringComparer.Ordinal).Where(key => Before.Contains(key) && !After.Contains(key));
 
     /// <summary>
-    /// The diff that takes a reader from one view of a topic to a later one, whatever happened between. What reads alike in both is no
-    /// event; one (topic, key, owner) with another ref or meta is an update; leaves are <see cref="LeaveReason.Unobserved"/>.
+    /// Returns the diff that takes a reader from one view of a topic to a later view, whatever happened between. A presence that looks the same in both causes
+    /// no event. The same (topic, key, owner) with another ref or meta is an update. Leaves have the reason <see cref="LeaveReason.Unobserved"/>.
     /// </summary>
     /// <remarks>Costs O(size of both views).</remarks>
     public static TopicDiff Between(TopicView before, TopicView after)
@@ -48,7 +49,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
                 continue;
             }
 
-            // A presence is found again by its ref first: an owner may be listed twice, under an old and a new incarnation.
+            // Matches presences by ref first, because an owner may be listed twice, under an old and a new incarnation.
             var (oldByRef, nowByRef) = (ByRef(old), ByRef(now));
             var gone = old.Where(o => !nowByRef[o.Ref].Any(o.ReadsLike)).ToList();
             foreach (var presence in now)

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Protocol.Presences;
 
-/// <summary>Makes a view of a topic of the one before by several changes. Not thread-safe.</summary>
+/// <summary>Builds the next view of a topic by applying several changes to the previous view. Not thread-safe.</summary>
 internal sealed class TopicEditor
 {
     private readonly SortedTreeEditor<KeyPresences> _keys = new();
     private string _topic = "";
     private int _metaCount;
 
-    /// <summary>Goes on with another view.</summary>
-    /// <param name="mark">As <see cref="SortedTreeEditor{TValue}.Begin"/> takes it.</param>
+    /// <summary>Starts editing another view.</summary>
+    /// <param name="mark">Passed on to <see cref="SortedTreeEditor{TValue}.Begin"/>.</param>
     public void Begin(TopicView view, object? mark = null)
     {
         _topic = view.Topic;
@@ -27,7 +27,7 @@ internal sealed class TopicEditor
         _metaCount++;
     }
 
-    /// <exception cref="InvariantViolationException">It is not in the topic.</exception>
+    /// <exception cref="InvariantViolationException">The presence is not in the topic.</exception>
     public void Remove(Presence presence)
     {
         var rest = GetByKey(presence.Key).Without(presence);
@@ -43,6 +43,6 @@ internal sealed class TopicEditor
         _metaCount--;
     }
 
-    /// <summary>Hands out the topic as it is now. Later changes do not touch it.</summary>
+    /// <summary>Returns a snapshot of the topic. Later changes do not affect it.</summary>
     public TopicView Complete(ulong version) => new(_topic, version, _keys.Complete(), _metaCount);
 }

@@ -52,8 +52,10 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     /// <summary>The presences of one key; empty if it is not here.</summary>
     public KeyPresences GetByKey(string key) => Tree.TryGet(key, out var presences) ? presences : default;
 
-    /// <summary>The topic after events that another reader was told who had the same view, for programs that follow a topic from afar.</summary>
-    /// <returns>Null if who leaves or changes is not here: then something was missed.</returns>
+    /// <summary>
+    /// Applies the events that another reader of the same view received, and returns the new view. For programs that follow a topic remotely.
+    /// </summary>
+    /// <returns>Null if a presence that leaves or changes is not in the view, which means that an event was missed.</returns>
     public TopicView? After(IEnumerable<PresenceEvent> events)
     {
         var editor = Edit();
@@ -61,7 +63,7 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
         {
             if (told.Kind != PresenceEventKind.Joined)
             {
-                // By what readers know it by: its replica may have another name by now.
+                // Matches by id and ref, as readers do, because the presence's replica may have another id by now.
                 var gone = told.Previous ?? told.Presence;
                 if (editor.GetByKey(gone.Key).FirstOrDefault(presence => presence.IsSameAs(gone) && presence.RefUtf8.Span.SequenceEqual(gone.RefUtf8.Span)) is not { } listed)
                 {
@@ -93,7 +95,7 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
         return editor;
     }
 
-    /// <summary>Walks over the presences without an object for the walk.</summary>
+    /// <summary>Enumerates the presences without allocating an enumerator object.</summary>
     public struct Enumerator : IEnumerator<Presence>
     {
         private SortedTreeEnumerator<KeyPresences> _keys;
@@ -127,7 +129,7 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
 
         public readonly void Dispose()
         {
-            // There is nothing to give back.
+            // There is nothing to release.
         }
     }
 }
