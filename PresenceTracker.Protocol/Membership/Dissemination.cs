@@ -1,20 +1,20 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// SWIM §4.1: updates about members ride on the messages that are sent anyway. Lifeguard §IV-C, the buddy system: a suspected member hears of the suspicion by
-/// the next message that it gets, however often others were told, because nobody can refute it sooner. Deviation: that holds for every message, not for the probe
-/// alone, and also for a member that is down, to which nobody speaks in the paper.
+/// SWIM §4.1: updates about members are piggybacked on messages that are sent anyway. Lifeguard §IV-C, the buddy system: the next message to a suspected member
+/// tells it of the suspicion, however often others were told, because only that member can refute it. Deviation: this holds for every message, not only for
+/// probes. It also holds for a member that is down, which gets no messages in the paper.
 /// </summary>
 /// <remarks>
-/// Updates do not wait for the next probe. Lifeguard §III: memberlist, on which its times of suspicion were measured, gossips apart from the failure detector, to
-/// 3 random members each 200 ms. Deviation from it and from SWIM §4.1, where updates ride on probes alone: this node gossips only while there is something to tell.
-/// Each update still counts its transmissions, so it is sent no more often, only sooner.
+/// Updates do not wait for the next probe. Lifeguard §III measured its suspicion timeouts on memberlist, which gossips to 3 random members every 200 ms,
+/// independently of the failure detector. Deviation from memberlist and from SWIM §4.1, where only probes carry updates: this node gossips only while it has
+/// updates to send. Each update still counts its transmissions, so it is sent sooner, but not more often.
 /// </remarks>
 internal sealed class Dissemination(MembershipState state)
 {
     private const int ReceiversMax = 3;
 
-    // As in memberlist for a LAN, and in proportion for longer periods. A node whose own probes have become slow tells its news no later.
+    // The interval is that of memberlist for a LAN, and grows in proportion for longer periods. It does not grow when poor local health slows the probes.
     private const double IntervalShare = 0.2;
 
     private ulong? _awaited;
@@ -23,17 +23,17 @@ internal sealed class Dissemination(MembershipState state)
 
     private bool HasSomethingToDo => !state.Updates.IsEmpty && state.Members.LiveNodes > 1;
 
-    /// <summary>Returns the updates that ride on the next message to that address.</summary>
+    /// <summary>Returns the updates to piggyback on the next message to that address.</summary>
     public ImmutableArray<MemberUpdate> UpdatesFor(string address) => state.Updates.Take(
         state.Members.TryGet(address, out var member) ? member.Doubt : null, state.Members.LiveNodes);
 
-    /// <summary>As <see cref="UpdatesFor"/>, with this update before the others.</summary>
+    /// <summary>Like <see cref="UpdatesFor"/>, but puts this update first.</summary>
     public ImmutableArray<MemberUpdate> UpdatesWith(MemberUpdate news) => state.Updates.Take(news, state.Members.LiveNodes);
 
     /// <summary>
-    /// Tells a node that may not know of a death that the member does not answer this node, not that it is down. Deviation: SWIM tells of a death for a while only,
-    /// so that a node which was cut off then never hears of it. If this were told as a death, nodes that return together from the other side of a cut would hide
-    /// each other.
+    /// Returns an update for a node that may have missed a member's death. The update says that this node suspects the member, not that the member is down.
+    /// Deviation: SWIM spreads a death only for a while, so a node that was cut off then never hears of it. If the update said "down", nodes that return
+    /// together from the other side of a partition would hide each other.
     /// </summary>
     public MemberUpdate Accusation(Member down) => new(down.Node, down.Record.Refutation, UpdateKind.Suspect, state.Self.Address);
 
@@ -48,12 +48,12 @@ internal sealed class Dissemination(MembershipState state)
         }
     }
 
-    /// <summary>Runs after each input. A node with news begins to tell it at a random moment, so that nodes which heard it together do not all tell it together.</summary>
+    /// <summary>Runs after each input. Gossip starts after a random delay, so that nodes which got an update together do not all send it together.</summary>
     public void Review(MembershipStep step)
     {
         if (_awaited is null && HasSomethingToDo) Schedule(Interval * state.Prng.NextDouble(), step);
 
-        // News that rides on messages takes a time that grows with the number of nodes. Over the overlay it takes a few hops.
+        // Piggybacked updates take longer to spread the more nodes there are. A broadcast over the overlay takes only a few hops.
         var urgent = state.Updates.TakeUrgent();
         if (state.Neighbors is not null && !urgent.IsEmpty)
         {

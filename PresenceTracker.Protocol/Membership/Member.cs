@@ -13,19 +13,19 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
 
     public MonotonicTime Since { get; private set; } = now;
 
-    /// <summary>When it became a member, or was last down.</summary>
+    /// <summary>When the node became a member, or last returned from being down.</summary>
     public MonotonicTime CameAt { get; private set; } = now;
 
-    /// <summary>Not null exactly while it is suspect.</summary>
+    /// <summary>The current suspicion; null unless the member is suspect.</summary>
     public Suspicion? Suspicion { get; private set; }
 
-    /// <summary>The addresses of its neighbours in the overlay, as it last named them.</summary>
+    /// <summary>The addresses of the member's neighbours in the overlay, as it last reported them.</summary>
     public ImmutableArray<string> Neighbors { get; set; } = [];
 
-    /// <summary>Whether it has refuted a doubt since it was last told who died: it may have been cut off meanwhile.</summary>
+    /// <summary>Whether the member has refuted a suspicion since it was last told of the dead. If so, it may have been cut off and missed a death.</summary>
     public bool MayHaveMissedDeaths { get; set; }
 
-    /// <summary>The suspicion or verdict that it must refute; null while it is up.</summary>
+    /// <summary>The suspect or down update that the member must refute; null while it is up.</summary>
     public MemberUpdate? Doubt => State switch
     {
         MemberState.Suspect => new MemberUpdate(Node, Record.Refutation, UpdateKind.Suspect, Suspicion!.FirstAccuser),
@@ -42,7 +42,7 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
         Since = now;
     }
 
-    /// <summary>Takes out of the count a time in which this node itself stood still.</summary>
+    /// <summary>Moves the member's timestamps forward, so that a pause of this node does not count against the member.</summary>
     public void Shift(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
     {
         var since = Since + pause;
@@ -52,24 +52,24 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
     }
 }
 
-/// <summary>A node's life in the eyes of another.</summary>
+/// <summary>The state of a node as another node sees it.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MemberState
 {
     /// <summary>Visible.</summary>
     Up = 0,
 
-    /// <summary>Visible, but doubted.</summary>
+    /// <summary>Visible, but suspected of having failed.</summary>
     Suspect = 1,
 
-    /// <summary>Hidden, state kept: it comes back without a transfer.</summary>
+    /// <summary>Hidden. Its state is kept, so it comes back without a transfer.</summary>
     Down = 2,
 
-    /// <summary>Purged; a removal record is what is left.</summary>
+    /// <summary>Purged. Only a removal record remains.</summary>
     Removed = 3,
 }
 
 /// <summary>One node as this one sees it.</summary>
-/// <param name="Since">When it came into that state; moved on by the length of this node's own pauses.</param>
+/// <param name="Since">When the node entered that state, moved forward by the length of this node's own pauses.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberView(NodeId Node, ulong Refutation, MemberState State, MonotonicTime Since);

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Holds the present members and the removed ones. Only this class decides which record of a node wins, and turns a change into its effect and into the update
-/// that others are told.
+/// Holds the current members and the removed ones. Only this class decides which record of a node wins. It turns each change into an effect, and into an update
+/// for other nodes.
 /// </summary>
 internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates)
 {
@@ -13,21 +13,21 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
 
     public int Count => _members.Count;
 
-    /// <summary>This node and the members that are up or suspect: N of the papers.</summary>
+    /// <summary>The number of members that are up or suspect, plus this node: N in the papers.</summary>
     public int LiveNodes { get; private set; } = 1;
 
     /// <summary>Whether there has ever been a member, however long ago.</summary>
     public bool HasEverHadOne { get; private set; }
 
-    /// <summary>Up, suspect and down, by rising address.</summary>
+    /// <summary>The members that are up, suspect or down, in address order.</summary>
     public IReadOnlyList<Member> All => _members.Values;
 
-    /// <summary>Returns all members by rising address, beginning with the first one after that address, and then from the lowest.</summary>
+    /// <summary>Returns all members in address order. Starts after that address and wraps around.</summary>
     public IEnumerable<Member> After(string address) => _members.After(address);
 
     public bool TryGet(string address, [MaybeNullWhen(false)] out Member member) => _members.TryGet(address, out member);
 
-    /// <summary>The addresses of distinct random members that fulfil the condition, at most <paramref name="count"/>.</summary>
+    /// <summary>Returns the addresses of at most <paramref name="count"/> distinct random members that meet the condition.</summary>
     public IReadOnlyList<string> Choose(int count, Func<Member, bool> condition, Prng prng)
     {
         var candidates = new List<string>(_members.Count);
@@ -48,7 +48,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// <summary>Returns the update that tells others of a member that is up.</summary>
     public static MemberUpdate AliveUpdate(Member member) => new(member.Node, member.Record.Refutation, UpdateKind.Alive);
 
-    /// <summary>Whether there is a member that is up or suspect.</summary>
+    /// <summary>Whether the address has a member that is up or suspect.</summary>
     public bool IsLive(string address) => _members.TryGet(address, out var member) && member.State != MemberState.Down;
 
     /// <summary>Whether the last life known at the address has left gracefully.</summary>
@@ -56,8 +56,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         !Contains(address) && _removed.TryGet(address, out var record) && record.Reason == LeaveReason.NodeLeft;
 
     /// <summary>
-    /// SWIM §4.2 orders what is said of a member by (incarnation number, state). Deviation: precedence is (incarnation of the process,
-    /// refutation, state), because SWIM's number starts anew with each process, so that a restarted node could lose against its own past.
+    /// SWIM §4.2 orders updates about a member by (incarnation number, state). Deviation: our precedence is (incarnation of the process, refutation, state).
+    /// SWIM's number starts again with each process, so a restarted node could lose against updates about its earlier life.
     /// </summary>
     public Precedence Judge(NodeRecord record)
     {
@@ -79,7 +79,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         return member.Node.Incarnation.ProcessId == node.Incarnation.ProcessId ? Precedence.Renamed : Precedence.LaterLife;
     }
 
-    /// <summary>Takes up a record that nothing stands against. It comes from the node itself, so it is proof of life.</summary>
+    /// <summary>Accepts a record that is not superseded or removed. The record comes from the node itself, so it proves that the node is alive.</summary>
     public void Admit(NodeRecord record, Precedence precedence, MembershipStep step)
     {
         var address = record.Node.Address;
@@ -113,26 +113,26 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         throw new InvariantViolationException($"{address} was to be sent a notice, but nothing is known of it.");
     }
 
-    /// <summary>The counter that a node must be above to be the latest life at its address; 0 if it is.</summary>
+    /// <summary>Returns the counter that the node must exceed to be the latest life at its address; 0 if it already is the latest.</summary>
     public ulong CounterAbove(NodeId node)
     {
         if (HighestKnown(node.Address) is not { } known || known <= node.Incarnation) return 0;
 
-        // A process that we know under a higher counter shall take that one again, not a still higher one.
+        // If we know the same process under a higher counter, it should take that counter again, not an even higher one.
         return known.ProcessId == node.Incarnation.ProcessId ? known.Counter - 1 : known.Counter;
     }
 
     /// <summary>
-    /// Whether to greet a node that others name: not if it is a member, nor if this life of it has left. An earlier life than the removed one is greeted, because
-    /// its clock may have gone back.
+    /// Whether to greet a node that others name. Members and lives that have left are not greeted. A life earlier than the removed one is greeted, because its
+    /// clock may have gone back.
     /// </summary>
     public bool IsNews(NodeId node) =>
         !Contains(node.Address)
         && !(_removed.TryGet(node.Address, out var record) && record.Node == node && record.Reason == LeaveReason.NodeLeft);
 
     /// <summary>
-    /// SWIM §4.2: that a node lives overrides every doubt of it at a lower number, and none at the same one. Deviation: it overrides a
-    /// confirmed failure too, because nothing was purged yet, and no operator shall have to restart the node.
+    /// SWIM §4.2: an alive update overrides every suspicion with a lower number, but none with the same number. Deviation: it also overrides a confirmed
+    /// failure, because nothing has been purged yet and an operator should not have to restart the node.
     /// </summary>
     public void HearAlive(Member member, ulong refutation, MembershipStep step)
     {
@@ -142,7 +142,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         ShowAlive(member, step);
     }
 
-    /// <summary>The member is up, at that refutation, and now it is doubted.</summary>
+    /// <summary>Marks a member that is up as suspect, at its current refutation.</summary>
     public void Suspect(Member member, Suspicion suspicion, MembershipStep step)
     {
         Change(member, MemberState.Suspect, suspicion, step);
@@ -151,8 +151,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     }
 
     /// <summary>
-    /// SWIM §4.2: that a suspicion was not refuted in time overrides what was said at the same number or a lower one. Deviation: the paper
-    /// removes the member; here its presences are only hidden, and a higher number brings it back.
+    /// SWIM §4.2: a down update (a suspicion that was not refuted in time) overrides updates with the same or a lower number. Deviation: the paper removes the
+    /// member. This node only hides its presences, and a higher number brings the member back.
     /// </summary>
     public void HearDown(Member member, ulong refutation, MembershipStep step)
     {
@@ -178,7 +178,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         }
     }
 
-    /// <summary>Removes a member that is down; it may refute that.</summary>
+    /// <summary>Removes a member that is down. The member can still refute its removal.</summary>
     public void GiveUp(Member member, MembershipStep step)
     {
         Forget(member);
@@ -186,10 +186,10 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         step.Emit(new MembershipEffect.NodeRemoved(member.Node, LeaveReason.NodeDown));
     }
 
-    /// <summary>Removes a node that says that it leaves, and any life before it.</summary>
+    /// <summary>Removes a node that announces its leave, and any earlier life at its address.</summary>
     public void Leave(NodeId node, MembershipStep step)
     {
-        // A node of which nothing is known may say goodbye, but gets no record. Otherwise anybody could fill the records.
+        // An unknown node may announce its leave, but gets no removal record. Otherwise anybody could fill up the records.
         if (HighestKnown(node.Address) is not { } known || known > node.Incarnation) return;
 
         _removed.Add(new RemovalRecord(node, RemovalRecord.NeverAgain, LeaveReason.NodeLeft, step.Now));
@@ -202,7 +202,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         }
     }
 
-    /// <summary>Removes a life that the cluster around the tracker has removed, under whichever counter: it never comes back.</summary>
+    /// <summary>Permanently removes a life that the surrounding cluster has removed, whatever its counter is.</summary>
     public void Expel(ClusterMember expelled, LeaveReason reason, MembershipStep step)
     {
         if (!_members.TryGet(expelled.Address, out var member) || Admission.UidOf(member.Node) != expelled.Uid) return;
@@ -226,7 +226,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
 
     public void ExpireRemovals(MonotonicTime now) => _removed.Expire(now);
 
-    /// <summary>By rising address.</summary>
+    /// <summary>Returns the current and the removed members, in address order.</summary>
     public IReadOnlyList<MemberView> Views()
     {
         var members = _members.Values.Select(member => new MemberView(member.Node, member.Record.Refutation, member.State, member.Since));
@@ -235,8 +235,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         return [.. members.Concat(removed).OrderBy(view => view.Node.Address, StringComparer.Ordinal)];
     }
 
-    // Deviation: SWIM §4.2 knows no exception for what a member says itself, and here is none either. A suspected or dead member that speaks at the refutation
-    // that is doubted is told so, and is up again once it has raised it.
+    // Deviation: SWIM §4.2 makes no exception for a member's own messages, and neither does this node. If a suspect or down member sends a message at the
+    // suspected refutation, this node tells it of the suspicion. The member is up again once it has raised its refutation.
     private void Confirm(Member member, NodeRecord record, MembershipStep step)
     {
         RaiseEpochs(member, record, step);
@@ -304,10 +304,10 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     }
 }
 
-/// <summary>How the record that a node gives of itself compares with what this node knows of its address.</summary>
+/// <summary>How a node's own record compares with what this node knows about its address.</summary>
 internal enum Precedence
 {
-    /// <summary>Nothing stands against it, and it is not a member.</summary>
+    /// <summary>The node is not a member, and no known life or removal record overrides its record.</summary>
     Newcomer,
 
     /// <summary>The member we know.</summary>
@@ -325,6 +325,6 @@ internal enum Precedence
     /// <summary>A late message of the process we know, from before it raised its counter.</summary>
     Outdated,
 
-    /// <summary>The life that was removed, and has not refuted it.</summary>
+    /// <summary>A life that was removed and has not refuted its removal.</summary>
     Removed,
 }

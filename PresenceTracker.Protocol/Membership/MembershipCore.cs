@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Membership;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipCore
 {
-    // A node that hears nobody for so many periods believes that another one has taken its place. Our choice: twice the shortest suspicion on a LAN.
+    // A supplanted node that hears from no member for this many periods assumes it has been replaced. Our choice: twice the shortest suspicion on a LAN.
     private const int SilentPeriodsMax = 8;
 
     private readonly MembershipState _state;
@@ -21,7 +21,7 @@ public sealed class MembershipCore
     private bool _isStarted;
     private bool _hasEnded;
 
-    /// <exception cref="ArgumentException">An option or the address is outside its limits; the message names all that are.</exception>
+    /// <exception cref="ArgumentException">An option or the address is outside its limits. The message names every invalid option.</exception>
     public MembershipCore(MembershipOptions options, NodeId self, Prng prng)
     {
         options.Validate();
@@ -38,13 +38,13 @@ public sealed class MembershipCore
         _indirectProbes = new IndirectProbes(_state, _dissemination);
     }
 
-    /// <summary>The record that this node gives others of itself.</summary>
+    /// <summary>The record in which this node describes itself to others.</summary>
     public NodeRecord Self => _state.Self.Record;
 
-    /// <summary>Every other node known, also the removed ones, by rising address.</summary>
+    /// <summary>All other known nodes, including the removed ones, in address order.</summary>
     public IReadOnlyList<MemberView> Members => _state.Members.Views();
 
-    /// <summary>Handles one input and appends what is to be done because of it.</summary>
+    /// <summary>Handles one input and appends its effects to the list.</summary>
     /// <exception cref="InvalidOperationException"><see cref="MembershipInput.Started"/> did not come first, or came twice.</exception>
     /// <exception cref="ArgumentException">A seed or an epoch is outside its limits; nothing was changed.</exception>
     public void Handle(MembershipInput input, MonotonicTime now, List<MembershipEffect> effects)
@@ -86,9 +86,9 @@ public sealed class MembershipCore
         }
     }
 
-    // Lifeguard §IV-A makes a slow member distrust its own verdicts. Deviation: a period that is noticed more than one period late is taken as
-    // proof that this process stood still. The whole gap is taken out of every suspicion, and each goes on for a period at least, so that what
-    // came meanwhile is heard first; what was probed is probed again.
+    // Lifeguard §IV-A makes a slow member distrust its own verdicts. Deviation: if this node notices the end of a period more than one period late, it
+    // concludes that its process was paused. It extends every suspicion by the whole pause, and lets each run for at least one more period, so that it first
+    // handles the messages that arrived meanwhile. It also repeats the unanswered probes.
     private void CountOwnPause(MembershipStep step)
     {
         var late = step.Now - _detector.Due;
@@ -244,7 +244,7 @@ public sealed class MembershipCore
         }
     }
 
-    /// <summary>The cluster around the tracker says who may be a peer.</summary>
+    /// <summary>Applies the surrounding cluster's list of nodes that may be peers.</summary>
     private void ChangePeers(MembershipInput.PeersChanged changed, MembershipStep step)
     {
         ImmutableArray<string> greeted = [.. changed.Members.Where(member => !member.IsLeaving).Select(member => member.Address)];
@@ -259,7 +259,7 @@ public sealed class MembershipCore
         _greeter.SetSeeds(greeted, changed.AwaitsMore, step);
     }
 
-    /// <summary>The cluster around the tracker has removed a peer.</summary>
+    /// <summary>Handles a node's removal from the surrounding cluster.</summary>
     private void Expel(ClusterMember member, LeaveReason reason, MembershipStep step)
     {
         if (member.Address != _state.Self.Address)
@@ -298,7 +298,7 @@ public sealed class MembershipCore
     private bool IsOwn(NodeRecord record) =>
         record.Node.Address == _state.Self.Address && record.Node.Incarnation.ProcessId == _state.Self.Node.Incarnation.ProcessId;
 
-    /// <summary>Whether the record can be true of another node.</summary>
+    /// <summary>Whether the record is valid and belongs to another node that may be a member.</summary>
     private bool IsAcceptable(NodeRecord record, MembershipStep step)
     {
         if (IsOwn(record)) return false;
@@ -319,8 +319,8 @@ public sealed class MembershipCore
         return false;
     }
 
-    // A node tells everybody at once when a shard of it begins an epoch. A node that misses this would hear of it by the next probe. In a large cluster that
-    // may take minutes, and until then the node lists presences of the epoch before.
+    // A node tells all members at once when one of its shards begins an epoch. A member that misses the message would learn the epoch only from the next probe.
+    // In a large cluster that may take minutes, and until then the member would list presences of the previous epoch.
     private void AskForEpoch(ReplicaId replica, MembershipStep step)
     {
         if (_state.Members.TryGet(replica.Node.Address, out var member)
@@ -338,7 +338,7 @@ public sealed class MembershipCore
             throw new ArgumentException($"{epoch} is no epoch of one of {_state.Options.ShardCount} shards.");
         }
 
-        // At once, not with the next probe: peers drop what the shard sends in an epoch that they have not heard of.
+        // Announce the epoch now, not with the next probe, because peers drop what a shard sends in an epoch that they do not know.
         if (_state.Self.RaiseEpoch(epoch)) _dissemination.AnnounceToAll(step);
     }
 

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// An effect that the shell must carry out. Closed. The effects of one input are carried out in their order. Those about one node begin with
-/// <see cref="NodeUp"/> and end with <see cref="NodeRemoved"/>.
+/// An effect that the shell must carry out. The set of subtypes is closed. The shell carries out the effects of one input in order. The effects about one node
+/// begin with <see cref="NodeUp"/> and end with <see cref="NodeRemoved"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipEffect
@@ -11,65 +11,63 @@ public abstract record MembershipEffect
     {
     }
 
-    /// <summary>Tell the monitor at that address; a loss is made good by the protocol.</summary>
+    /// <summary>Sends the message to the monitor at that address. The protocol recovers from a lost message.</summary>
     public sealed record SendMessage(string Address, MembershipMessage Message) : MembershipEffect;
 
-    /// <summary>Broadcast it over the overlay to every node, which takes it as sent by this one. Only while the overlay has neighbours.</summary>
+    /// <summary>
+    /// Broadcasts the announcement over the overlay. Every node treats it as sent by this node. Emitted only while the overlay has neighbours.
+    /// </summary>
     public sealed record Broadcast(MembershipMessage.Announcement Announcement) : MembershipEffect;
 
-    /// <summary>Hand the timer back after that time.</summary>
+    /// <summary>Schedules the timer. The shell hands it back after the delay.</summary>
     public sealed record ScheduleTimer(MembershipTimer Timer, TimeSpan After) : MembershipEffect;
 
-    /// <summary>A node is seen for the first time, or again after it was removed: start from nothing.</summary>
+    /// <summary>A node is seen for the first time, or again after its removal. Its state starts empty.</summary>
     public sealed record NodeUp(NodeRecord Node) : MembershipEffect;
 
-    /// <summary>It has not answered somebody's probe: still shown, but no longer relied upon.</summary>
+    /// <summary>The node has not answered a probe of some member. Its presences stay visible, but this node no longer relies on it.</summary>
     public sealed record NodeSuspected(NodeId Node) : MembershipEffect;
 
-    /// <summary>A suspect has refuted that.</summary>
+    /// <summary>A suspected node has refuted the suspicion.</summary>
     public sealed record NodeTrusted(NodeId Node) : MembershipEffect;
 
-    /// <summary>Hide its presences, but keep them.</summary>
+    /// <summary>The node is down. Its presences must be hidden, but kept.</summary>
     public sealed record NodeDown(NodeId Node) : MembershipEffect;
 
     /// <summary>
-    /// A down node has refuted that: show its presences. Each new epoch was reported by an <see cref="EpochRaised"/> before.
+    /// A down node has refuted its death, so its presences must be shown again. An <see cref="EpochRaised"/> has already reported each new epoch.
     /// </summary>
     public sealed record NodeReturned(NodeRecord Node) : MembershipEffect;
 
-    /// <summary>Purge its presences: they left for that reason.</summary>
+    /// <summary>The node is removed. Its presences must be purged, and leave with the given reason.</summary>
     /// <param name="Node">The life that is over.</param>
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>
     public sealed record NodeRemoved(NodeId Node, LeaveReason Reason) : MembershipEffect;
 
-    /// <summary>The same process under a higher counter: the new one replaces the old one, which is no leave.</summary>
+    /// <summary>The same process now has a higher counter. The new id replaces the old one, and no presence leaves.</summary>
     public sealed record NodeRenamed(NodeId Old, NodeRecord Node) : MembershipEffect;
 
     /// <summary>A shard of a known node is in a new epoch.</summary>
     public sealed record EpochRaised(NodeId Node, ShardEpoch Epoch) : MembershipEffect;
 
-    /// <summary>
-    /// This node has a higher counter from now on. Comes only after <see cref="Announceable"/>, which names the counter if it was raised before.
-    /// </summary>
+    /// <summary>This node has a higher counter from now on. Emitted only after <see cref="Announceable"/>, which includes any earlier raise.</summary>
     public sealed record SelfRaised(NodeId Old, NodeId Node) : MembershipEffect;
 
-    /// <summary>
-    /// Every seed has answered, or the time for the first contact is over: presences may be announced under this identity. Comes once.
-    /// </summary>
+    /// <summary>Every seed has answered, or the first contact has timed out. The node may now announce presences under this identity. Emitted once.</summary>
     public sealed record Announceable(NodeId Self) : MembershipEffect;
 
     /// <summary>
-    /// Names the seeds that have not answered yet, at the start and after each change. The list is not said to be empty while discovery looks for more seeds.
+    /// Lists the seeds that have not answered yet, at the start and after each change. The core emits no empty list while discovery is looking for more seeds.
     /// </summary>
     public sealed record SeedsContacted(ImmutableArray<string> Unanswered) : MembershipEffect;
 
-    /// <summary>A member's probe or answer carried another root than the one that rests here.</summary>
+    /// <summary>A member's probe or acknowledgement carried a root hash that differs from this node's stable root hash.</summary>
     public sealed record RootDiffers(NodeId Node) : MembershipEffect;
 
-    /// <summary>The node cannot be part of this cluster: stop it and show the cause to its operator. The last effect of a core.</summary>
+    /// <summary>The node cannot be part of this cluster. The shell must stop it and show the cause to the operator. This is a core's last effect.</summary>
     public sealed record StopNode(StopCause Cause) : MembershipEffect;
 
-    /// <summary>A peer broke the protocol; nothing was changed by that message.</summary>
+    /// <summary>A peer broke the protocol. Its message changed nothing.</summary>
     public sealed record ReportViolation(MembershipViolation Violation) : MembershipEffect;
 }
 
@@ -82,34 +80,34 @@ public abstract record MembershipTimer
         Token = token;
     }
 
-    /// <summary>Tells the outstanding timer from an older one.</summary>
+    /// <summary>Distinguishes the pending timer from an older one.</summary>
     public ulong Token { get; }
 
-    /// <summary>A protocol period is over: time to judge one probe and to send the next.</summary>
+    /// <summary>A protocol period is over. The core evaluates the period's probes and sends the next ones.</summary>
     public sealed record PeriodOver(ulong Token) : MembershipTimer(Token);
 
-    /// <summary>The probed member has not answered in time: others are asked.</summary>
+    /// <summary>The probed member has not answered in time, so the core asks other members to probe it.</summary>
     public sealed record ProbeOverdue(ulong Token) : MembershipTimer(Token);
 
     /// <summary>The member that was probed on behalf of another has not answered in time.</summary>
     public sealed record RelayOverdue(ulong Token) : MembershipTimer(Token);
 
-    /// <summary>Time to tell some others what is news.</summary>
+    /// <summary>It is time to gossip the queued updates to a few members.</summary>
     public sealed record NewsDue(ulong Token) : MembershipTimer(Token);
 
-    /// <summary>A suspicion has lasted as long as it may.</summary>
+    /// <summary>A suspicion has timed out.</summary>
     public sealed record SuspicionOver(ulong Token, NodeId Node) : MembershipTimer(Token);
 
     /// <summary>Time to greet the addresses that have not answered or are lost.</summary>
     public sealed record GreetingDue(ulong Token) : MembershipTimer(Token);
 
-    /// <summary>The seeds have had their time to tell of a former life at our address.</summary>
+    /// <summary>The seeds' time to report an earlier life at this node's address is over.</summary>
     public sealed record FirstContactOver(ulong Token) : MembershipTimer(Token);
 }
 
-/// <summary>Misbehaviour of a peer: counted, never an exception.</summary>
-/// <param name="Address">The peer's address, as far as known.</param>
-/// <param name="Detail">The value that was wrong and the one expected; from the wire, so not to be trusted.</param>
+/// <summary>A peer's protocol violation. It is counted and never thrown as an exception.</summary>
+/// <param name="Address">The peer's address, if known.</param>
+/// <param name="Detail">The wrong value and the expected one. The text comes from the wire, so do not trust it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipViolation(MembershipViolationKind Kind, string? Address, string Detail);
 
@@ -117,7 +115,7 @@ public sealed record MembershipViolation(MembershipViolationKind Kind, string? A
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MembershipViolationKind
 {
-    /// <summary>A hello of a node that speaks no version of the protocol that we do.</summary>
+    /// <summary>A hello from a node that has no protocol version in common with this node.</summary>
     OtherProtocolVersion = 0,
 
     /// <summary>A hello from another cluster.</summary>
@@ -126,7 +124,7 @@ public enum MembershipViolationKind
     /// <summary>A hello from a node with another number of shards.</summary>
     OtherShardCount = 2,
 
-    /// <summary>A node refuses this one, which is running already.</summary>
+    /// <summary>Another node refused this node, which is already running.</summary>
     RefusedWhileRunning = 3,
 
     /// <summary>An address, counter, refutation, epoch or update outside its limits.</summary>
@@ -138,18 +136,18 @@ public enum MembershipViolationKind
     /// <summary>A notice that is not about this node.</summary>
     MisaddressedNotice = 6,
 
-    /// <summary>Another process says that it is at this node's address.</summary>
+    /// <summary>Another process claims this node's address.</summary>
     AddressClaimed = 7,
 
-    /// <summary>One more node than may be known.</summary>
+    /// <summary>The address book is full and has no room for another node.</summary>
     TooManyAddresses = 8,
 
-    /// <summary>A hello or a welcome from a node without the cluster's token, or with one where this node has none.</summary>
+    /// <summary>A hello or a welcome from a node that lacks the cluster's token, or that has a token although this node has none.</summary>
     OtherToken = 9,
 
     /// <summary>
-    /// A message of a node that the cluster around the tracker does not know. Some are normal while a node joins, because not all hear of it at
-    /// the same moment.
+    /// A message from a node that the surrounding cluster does not know. A few are normal while a node joins, because the members do not all learn of the join
+    /// at the same moment.
     /// </summary>
     OutsideCluster = 10,
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>Everything that can happen to a membership core. Closed: the core handles exactly these.</summary>
+/// <summary>An input of the membership core. The set of subtypes is closed, and the core handles them all.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipInput
 {
@@ -9,55 +9,53 @@ public abstract record MembershipInput
     }
 
     /// <summary>
-    /// The root of all that this node knows of others' presences, at rest: it rides on probes and their answers until the next of these.
-    /// Null: nothing rides, because it changes.
+    /// Sets the stable root hash of all that this node knows about others' presences. Probes and acknowledgements carry the hash until the next such input.
+    /// Null means that the state is changing, and they carry no hash.
     /// </summary>
     public sealed record RootRests(ulong? Root) : MembershipInput;
 
-    /// <summary>Another node holds that replica, of which this node may not have been told.</summary>
+    /// <summary>Another node holds this replica, which this node may not know yet.</summary>
     public sealed record ReplicaHeardOf(ReplicaId Replica) : MembershipInput;
 
-    /// <summary>The node's endpoint listens. Must be the first input, and comes once.</summary>
+    /// <summary>The node's endpoint is listening. This must be the first input, and must come only once.</summary>
     public sealed record Started : MembershipInput;
 
-    /// <summary>A monitor of another node has said something.</summary>
+    /// <summary>The monitor of another node has sent a message.</summary>
     /// <param name="From">The advertised address of the sender. It is used only to answer messages that do not name their sender.</param>
-    /// <param name="Message">What it said.</param>
+    /// <param name="Message">The message.</param>
     public sealed record MessageReceived(string From, MembershipMessage Message) : MembershipInput;
 
-    /// <summary>A timer that was scheduled is due. One that was overtaken meanwhile is recognised by its token and ignored.</summary>
+    /// <summary>A scheduled timer is due. The core recognises an outdated timer by its token and ignores it.</summary>
     public sealed record TimerFired(MembershipTimer Timer) : MembershipInput;
 
-    /// <summary>A connection to the node that advertises that address was refused or has closed. No verdict, but a reason to look.</summary>
+    /// <summary>A connection to the node that advertises this address was refused or has closed. This proves no failure, but prompts a probe.</summary>
     public sealed record PeerUnreachable(string Address) : MembershipInput;
 
-    /// <summary>
-    /// The transport of a peer takes nothing more from this process, for good, because another one speaks to it from the same address.
-    /// </summary>
+    /// <summary>A peer's transport permanently rejects this process, because another process talks to the peer from the same address.</summary>
     public sealed record Supplanted : MembershipInput;
 
-    /// <summary>Probe these neighbours in the overlay, and tell them what is news; or everybody again, which is how a node begins.</summary>
-    /// <param name="Neighbors">Null for everybody.</param>
+    /// <summary>Sets the overlay neighbours that this node probes and gossips to. A node starts by probing and gossiping to all members.</summary>
+    /// <param name="Neighbors">The neighbours; null for all members.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : MembershipInput;
 
-    /// <summary>A shard of this node has crashed, and in its new epoch has all local presences again.</summary>
+    /// <summary>A shard of this node has crashed, and has restored all local presences in its new epoch.</summary>
     public sealed record ShardEpochCompleted(ShardEpoch Epoch) : MembershipInput;
 
-    /// <summary>The node stops gracefully. Afterwards the core says nothing and ignores everything.</summary>
+    /// <summary>The node stops gracefully. Afterwards the core emits nothing and ignores all inputs.</summary>
     public sealed record LeaveRequested : MembershipInput;
 
-    /// <summary>Discovery has found other seeds: these replace the former ones.</summary>
-    /// <param name="AwaitsMore">Whether further ones are still being looked for.</param>
+    /// <summary>Discovery has found a new list of seeds, which replaces the previous list.</summary>
+    /// <param name="AwaitsMore">Whether discovery is still looking for more seeds.</param>
     public sealed record SeedsChanged(ImmutableArray<string> Addresses, bool AwaitsMore = false) : MembershipInput;
 
     /// <summary>
-    /// The cluster around the tracker says who may be a peer. This comes only with <see cref="MembershipOptions.PeersAreGiven"/>, and there instead of
-    /// <see cref="SeedsChanged"/>. The core greets those that are not leaving.
+    /// The surrounding cluster lists the nodes that may be peers. This input comes only with <see cref="MembershipOptions.PeersAreGiven"/>, and then replaces
+    /// <see cref="SeedsChanged"/>. The core greets the members that are not leaving.
     /// </summary>
-    /// <param name="AwaitsMore">Whether they are not known yet.</param>
+    /// <param name="AwaitsMore">Whether the list is still incomplete.</param>
     public sealed record PeersChanged(ImmutableArray<ClusterMember> Members, bool AwaitsMore) : MembershipInput;
 
-    /// <summary>The cluster around has removed that life for good; if it is this node's own, it stops.</summary>
+    /// <summary>The surrounding cluster has permanently removed this life. If the life is this node's own, the node stops.</summary>
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>
     public sealed record Expelled(ClusterMember Member, LeaveReason Reason) : MembershipInput;
 }

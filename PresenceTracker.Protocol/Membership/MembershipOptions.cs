@@ -5,74 +5,73 @@ namespace PresenceTracker.Protocol.Membership;
 public sealed record MembershipOptions
 {
     /// <summary>
-    /// How many updates ride on one message. The prototype of the SWIM paper took 6, in a packet of 135 bytes; 16 are about 1 KB, and 4 KB
-    /// with the longest of addresses.
+    /// The most updates that one message carries. The prototype in the SWIM paper carried 6, in a packet of 135 bytes. 16 updates take about 1 KB, or 4 KB with
+    /// the longest addresses.
     /// </summary>
     public const int UpdatesPerMessageMax = 16;
 
-    /// <summary>How many neighbours in the overlay an answer names at most (our choice): far more than are ever asked to probe.</summary>
+    /// <summary>The most overlay neighbours that an acknowledgement lists. Our choice: far more than a node ever asks to probe.</summary>
     public const int NeighborsMax = 16;
 
-    /// <summary>Keeps clusters apart that could reach each other. 1 to 255 characters.</summary>
+    /// <summary>Separates clusters that can reach each other. 1 to 255 characters.</summary>
     public required string ClusterName { get; init; }
 
     /// <summary>1 to 256; must be the same on every node, because it decides which shard a topic belongs to.</summary>
     public required int ShardCount { get; init; }
 
-    /// <summary>The addresses to greet first. Empty on a single node; the own address among them does no harm.</summary>
+    /// <summary>The addresses to greet first. Empty on a single node. The list may include this node's own address.</summary>
     public ImmutableArray<string> Seeds { get; init; } = [];
 
-    /// <summary>Whether further seeds are being looked for: until a change of the seeds says otherwise, those that are known are not all.</summary>
+    /// <summary>
+    /// Whether discovery is looking for more seeds. If so, the list of seeds counts as incomplete until a change of the seeds says otherwise.
+    /// </summary>
     public bool AwaitsMoreSeeds { get; init; }
 
-    /// <summary>
-    /// Whether a cluster around the tracker says who may be a peer: nobody else is taken for a member, or greeted. There are no seeds then.
-    /// </summary>
+    /// <summary>Whether a surrounding cluster decides which nodes may be peers. If so, this node admits and greets no other nodes, and has no seeds.</summary>
     public bool PeersAreGiven { get; init; }
 
-    /// <summary>The secret that a node must have to join, beside the name of the cluster; null if every node may join that reaches this one.</summary>
+    /// <summary>The secret that a node needs to join, in addition to the cluster name; null if any node that reaches this one may join.</summary>
     public SharedToken? Token { get; init; }
 
-    /// <summary>How failures are noticed. Default: <see cref="SwimOptions.Lan"/>.</summary>
+    /// <summary>The settings of the failure detector. Default: <see cref="SwimOptions.Lan"/>.</summary>
     public SwimOptions Swim { get; init; } = SwimOptions.Lan;
 
     /// <summary>
-    /// How long the presences of a down node are kept. Default 20 min, as in Phoenix.Tracker (permdown_period). A shorter time costs a
-    /// transfer after a partition, a longer one memory.
+    /// How long this node keeps the presences of a down node. Default 20 min, as in Phoenix.Tracker (permdown_period). A shorter time costs a transfer after a
+    /// partition, and a longer time costs memory.
     /// </summary>
     public TimeSpan RemovedAfter { get; init; } = TimeSpan.FromMinutes(20);
 
     /// <summary>
-    /// How long the seeds may take to answer before presences are announced without them. Default 2 s (our choice): three greetings.
+    /// How long this node waits for the seeds before it announces presences without their answers. Default 2 s (our choice), enough for three greetings.
     /// </summary>
     public TimeSpan FirstContact { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How often an address is greeted that has not answered or was lost less than <see cref="SlowGreetingAfter"/> ago, and a suspect told
-    /// of it by who accuses it. Default 800 ms (our choice): a partition shall heal within 2 s of the network, also if the answer to the first
-    /// greeting falls into the 200 ms for which Akka.Remote drops what is sent after a failed connection.
+    /// How often this node greets an address that has not answered or was lost less than <see cref="SlowGreetingAfter"/> ago, and how often an accuser reminds
+    /// a suspect of the suspicion. Default 800 ms (our choice), so that a partition heals within 2 s after the network does. This holds even if the answer to
+    /// the first greeting falls into the 200 ms in which Akka.Remote drops messages after a failed connection.
     /// </summary>
     public TimeSpan GreetingInterval { get; init; } = TimeSpan.FromMilliseconds(800);
 
     /// <summary>
-    /// How long a lost address is greeted at <see cref="GreetingInterval"/>. Default 1 h (our choice): most that comes back does so by
-    /// then.
+    /// How long this node greets a lost address at <see cref="GreetingInterval"/>. Default 1 h (our choice), because most nodes that return do so by then.
     /// </summary>
     public TimeSpan SlowGreetingAfter { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// All addresses lost for longer share one greeting per this time, for ever. Default 10 s (our choice; foca announces itself to down
-    /// members every 65 s, but to two of them).
+    /// All addresses that have been lost for longer share one greeting per this interval, with no time limit. Default 10 s (our choice; foca announces itself
+    /// every 65 s, but to two down members).
     /// </summary>
     public TimeSpan SlowGreetingInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long it is remembered that a life was removed. Default 24 h, as foca remembers down members.</summary>
+    /// <summary>How long this node remembers that a life was removed. Default 24 h, as long as foca remembers down members.</summary>
     public TimeSpan RemovalRecordLifetime { get; init; } = TimeSpan.FromHours(24);
 
-    /// <summary>How many removed lives are remembered; the oldest is forgotten first. Default 10,000 (our choice): about 2 MB.</summary>
+    /// <summary>How many removed lives this node remembers. It forgets the oldest first. Default 10,000 (our choice), which takes about 2 MB.</summary>
     public int RemovalRecordsMax { get; init; } = 10_000;
 
-    /// <summary>How many addresses are known at most, live and lost. Default 1,000 (our choice): the largest cluster aimed at.</summary>
+    /// <summary>The most addresses that this node knows, live and lost together. Default 1,000 (our choice), the largest cluster that we aim for.</summary>
     public int AddressesMax { get; init; } = 1_000;
 
     /// <exception cref="ArgumentException">Names every value that is outside its limits.</exception>
@@ -99,7 +98,7 @@ public sealed record MembershipOptions
         }
     }
 
-    /// <exception cref="ArgumentException">Names every seed that is no address.</exception>
+    /// <exception cref="ArgumentException">Names every seed that is not a valid address.</exception>
     internal void ValidateSeeds(ImmutableArray<string> seeds)
     {
         if (seeds.IsDefault) throw new ArgumentException($"{nameof(Seeds)} must be an array");

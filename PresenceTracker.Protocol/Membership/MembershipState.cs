@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>The state that the parts of one <see cref="MembershipCore"/> share: the nodes that it knows, and the news that it has yet to tell.</summary>
+/// <summary>The state that the parts of one <see cref="MembershipCore"/> share: the known nodes, and the updates that are waiting to be sent.</summary>
 internal sealed class MembershipState
 {
     public MembershipState(MembershipOptions options, NodeId self, Prng prng)
@@ -33,20 +33,22 @@ internal sealed class MembershipState
 
     public Prng Prng { get; }
 
-    /// <summary>In a large cluster the addresses of the neighbours in the overlay: only these are probed and told news. Null where each node speaks to all.</summary>
+    /// <summary>
+    /// In a large cluster, the addresses of the overlay neighbours that this node probes and gossips to. Null if every node talks to all others.
+    /// </summary>
     public ImmutableArray<string>? Neighbors { get; set; }
 
     /// <summary>
-    /// The root hash of the gossip, which rides on probes while nothing changes: two nodes that probe each other learn at no cost that they lack something. Null
-    /// while something changes, for then the gossip compares it often enough itself.
+    /// The root hash of the gossip. Probes carry it while nothing changes, so two nodes that probe each other learn at no extra cost that their states differ.
+    /// Null while the state is changing, because the gossip then compares the hash often enough itself.
     /// </summary>
     public ulong? Root { get; set; }
 
-    /// <summary>Whether this node speaks to that member of its own accord.</summary>
+    /// <summary>Whether this node sends to that member without being asked.</summary>
     public bool SpeaksTo(string address) => Neighbors?.Contains(address) != false;
 }
 
-/// <summary>The handling of one input: when it happens, and what is to be done because of it.</summary>
+/// <summary>The handling of one input: its time and its effects.</summary>
 internal readonly record struct MembershipStep(MonotonicTime Now, List<MembershipEffect> Effects)
 {
     public void Emit(MembershipEffect effect) => Effects.Add(effect);

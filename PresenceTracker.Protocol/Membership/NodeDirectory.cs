@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>The nodes as the membership core last told of them. Written by one thread alone, read by any.</summary>
+/// <summary>The nodes as the membership core last reported them. Only one thread may write, and any thread may read.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeDirectory(NodeId self)
 {
@@ -13,7 +13,7 @@ public sealed class NodeDirectory(NodeId self)
     public IEnumerable<(NodeRecord Record, MemberState State)> Nodes =>
         Volatile.Read(ref _nodes).Values.Select(entry => (entry.Record, entry.State));
 
-    /// <summary>The introductions for a shard that begins an epoch: one for every node that is up or suspect.</summary>
+    /// <summary>The effects that introduce the known nodes to a shard that begins an epoch: one for each node that is up or suspect.</summary>
     public IEnumerable<MembershipEffect.NodeUp> Introductions =>
         Nodes.Where(node => node.State != MemberState.Down).Select(node => new MembershipEffect.NodeUp(node.Record));
 

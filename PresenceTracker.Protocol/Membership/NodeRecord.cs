@@ -1,22 +1,22 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>The record that a node gives others of itself.</summary>
+/// <summary>The record in which a node describes itself to others.</summary>
 /// <param name="Node">Address and incarnation.</param>
 /// <param name="Refutation">
-/// The incarnation number of the SWIM paper. It starts at 1, and only the node itself raises it, to say "I live" when it is suspected or was removed. Precedence is
-/// (incarnation, refutation, state); only a change of the incarnation supersedes.
+/// The incarnation number of the SWIM paper. It starts at 1. Only the node itself raises it, to show that it is alive after it was suspected or removed.
+/// Precedence is (incarnation, refutation, state). Only a new incarnation supersedes a life.
 /// </param>
-/// <param name="Epochs">The shards that are past epoch 0, by rising shard.</param>
+/// <param name="Epochs">The shards that are past epoch 0, in shard order.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<ShardEpoch> Epochs)
 {
-    /// <summary>Whether it takes messages; nodes of earlier releases do not say so, and are sent none.</summary>
+    /// <summary>Whether the node accepts callers' messages. Nodes of earlier releases do not set this flag, so they are sent none.</summary>
     public bool TakesMessages { get; init; }
 
     /// <summary>The replica that this node's shard writes now.</summary>
     public ReplicaId ReplicaOf(int shard) => new(Node, shard, EpochOf(shard).Epoch);
 
-    /// <summary>The epoch in which the shard is now.</summary>
+    /// <summary>Returns the shard's current epoch.</summary>
     public ShardEpoch EpochOf(int shard)
     {
         foreach (var epoch in Epochs)
@@ -27,17 +27,15 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
         return new ShardEpoch(shard, 0, 0);
     }
 
-    /// <summary>The record with that epoch of a shard; null if the shard is in it already, or in a later one.</summary>
+    /// <summary>Returns a copy of the record with that epoch; null if the shard is already in that epoch or a later one.</summary>
     public NodeRecord? With(ShardEpoch epoch) => EpochOf(epoch.Shard).Epoch >= epoch.Epoch
         ? null
         : this with { Epochs = [.. Epochs.Where(known => known.Shard != epoch.Shard).Append(epoch).OrderBy(known => known.Shard)] };
 }
 
-/// <summary>A shard of a node that has crashed and come back: its current epoch, and from where on that epoch is complete.</summary>
+/// <summary>The current epoch of a shard that has crashed and restarted, and the point from which that epoch is complete.</summary>
 /// <param name="Shard">The shard, from 0.</param>
-/// <param name="Epoch">The current epoch; at least 1 (epoch 0 goes without saying).</param>
-/// <param name="CompleteAt">
-/// The context at which the new epoch has all local presences again; peers show the old epoch until they have reached it.
-/// </param>
+/// <param name="Epoch">The current epoch; at least 1, because epoch 0 is implicit.</param>
+/// <param name="CompleteAt">The context at which the new epoch has all local presences again. Peers show the old epoch until they reach this context.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardEpoch(int Shard, int Epoch, ulong CompleteAt);

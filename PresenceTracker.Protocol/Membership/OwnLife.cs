@@ -3,7 +3,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// <summary>This node itself: its identity, refutation and epochs, and how often another process has made it raise its counter.</summary>
 internal sealed class OwnLife
 {
-    // A dead life cannot answer a raise with a higher counter. A process that does so again and again within a minute is alive at our address.
+    // A dead process cannot answer a raise with a higher counter. So a process that does this repeatedly within a minute is alive at our address.
     private const int ForcedRaisesMax = 3;
 
     private const int RememberedRaisesMax = 32;
@@ -40,7 +40,7 @@ internal sealed class OwnLife
         return true;
     }
 
-    /// <summary>Counts one raise that the process forces on us, and tells whether that was one too many.</summary>
+    /// <summary>Counts a raise that the given process forces on this node. Returns true if that process has forced too many.</summary>
     public bool IsForcedTooOften(ulong processId, MonotonicTime now)
     {
         while (_forcedRaises.TryPeek(out var oldest)

@@ -6,11 +6,11 @@ internal static class RecordCheck
     public const int ShardsMax = 256;
 
     /// <summary>
-    /// Above every counter that Unix seconds and raises can reach, and so far below the largest number that there is always a higher one.
+    /// The limit for counters. Unix seconds and raises never reach it, and it is far enough below the largest number that a higher counter always exists.
     /// </summary>
     public const ulong CounterMax = long.MaxValue;
 
-    /// <summary>As <see cref="CounterMax"/>: no peer can say anything that leaves no room for a higher refutation.</summary>
+    /// <summary>Like <see cref="CounterMax"/>, this limit leaves room for a higher refutation, whatever a peer sends.</summary>
     public const ulong RefutationMax = long.MaxValue;
 
     public static bool IsNode(NodeId node) => NodeAddress.IsValid(node.Address) && node.Incarnation.Counter < CounterMax;

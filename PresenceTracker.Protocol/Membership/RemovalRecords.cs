@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Remembers removed nodes, one record for each address. Deviation: the SWIM paper forgets a failed member at once, and a message that is still under way then
-/// brings it back. These records keep it out for as long as a message, or a node that was cut off, can bring old news.
+/// Remembers removed nodes, one record for each address. Deviation: the SWIM paper forgets a failed member at once, so a message that is still in flight brings
+/// the member back. These records keep it out for as long as a late message, or a node that was cut off, can bring stale updates.
 /// </summary>
 internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
 {
@@ -13,12 +13,12 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
 
     public int Count => _byAddress.Count;
 
-    /// <summary>By rising address.</summary>
+    /// <summary>All records, in address order.</summary>
     public IEnumerable<RemovalRecord> All => _byAddress.Values;
 
     public bool TryGet(string address, [MaybeNullWhen(false)] out RemovalRecord record) => _byAddress.TryGetValue(address, out record);
 
-    /// <summary>Adds the record, unless what is known of the address reaches further already.</summary>
+    /// <summary>Adds the record, unless the address already has a record with a higher (incarnation, refutation).</summary>
     public void Add(RemovalRecord record)
     {
         if (_byAddress.TryGetValue(record.Node.Address, out var known))
@@ -62,10 +62,10 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
     }
 }
 
-/// <summary>Says that a life was removed, so that this node does not take old messages of it for news.</summary>
-/// <param name="Refutation">Up to which refutation it is removed; <see cref="NeverAgain"/> after a graceful leave.</param>
+/// <summary>Records that a life was removed, so that this node does not mistake its old messages for new ones.</summary>
+/// <param name="Refutation">The highest refutation at which the life counts as removed; <see cref="NeverAgain"/> after a graceful leave.</param>
 internal sealed record RemovalRecord(NodeId Node, ulong Refutation, LeaveReason Reason, MonotonicTime At)
 {
-    /// <summary>A life that has said itself that it is over cannot refute it.</summary>
+    /// <summary>A life that has announced its own leave cannot refute its removal.</summary>
     public const ulong NeverAgain = ulong.MaxValue;
 }

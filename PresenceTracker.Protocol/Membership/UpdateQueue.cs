@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// SWIM §4.1: updates about others ride on the messages that are sent anyway. Each is sent a limited number of times, and those that were sent least go first. The
-/// queue keeps only the latest update about each node, so it is never longer than the list of known addresses.
+/// SWIM §4.1: updates about other nodes are piggybacked on messages that are sent anyway. Each update is sent a limited number of times, and the least sent go
+/// first. The queue keeps only the latest update about each node, so it is never longer than the list of known addresses.
 /// </summary>
 internal sealed class UpdateQueue(MembershipOptions options)
 {
@@ -10,14 +10,14 @@ internal sealed class UpdateQueue(MembershipOptions options)
 
     private readonly LookupTable<string, Entry> _byAddress = new();
 
-    // The next update to send stands last, where taking it out moves nothing.
+    // The next update to send is last in the list, so removing it moves no other entry.
     private readonly List<Entry> _byTurn = [];
     private readonly List<MemberUpdate> _urgent = [];
     private ulong _order;
 
     public bool IsEmpty => _byAddress.Count == 0;
 
-    /// <summary>Replaces whatever was to be told of that address.</summary>
+    /// <summary>Queues the update, and replaces any queued update about the same address.</summary>
     public void Add(MemberUpdate update)
     {
         Forget(update.Node.Address);
@@ -25,10 +25,10 @@ internal sealed class UpdateQueue(MembershipOptions options)
         Put(new Entry(update, 0, ++_order));
     }
 
-    /// <summary>This node is the source of the update, or one of few: in a large cluster it is broadcast, beside what rides on messages.</summary>
+    /// <summary>Marks an update as urgent because this node is its source, or one of few. In a large cluster it is broadcast as well as piggybacked.</summary>
     public void Urge(MemberUpdate update) => _urgent.Add(update);
 
-    /// <summary>Takes the updates that have become urgent since the last call, as many as a message holds. The rest still rides on other messages.</summary>
+    /// <summary>Takes the updates that have become urgent since the last call, as many as fit in one message. The rest are only piggybacked.</summary>
     public ImmutableArray<MemberUpdate> TakeUrgent()
     {
         if (_urgent.Count == 0) return [];
@@ -40,7 +40,7 @@ internal sealed class UpdateQueue(MembershipOptions options)
 
     /// <summary>Takes the updates for one message, and counts each as sent once more.</summary>
     /// <param name="first">The update that goes before all others; null if there is none.</param>
-    /// <param name="nodes">This one, and those up or suspect.</param>
+    /// <param name="nodes">The number of members that are up or suspect, plus this node.</param>
     public ImmutableArray<MemberUpdate> Take(MemberUpdate? first, int nodes)
     {
         if (first is null && _byAddress.Count == 0) return [];
@@ -63,7 +63,7 @@ internal sealed class UpdateQueue(MembershipOptions options)
         return taken.DrainToImmutable();
     }
 
-    // Those that were sent most first, and of these the oldest.
+    // Sorts the most often sent updates first, and among equals the oldest first.
     private static int CompareTurns(Entry left, Entry right)
     {
         var bySent = right.Sent.CompareTo(left.Sent);
@@ -84,27 +84,27 @@ internal sealed class UpdateQueue(MembershipOptions options)
     private sealed record Entry(MemberUpdate Update, int Sent, ulong Order);
 }
 
-/// <summary>News of a third node, which rides on the messages between two others (SWIM §4.1).</summary>
+/// <summary>News about a third node, piggybacked on the messages between two others (SWIM §4.1).</summary>
 /// <param name="Node">The life that the update is about. It says nothing of another life at the same address.</param>
-/// <param name="Refutation">The refutation at which the node was suspected or given up, or that a living node has reached.</param>
+/// <param name="Refutation">The refutation at which the node was suspected or declared down, or that a live node has reached.</param>
 /// <param name="Kind">The news itself.</param>
 /// <param name="Accuser">The address of the node whose own probe failed; null unless it is a suspicion.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberUpdate(NodeId Node, ulong Refutation, UpdateKind Kind, string? Accuser = null);
 
-/// <summary>The news in an update. Of two updates about one life at one refutation the higher kind rules.</summary>
+/// <summary>The news in an update. If two updates are about the same life at the same refutation, the higher kind wins.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum UpdateKind
 {
-    /// <summary>It was heard of.</summary>
+    /// <summary>The node is alive.</summary>
     Alive = 0,
 
-    /// <summary>It is doubted, and may refute that.</summary>
+    /// <summary>The node is suspected, and can refute the suspicion.</summary>
     Suspect = 1,
 
-    /// <summary>A suspicion of it was not refuted in time; it still may do so.</summary>
+    /// <summary>The node did not refute a suspicion in time. It can still refute it later.</summary>
     Down = 2,
 
-    /// <summary>It has stopped gracefully, which it cannot refute.</summary>
+    /// <summary>The node has stopped gracefully. It cannot refute this update.</summary>
     Left = 3,
 }

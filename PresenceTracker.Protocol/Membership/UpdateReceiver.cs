@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Takes in the updates that ride on each message of the failure detector (SWIM §4.1), and what the message shows of its sender. The precedence is that of §4.2.
+/// Applies the updates that are piggybacked on each message of the failure detector (SWIM §4.1), and the sender's own record. Precedence follows §4.2.
 /// </summary>
 internal sealed class UpdateReceiver(MembershipState state, Dissemination dissemination, Suspicions suspicions, Greeter greeter, Refuter refuter)
 {
-    /// <summary>Takes in the sender's record and its updates.</summary>
-    /// <param name="isAnswered">Whether an answer follows in any case. Everything that the sender must know then rides on that.</param>
+    /// <summary>Applies the sender's record and its updates.</summary>
+    /// <param name="isAnswered">Whether the caller sends an answer anyway. That answer then carries everything that the sender must know.</param>
     /// <returns>Whether the sender is a member. If not, the rest of its message is ignored.</returns>
     public bool Hear(NodeRecord record, ImmutableArray<MemberUpdate> updates, bool isAnswered, MembershipStep step)
     {
@@ -31,8 +31,8 @@ internal sealed class UpdateReceiver(MembershipState state, Dissemination dissem
     }
 
     /// <summary>
-    /// SWIM §4.2: only the member itself can refute a suspicion, by a higher incarnation number. A suspected member that speaks to us has not heard of the
-    /// suspicion, so this node tells it.
+    /// SWIM §4.2: only the member itself can refute a suspicion, with a higher incarnation number. A member that sends us a message and is still suspected has
+    /// not heard of the suspicion, so this node tells it.
     /// </summary>
     public void TellDoubt(string address, MembershipStep step)
     {
@@ -49,8 +49,8 @@ internal sealed class UpdateReceiver(MembershipState state, Dissemination dissem
                 state.Members.Admit(record, precedence, step);
                 return true;
             case Precedence.Newcomer or Precedence.LaterLife:
-                // The handshake comes first, because it alone shows that both nodes belong to the same cluster and have its token. Without it anybody who knows
-                // the address of a member could take its place.
+                // The handshake comes first, because only the handshake shows that both nodes belong to the same cluster and have its token. Without it,
+                // anybody who knows a member's address could take that member's place.
                 greeter.GreetIfNotJustDone(address, step);
                 return false;
             case Precedence.EarlierLife or Precedence.Removed:
@@ -63,7 +63,7 @@ internal sealed class UpdateReceiver(MembershipState state, Dissemination dissem
         }
     }
 
-    /// <returns>Whether this node had to refute one of them.</returns>
+    /// <returns>Whether this node had to refute one of the updates.</returns>
     private bool Take(ImmutableArray<MemberUpdate> told, string from, MembershipStep step)
     {
         var hasRefuted = false;
@@ -84,8 +84,8 @@ internal sealed class UpdateReceiver(MembershipState state, Dissemination dissem
     }
 
     /// <summary>
-    /// Deviation: SWIM §4.2 ignores a suspicion with an old incarnation number. Here the accuser is told of the refutation. It has missed it, and may not hear
-    /// it again: others pass it on only for a moment, and the way from the member may be broken. In a large cluster only neighbours answer.
+    /// Deviation: SWIM §4.2 ignores a suspicion with an old incarnation number. This node sends the refutation to the accuser. The accuser has missed it and
+    /// may not get it again, because others forward it only briefly and the link from the member may be broken. In a large cluster only neighbours answer.
     /// </summary>
     private void TellRefutations(ImmutableArray<MemberUpdate> told, string from, MembershipStep step)
     {
@@ -120,8 +120,8 @@ internal sealed class UpdateReceiver(MembershipState state, Dissemination dissem
                 Apply(update, step);
                 break;
 
-            // Deviation: in SWIM §3.2 a node becomes a member when others name it. Here that is a reason to greet it, and only its own message makes it a member,
-            // so that no late gossip revives anybody. The next life of a known process is a newcomer in this respect.
+            // Deviation: in SWIM §3.2 a node becomes a member when others name it. This node only greets it then. Only the node's own message makes it a
+            // member, so late gossip cannot revive a dead node. The next life of a known process counts as a newcomer here.
             case Precedence.Newcomer or Precedence.LaterLife or Precedence.Renamed when update.Kind != UpdateKind.Down:
                 greeter.GreetIfNotJustDone(update.Node.Address, step);
                 break;

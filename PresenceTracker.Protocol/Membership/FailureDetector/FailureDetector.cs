@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// SWIM §3.1: in each protocol period a node probes one member. If it does not answer in time, the node asks k others to probe it. If no answer has come on either
-/// way by the end of the period, the node suspects it. The cost is the same for each node at any size of the cluster.
+/// SWIM §3.1: in each protocol period a node probes one member. If the member does not answer in time, the node asks k others to probe it. If no direct or
+/// indirect answer has arrived by the end of the period, the node suspects the member. The cost per node is the same at any cluster size.
 /// </summary>
 /// <remarks>
-/// In a large cluster a node probes all its neighbours in the overlay in each period, and asks a neighbour's own neighbours to probe it. So the few nodes that notice a
-/// silent one confirm each other at once, however many nodes there are. Deviation: in one period of ten it also probes one of all members in turn, so that a node is
-/// found whose neighbours have died with it. It does so too in each of the ten periods after a death, because nodes that share a rack die together.
+/// In a large cluster a node probes all its overlay neighbours in each period, and asks a silent neighbour's own neighbours to probe it. So the few nodes that
+/// notice a silent node confirm each other at once, whatever the cluster size. Deviation: in every tenth period the node also probes one of all members in
+/// turn, to detect a node whose neighbours died with it. It also does so in each of the ten periods after a death, because nodes in one rack die together.
 /// </remarks>
 internal sealed class FailureDetector(MembershipState state, Dissemination dissemination, Suspicions suspicions)
 {
@@ -20,7 +20,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     private long _lastDeath = -FarPeriods;
     private bool _hasJumped;
 
-    /// <summary>When the period is over.</summary>
+    /// <summary>When the current period ends.</summary>
     public MonotonicTime Due { get; private set; }
 
     private SwimOptions Swim => state.Options.Swim;
@@ -41,8 +41,8 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         Begin(step);
     }
 
-    // memberlist does the same by another way, TCP: the connection may have broken just now, and Akka.Remote drops for a moment what is sent
-    // to an address after that. Deviation: in SWIM a probe that was lost is not sent again.
+    // Repeats the direct probe, because the connection may just have broken, and Akka.Remote then drops messages to that address for a moment. memberlist also
+    // repeats the probe, but over TCP. Deviation: SWIM does not resend a lost probe.
     public void OnProbeOverdue(ulong token, MembershipStep step)
     {
         if (_rounds.Find(round => !round.IsAcknowledged && round.Token == token) is not { } round) return;
@@ -64,8 +64,8 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     public void OnNack(MembershipMessage.Nack nack) => _rounds.ForEach(round => round.Nacked(nack.Token, nack.Self.Node.Address));
 
     /// <summary>
-    /// A connection to the member was refused or has closed, which proves nothing: the member is probed next, and at once if no probe is
-    /// under way; but only once in a period, however often connections break.
+    /// A connection to the member was refused or has closed, which does not prove a failure. This node probes the member next, and at once if no probe is in
+    /// flight. It probes at once only one time per period, however often connections break.
     /// </summary>
     public void OnUnreachable(string address, MembershipStep step)
     {
@@ -85,7 +85,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     public void OnDeath() => _lastDeath = _periods;
 
-    /// <summary>This node stood still: what has not come back meanwhile says nothing.</summary>
+    /// <summary>This node was paused, so a missing answer proves nothing. Drops the current probes and repeats the unanswered ones.</summary>
     public void Abandon(MonotonicTime now)
     {
         foreach (var round in _rounds.Where(round => !round.IsAcknowledged))
@@ -133,8 +133,8 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     private void Conclude(ProbeRound round, MembershipStep step)
     {
-        // Deviation from Lifeguard §IV-A, as in memberlist: a failed probe counts against this node only if it had no helper who could show
-        // that the fault is not here. In the paper each does, so that the death of one node slows all others down.
+        // Deviation from Lifeguard §IV-A, as in memberlist: a failed probe counts against this node's health only if it had no helpers, or once for each helper
+        // that stayed silent. In the paper every failed probe counts, so the death of one node slows down all others.
         state.Health.Worsen(round.HasHelpers ? round.MissedNacks : 1);
         if (state.Members.TryGet(round.Target.Address, out var member) && member.Node == round.Target) suspicions.Accuse(member, step);
     }

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Probes members on behalf of others (SWIM §3.1). Lifeguard §IV-A: when 80 % of the time for an answer are over, a helper without one says that it lives itself,
-/// so that the asking node can tell a dead target from its own trouble. Deviation: if the helper holds the target for down, it adds that it accuses it too. The
-/// asking node has not heard of the death, and nobody else would confirm its suspicion.
+/// Probes members on behalf of others (SWIM §3.1). Lifeguard §IV-A: a helper that has no answer after 80 % of the timeout sends a nack, so that the requester
+/// can tell a dead target from its own trouble. Deviation: if the helper considers the target down, it adds its own accusation to the nack. The requester has
+/// not heard of the death, and no other node would confirm its suspicion.
 /// </summary>
 internal sealed class IndirectProbes(MembershipState state, Dissemination dissemination)
 {
-    // Our choice: far more than others ask for while a node waits for one answer. The oldest relay, for which nobody waits any more, makes room.
+    // Our choice: far more requests than arrive while a node waits for one answer. At the limit this node drops the oldest relay, which nobody awaits now.
     private const int RelaysMax = 256;
 
-    // In a large cluster a node probes several neighbours at once, each of them once in a period. So the latest request of each pair is enough.
+    // In a large cluster a node probes several neighbours at once, each once per period. So the latest request per requester and target is enough.
     private readonly SortedDictionary<(NodeId Requester, NodeId Target), Relay> _relays = [];
 
     public void OnRequest(MembershipMessage.PingRequest request, MembershipStep step)
@@ -18,7 +18,7 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
         var requester = request.Self.Node;
         var target = request.Target;
 
-        // Only members are probed: nobody shall make this node speak to any address it likes.
+        // This node probes only members, so that a requester cannot make it send to an arbitrary address.
         if (!state.Members.TryGet(target.Address, out var member) || member.Node != target)
         {
             Refuse(request.Token, requester, target, step);
@@ -41,13 +41,13 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
         step.Send(relay.Requester.Address, new MembershipMessage.Ack(relay.Asked, state.Self.Record, dissemination.UpdatesWith(news)));
     }
 
-    /// <summary>An answer that comes still later is passed on all the same.</summary>
+    /// <summary>Sends the requester a nack. An answer that arrives later is still forwarded.</summary>
     public void OnOverdue(ulong token, MembershipStep step)
     {
         if (Find(token) is { } relay) Refuse(relay.Asked, relay.Requester, relay.Target, step);
     }
 
-    // Drops the probes whose requester is no member any more. The search is cheap, because there are seldom any.
+    // Also drops the relays whose requester is no longer a member. The search is cheap, because there are seldom any relays.
     private Relay? Find(ulong token)
     {
         foreach (var gone in _relays.Values.Where(relay => !state.Members.Contains(relay.Requester.Address)).ToArray())

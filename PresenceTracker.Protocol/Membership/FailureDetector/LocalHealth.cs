@@ -1,15 +1,15 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Lifeguard §IV-A: measures how far this node trusts itself. It probes more slowly, and waits longer for answers, the more signs there are that the fault is its
-/// own: a refutation that it had to give, or a helper that was silent. Every probe that succeeds takes one sign back.
+/// Lifeguard §IV-A: measures how far this node trusts itself. Each sign of a local fault, such as a refutation that it had to send or a silent helper, raises
+/// the score. The higher the score, the more slowly the node probes and the longer it waits for answers. Each successful probe lowers the score by one.
 /// </summary>
 internal sealed class LocalHealth(int max)
 {
     /// <summary>0 is healthy.</summary>
     public int Score { get; private set; }
 
-    /// <summary>By how much the period and the wait for an answer are longer than usual.</summary>
+    /// <summary>The factor by which the period and the probe timeout are longer than usual.</summary>
     public int Factor => Score + 1;
 
     public void Improve() => Score = Math.Max(0, Score - 1);

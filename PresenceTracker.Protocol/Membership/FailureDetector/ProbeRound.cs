@@ -15,12 +15,12 @@ internal sealed class ProbeRound(ulong token, NodeId target)
 
     public bool HasHelpers => _helpers.Count > 0;
 
-    /// <summary>How many helpers have said nothing at all.</summary>
+    /// <summary>How many helpers have sent no nack.</summary>
     public int MissedNacks => _helpers.Count - _nacks.Count;
 
     public void AskedForHelp(string address) => _helpers.Add(address);
 
-    /// <summary>Whether the answer is the first to this probe.</summary>
+    /// <summary>Records an acknowledgement. Returns true if it is the first answer to this probe.</summary>
     public bool Acknowledge(ulong answered, NodeId by)
     {
         var isAnswer = !IsAcknowledged && answered == Token && (by == Target || _helpers.Contains(by.Address));

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// SWIM §4.3: chooses the next member to probe. A round takes each member once, in an order that is drawn anew for each round; a new member comes in at a random
-/// place. So two probes of one member are never more than 2N − 1 periods apart, where a random choice each time knows no bound.
-/// Deviation: a member whose connection broke jumps the queue.
+/// SWIM §4.3: chooses the next member to probe. Each round visits every member once, in a new random order. A new member is inserted at a random position. So
+/// two probes of one member are at most 2N − 1 periods apart, whereas a random choice in each period gives no bound. Deviation: a member whose connection broke
+/// jumps the queue.
 /// </summary>
 internal sealed class ProbeSchedule(MemberTable members, Prng prng)
 {
@@ -21,7 +21,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
         if (place < _next) _next++;
     }
 
-    /// <summary>Makes the probe of that member the next one.</summary>
+    /// <summary>Moves the member to the front of the queue.</summary>
     public void ProbeNext(string address) => _jumping.Add(address);
 
     /// <summary>Takes the next member that jumps the queue and is up or suspect; null if there is none.</summary>
@@ -57,7 +57,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
         return null;
     }
 
-    /// <summary>The member, if it is to be probed at all.</summary>
+    /// <summary>Returns the member at the address if it is up or suspect; otherwise null.</summary>
     public Member? Probed(string address) => members.TryGet(address, out var member) && member.State != MemberState.Down ? member : null;
 
     private void Shuffle()

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>Answers for this node when others suspect or have removed it, or hold another life for the latest one at its address.</summary>
+/// <summary>Defends this node when others suspect it, have removed it, or consider another life the latest at its address.</summary>
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, Greeter greeter)
 {
     private MonotonicTime? _supplantedAt;
     private MonotonicTime _lastHeard;
 
     /// <summary>
-    /// SWIM §4.2: a member that hears of its own suspicion raises its incarnation number, and others pass that on. Deviation: it refutes its death in the same way,
-    /// which is final in the paper. Lifeguard §IV-A: a suspicion is a sign that this node itself is unwell.
+    /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number, and others forward the new number. Deviation: it refutes its death
+    /// in the same way, although death is final in the paper. Lifeguard §IV-A: a suspicion is a sign that this node itself is unhealthy.
     /// </summary>
     /// <returns>Whether the sender must be told of the refutation.</returns>
     public bool OnDoubt(MemberUpdate update, string from, MembershipStep step)
@@ -31,8 +31,8 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     public void Heard(MonotonicTime now) => _lastHeard = now;
 
     /// <summary>
-    /// SWIM §4.2: a member that hears of its own suspicion raises its incarnation number and says so. Deviation: any node that remembers its removal tells it of
-    /// that, because nobody gossips about a removed node.
+    /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number and announces it. Deviation: any node that remembers the member's
+    /// removal sends it a notice, because no node gossips about a removed node.
     /// </summary>
     public void OnNotice(MembershipMessage.RemovalNotice notice, string from, MembershipStep step)
     {
@@ -51,7 +51,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         }
     }
 
-    /// <summary>Another process calls this node's address its own.</summary>
+    /// <summary>Another process claims this node's address.</summary>
     public void OnAddressClaimed(NodeId rival, MembershipStep step)
     {
         step.Report(MembershipViolationKind.AddressClaimed, rival.Address, $"{rival} says that it is at the address of {state.Self.Node}");
@@ -59,14 +59,14 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     }
 
     /// <summary>
-    /// Notes that another process has taken our place at a peer. No counter helps against that: our messages do not arrive there any more, and none would ever come
-    /// back to tell us so.
+    /// Notes that another process has taken this node's place at a peer. A higher counter does not help, because our messages no longer reach that peer, and no
+    /// answer would ever tell us so.
     /// </summary>
     public void OnSupplanted(MembershipStep step) => _supplantedAt ??= step.Now;
 
     /// <summary>
-    /// Runs with every greeting. This node stops if the transport has said that another process is at its address, and no member has spoken to it since. The first
-    /// alone proves nothing: any process can claim our address.
+    /// Runs with every greeting. Stops this node if the transport has reported another process at its address, and all members have since been silent for the
+    /// given time. The report alone proves nothing, because any process can claim our address.
     /// </summary>
     public void ReviewSupplanting(TimeSpan silenceMax, MembershipStep step)
     {
@@ -82,7 +82,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         }
     }
 
-    /// <summary>Takes a counter above that one and tells every peer.</summary>
+    /// <summary>Raises this node's counter above the given one and tells every peer.</summary>
     public void RaiseCounterAbove(ulong counter, MembershipStep step)
     {
         var old = state.Self.Node;
@@ -114,14 +114,15 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     private void ReportFalseLeave(string from, MembershipStep step) =>
         step.Report(MembershipViolationKind.MisaddressedNotice, from, $"{state.Self.Node} is said to have left, but has not");
 
-    // The sender of the notice does not hold us for a member any more, so only a handshake makes us known to it again.
+    // The sender of the notice no longer considers this node a member, so only a handshake can introduce this node again.
     private void GreetAnew(string from, MembershipStep step)
     {
         if (from != state.Self.Address && NodeAddress.IsValid(from)) greeter.Greet(from, step);
     }
 
-    // A higher life that we hear of at start-up is our own past, and the handshake has raised us above it. One that we hear of later may come from an island that was
-    // cut off; it is dead, and silent once we are above it. Or it is a living process, which will rise above us in turn.
+    // A higher life that we hear of at start-up is our own past, and the handshake has raised our counter above it. A higher life that we hear of later may be
+    // a dead one, reported by nodes that were cut off. It stays silent once our counter is higher. Or it is a live process, which will raise its counter in
+    // turn.
     private bool TryRiseAbove(NodeId rival, MembershipStep step)
     {
         var isOther = rival.Incarnation.ProcessId != state.Self.Node.Incarnation.ProcessId;

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Lifeguard §IV-B: a suspicion lasts longest while only one node accuses, because that node itself may be the slow one. It gets shorter with the logarithm of the
-/// number of others whose own probes failed too.
+/// Lifeguard §IV-B: a suspicion lasts longest while it has only one accuser, because the accuser itself may be the slow node. The timeout shrinks with the
+/// logarithm of the number of other nodes whose own probes also failed.
 /// </summary>
-/// <param name="min">How long it lasts with <paramref name="confirmationsMax"/> confirmations.</param>
-/// <param name="max">How long it lasts without any.</param>
-/// <param name="confirmationsMax">More confirmations than these make it no shorter.</param>
+/// <param name="min">The timeout with <paramref name="confirmationsMax"/> confirmations.</param>
+/// <param name="max">The timeout without confirmations.</param>
+/// <param name="confirmationsMax">The most confirmations that shorten the timeout.</param>
 /// <param name="accuser">The address of the first accuser.</param>
 internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax, string accuser, MonotonicTime since)
 {
@@ -14,13 +14,13 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     private MonotonicTime _since = since;
     private MonotonicTime _notBefore = since;
 
-    /// <summary>The address of the accuser of which this node heard first.</summary>
+    /// <summary>The address of the first accuser that this node heard of.</summary>
     public string FirstAccuser { get; } = accuser;
 
-    /// <summary>The token of the timer that is awaited.</summary>
+    /// <summary>The token of the pending timer.</summary>
     public ulong Token { get; set; }
 
-    /// <summary>When the suspicion is over, if this node hears nothing more of the member.</summary>
+    /// <summary>When the suspicion times out, unless this node hears more about the member.</summary>
     public MonotonicTime Deadline
     {
         get
@@ -33,17 +33,18 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
         }
     }
 
-    /// <summary>Whether the accuser was one more that counts.</summary>
+    /// <summary>Adds the accuser. Returns true if the accuser is new and counts as a confirmation.</summary>
     public bool Confirm(string other) => _accusers.Count <= confirmationsMax && _accusers.Add(other);
 
     public bool IsBy(string address) => _accusers.Contains(address);
 
     /// <summary>
-    /// Whether a member that is really gone would be down by now, because others would have accused it too. If it is not, this node may have missed the refutation.
+    /// Whether the shortest timeout has passed. A member that is really gone would be down by now, because others would have accused it too. So this node may
+    /// have missed the refutation.
     /// </summary>
     public bool IsInDoubt(MonotonicTime now) => now - _since >= min;
 
-    /// <summary>Takes out of the count a time in which this node itself stood still, and waits until it has heard what came meanwhile.</summary>
+    /// <summary>Extends the suspicion by a pause of this node, and long enough for this node to handle the messages that arrived meanwhile.</summary>
     public void Shift(TimeSpan pause, MonotonicTime notBefore)
     {
         _since += pause;

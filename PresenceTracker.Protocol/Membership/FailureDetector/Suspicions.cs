@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// SWIM §4.2: a member that does not answer is not failed but suspected, and everybody is told. The node gives it up only if it has not refuted that in time.
-/// <see cref="Suspicion"/> says how long it has.
+/// SWIM §4.2: a member that does not answer is first suspected, and all nodes are told. This node declares the member down only if the member does not refute
+/// the suspicion in time. <see cref="Suspicion"/> computes the timeout.
 /// </summary>
 internal sealed class Suspicions(MembershipState state, Dissemination dissemination)
 {
@@ -16,12 +16,12 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         Hear(member, member.Record.Refutation, state.Self.Address, step);
         if (isNew && IsAccused(member)) state.Updates.Urge(member.Doubt! with { Accuser = state.Self.Address });
 
-        // Deviation: SWIM leaves it to the dissemination whether the suspect hears of it in time. Here its accuser tells it, now and again with each greeting. So
-        // once the way to the suspect is open again, a suspicion lasts a second, and not until somebody's next probe.
+        // Deviation: SWIM relies on dissemination to tell the suspect in time. Here the accuser tells the suspect directly, now and with each greeting. So once
+        // the link to the suspect works again, the suspicion ends within a second and does not wait for some node's next probe.
         dissemination.Announce(member.Address, step);
     }
 
-    /// <summary>Somebody says that the member did not answer a probe.</summary>
+    /// <summary>Handles an accuser's report that the member did not answer a probe.</summary>
     public void Hear(Member member, ulong refutation, string accuser, MembershipStep step)
     {
         var known = member.Record.Refutation;
@@ -40,8 +40,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// The member has not refuted a suspicion in time, as this node finds itself or is told. Every node counts that time by itself. An accuser is among the few that
-    /// know best, and tells those that have not heard enough.
+    /// Handles a suspicion that the member did not refute in time, whether this node's own timer or another node says so. Every node runs its own timer. An
+    /// accuser is one of the few best-informed nodes, so it tells the nodes that have heard too few confirmations.
     /// </summary>
     public void HearDown(Member member, ulong refutation, MembershipStep step)
     {
@@ -68,8 +68,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// Runs with every greeting. Tells the members that this node accuses, and those that others have accused for longer than it takes to confirm a death. A member
-    /// that lives answers with its refutation, which must have been lost on its way here.
+    /// Runs with every greeting. Tells a member of its suspicion if this node accuses it, or if others have accused it for longer than it takes to confirm a
+    /// death. A live member answers with its refutation, which must have been lost on its way here.
     /// </summary>
     public void TellSuspects(MembershipStep step)
     {
@@ -80,9 +80,9 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// Deviation from SWIM §4.1, which tells of a death for a while only. A member that has refuted a suspicion may have been cut off, and so have missed who died.
-    /// This node tells it, because nobody else would confirm its suspicions of the dead. It does so with the greeting after the refutation: by then those have
-    /// returned that were cut off with the member.
+    /// Deviation from SWIM §4.1, which spreads a death only for a while. A member that has refuted a suspicion may have been cut off and missed some deaths.
+    /// This node tells it of them, because no other node would confirm its suspicions of the dead. This node waits one greeting interval after the refutation,
+    /// so that the nodes that were cut off with the member have returned too.
     /// </summary>
     public void TellReturned(MembershipStep step)
     {
@@ -99,8 +99,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// In a large cluster a node whose neighbours have all died gets no broadcasts until it has others. They tell it who has died since it came. They do not tell it
-    /// who died before: where two halves of a cluster meet again, most of these live.
+    /// In a large cluster a node whose neighbours have all died gets no broadcasts until it has new neighbours. They tell it which members have died since it
+    /// joined or returned. They leave out earlier deaths, because most of those members are alive when two halves of a cluster meet again.
     /// </summary>
     public void TellNewNeighbor(Member neighbor, MembershipStep step) => Accuse(Dead.TakeWhile(dead => dead.Since > neighbor.CameAt), neighbor, step);
 

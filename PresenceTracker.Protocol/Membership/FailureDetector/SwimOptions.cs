@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// The figures of the failure detector, SWIM (Das, Gupta, Motivala, 2002) with Lifeguard (Dadgar, Phillips, Currey, 2017). Every preset is
-/// that of memberlist, the implementation that the Lifeguard paper measured.
+/// The settings of the failure detector, SWIM (Das, Gupta, Motivala, 2002) with Lifeguard (Dadgar, Phillips, Currey, 2017). Every preset comes from memberlist,
+/// the implementation that the Lifeguard paper measured.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SwimOptions
 {
-    // Far beyond any wish, and it keeps the products of the multipliers within what a time can hold.
+    // Far above any useful value, and low enough that the products of the multipliers fit in a TimeSpan.
     private const int MultiplierMax = 100;
     private const int HealthLimit = 16;
     private const int HelpersLimit = 16;
@@ -16,7 +16,7 @@ public sealed record SwimOptions
     /// <summary>For machines next to each other: the default.</summary>
     public static SwimOptions Lan { get; } = new();
 
-    /// <summary>For machines on different continents: slower, and more patient.</summary>
+    /// <summary>For machines on different continents: slower probes and longer timeouts.</summary>
     public static SwimOptions Wan { get; } = new()
     {
         ProtocolPeriod = TimeSpan.FromSeconds(5),
@@ -24,7 +24,7 @@ public sealed record SwimOptions
         SuspicionAlpha = 6,
     };
 
-    /// <summary>For several nodes on one machine: quicker, because next to nothing gets lost.</summary>
+    /// <summary>For several nodes on one machine: shorter timeouts, because almost no message is lost.</summary>
     public static SwimOptions Local { get; } = new()
     {
         ProbeTimeout = TimeSpan.FromMilliseconds(200),
@@ -33,36 +33,35 @@ public sealed record SwimOptions
         TransmitMultiplier = 2,
     };
 
-    /// <summary>In each protocol period one member is probed. Default 1 s.</summary>
+    /// <summary>The length of a protocol period. In each period a node probes one member, or its neighbours in a large cluster. Default 1 s.</summary>
     public TimeSpan ProtocolPeriod { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a direct probe is waited for before others are asked to probe. Default 500 ms; less than the period.</summary>
+    /// <summary>How long a node waits for the answer to a direct probe before it asks others to probe. Default 500 ms; must be less than the period.</summary>
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How many others are asked: k of the SWIM paper. Default 3.</summary>
+    /// <summary>How many other members a node asks to probe: k of the SWIM paper. Default 3.</summary>
     public int IndirectProbes { get; init; } = 3;
 
     /// <summary>The shortest suspicion, in periods for ten nodes or fewer: α of the Lifeguard paper. Default 4.</summary>
     public int SuspicionAlpha { get; init; } = 4;
 
     /// <summary>
-    /// How many times the shortest suspicion the longest one is: β of the Lifeguard paper. Default 6; with 1 the time is fixed, as in SWIM
-    /// without Lifeguard.
+    /// The ratio of the longest suspicion to the shortest: β of the Lifeguard paper. Default 6. With 1 the timeout is fixed, as in SWIM without Lifeguard.
     /// </summary>
     public int SuspicionBeta { get; init; } = 6;
 
-    /// <summary>How often an update is passed on, for nine nodes or fewer: λ of the SWIM paper. Default 4.</summary>
+    /// <summary>How many times a node sends each update, for nine nodes or fewer: λ of the SWIM paper. Default 4.</summary>
     public int TransmitMultiplier { get; init; } = 4;
 
     /// <summary>
-    /// How many times slower a node becomes at most that has reason to distrust itself: one more than the highest score of the Lifeguard
-    /// paper. Default 8; with 1 it never does, as in SWIM without Lifeguard.
+    /// The largest factor by which a node slows down when it distrusts itself: the highest score of the Lifeguard paper plus one. Default 8. With 1 a node
+    /// never slows down, as in SWIM without Lifeguard.
     /// </summary>
     public int LocalHealthMax { get; init; } = 8;
 
     /// <summary>
-    /// Lifeguard §IV-A: after 80 % of the time that is left a helper without an answer says that it lives itself, so that it is heard before the period
-    /// ends. That is the time for a direct probe, or what remains of the period after it if that is less, as with <see cref="Wan"/>.
+    /// Lifeguard §IV-A: a helper that has no answer sends a nack after 80 % of the available time, so that the nack arrives before the period ends. The
+    /// available time is the probe timeout, or the rest of the period after that timeout if the rest is shorter, as with <see cref="Wan"/>.
     /// </summary>
     internal TimeSpan NackAfter
     {
@@ -74,16 +73,16 @@ public sealed record SwimOptions
     }
 
     /// <summary>
-    /// Lifeguard §IV-B: the shortest suspicion grows with the logarithm of the number of nodes, as the dissemination of a refutation does.
+    /// Lifeguard §IV-B: the shortest suspicion grows with the logarithm of the number of nodes, like the time that a refutation needs to spread.
     /// </summary>
-    /// <param name="nodes">This one, and those up or suspect.</param>
+    /// <param name="nodes">The number of members that are up or suspect, plus this node.</param>
     public TimeSpan SuspicionMin(int nodes) => ProtocolPeriod * (SuspicionAlpha * Math.Max(1, Math.Log10(Math.Max(1, nodes))));
 
     public TimeSpan SuspicionMax(int nodes) => SuspicionMin(nodes) * SuspicionBeta;
 
     /// <summary>
-    /// How many further accusers bring a suspicion down to its shortest time: K of the Lifeguard paper, which sets it to 3 with α = 5. As in
-    /// memberlist it is α − 2, and 0 where there are not so many others who could confirm.
+    /// How many further accusers reduce a suspicion to its shortest timeout: K of the Lifeguard paper, which sets it to 3 with α = 5. As in memberlist, K is α
+    /// − 2, or 0 if the cluster has too few other nodes that could confirm.
     /// </summary>
     public int ConfirmationsMax(int nodes) => SuspicionAlpha - 2 is var wanted and > 0 && nodes - 2 >= wanted ? wanted : 0;
 

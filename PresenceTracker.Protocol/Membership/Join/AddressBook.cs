@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Decides which addresses to greet, and when. Hiding or removing a node forgets its presences, not its address. Deviation: the SWIM paper never
-/// speaks to a failed member again, so that the two sides of a partition stay apart for ever; here each side keeps greeting the other.
+/// Decides which addresses to greet, and when. A node's address stays in the book when its presences are hidden or purged. Deviation: the SWIM paper never
+/// contacts a failed member again, so the two sides of a partition stay apart for ever. Here each side keeps greeting the other.
 /// </summary>
 internal sealed class AddressBook(MembershipOptions options, OwnLife self, MemberTable members)
 {
@@ -17,15 +17,15 @@ internal sealed class AddressBook(MembershipOptions options, OwnLife self, Membe
 
     public int Count => _contacts.Count;
 
-    /// <summary>The seeds that have never answered, by rising address.</summary>
+    /// <summary>The seeds that have never answered, in address order.</summary>
     public ImmutableArray<string> UnansweredSeeds =>
         [.. _seeds.Values.Where(contact => !contact.HasAnswered).Select(contact => contact.Address)];
 
     public bool TryGet(string address, [MaybeNullWhen(false)] out Contact contact) => _contacts.TryGet(address, out contact);
 
     /// <summary>
-    /// Notes the address. When the book is full, the address that was lost longest ago makes room; seeds and members never do. Null if
-    /// there is no room at all.
+    /// Adds the address if it is new, and returns its contact. A full book evicts the address that was lost longest ago, but never a seed or a member. Returns
+    /// null if there is no room.
     /// </summary>
     public Contact? Note(string address)
     {
@@ -37,7 +37,7 @@ internal sealed class AddressBook(MembershipOptions options, OwnLife self, Membe
         return contact;
     }
 
-    /// <summary>As <see cref="Note"/>; from now on the address is a seed.</summary>
+    /// <summary>Like <see cref="Note"/>, and also marks the address as a seed.</summary>
     public Contact? NoteSeed(string address)
     {
         var contact = Note(address);
@@ -50,7 +50,7 @@ internal sealed class AddressBook(MembershipOptions options, OwnLife self, Membe
         return contact;
     }
 
-    /// <summary>No other address is a seed any more. Those at which there never was a node are forgotten.</summary>
+    /// <summary>Keeps only these addresses as seeds. Forgets the former seeds at which no node was ever seen.</summary>
     public void KeepSeeds(SortedSet<string> seeds)
     {
         foreach (var contact in _seeds.Values.Where(contact => !seeds.Contains(contact.Address)).ToArray())
@@ -67,14 +67,14 @@ internal sealed class AddressBook(MembershipOptions options, OwnLife self, Membe
     }
 
     /// <summary>
-    /// As <see cref="Note"/>, for a node that has spoken. If there is no room at all, the member that has been down longest is removed before its time. Otherwise
-    /// nodes that are gone would keep out those that come in their place.
+    /// Like <see cref="Note"/>, for a node that has sent a message. If there is no room, removes the member that has been down longest ahead of time. Otherwise
+    /// dead nodes would keep out their replacements.
     /// </summary>
     public Contact? NoteSpeaker(string address, MembershipStep step)
     {
         if (Note(address) is { } contact) return contact;
 
-        // A member that was greeted under another spelling, and never came here itself, has no place to give.
+        // A member that was greeted under another spelling of its address, and never greeted this node itself, has no entry to free.
         var down = members.All
             .Where(member => member.State == MemberState.Down && _contacts.TryGet(member.Address, out var contact) && !contact.IsSeed)
             .MinBy(member => member.Since);
@@ -84,8 +84,9 @@ internal sealed class AddressBook(MembershipOptions options, OwnLife self, Membe
     }
 
     /// <summary>
-    /// Returns the addresses to greet now, by rising address: each that has been pending for less than an hour, and now and then one of the others, in turn. Each
-    /// node begins at its own address, so that a larger cluster comes round sooner. Every second turn goes to a seed, because the node there knows the rest.
+    /// Returns the addresses to greet now: those that have been pending for less than SlowGreetingAfter, in address order, and occasionally one of the others,
+    /// in turn. Each node starts the turns at its own address, so a larger cluster covers all addresses sooner. Every second turn goes to a seed, because a
+    /// seed knows the other nodes.
     /// </summary>
     public List<Contact> TakeDue(MonotonicTime now)
     {
@@ -129,7 +130,7 @@ internal sealed class AddressBook(MembershipOptions options, OwnLife self, Membe
     {
         if (contact.IsSelf) return false;
 
-        // Where a cluster around the tracker says who is a peer, a node that is none any more never comes back as the same life.
+        // If a surrounding cluster decides which nodes are peers, a former peer never comes back as the same life.
         if (options.PeersAreGiven && !contact.IsSeed) return false;
         if (members.IsLive(contact.KnownAs))
         {
@@ -139,7 +140,7 @@ internal sealed class AddressBook(MembershipOptions options, OwnLife self, Membe
         {
             contact.IsMember = false;
 
-            // A node that left has no reason to come back to this address, unless it is a seed: its successor will be there.
+            // A node that left has no reason to come back to this address. A seed is different, because its successor will use the same address.
             if (members.HasLeft(contact.KnownAs) && !contact.IsSeed)
             {
                 contact.AwaitAfterLeave(now);

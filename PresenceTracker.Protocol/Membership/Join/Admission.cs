@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>Checks whether a node may be a member. A cluster around the tracker may decide that; if there is none, every node may that fits.</summary>
+/// <summary>Checks whether a node may be a member. A surrounding cluster may decide this. Without one, any node with matching settings may join.</summary>
 internal sealed class Admission(MembershipOptions options)
 {
     private readonly SortedDictionary<string, uint> _uids = new(StringComparer.Ordinal);

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Follows the members of a cluster around the tracker, which decides who may be a peer. The membership core gets these inputs in the place of seeds, and still judges
-/// itself which peers live. This class is pure, so that tests can drive it and the cores together on virtual time.
+/// Follows the members of a surrounding cluster, which decides which nodes may be peers. The membership core gets these inputs instead of seeds, and still
+/// decides itself which peers are alive. This class is pure, so that tests can drive it and the cores together on virtual time.
 /// </summary>
 /// <param name="self">The advertised address of this node.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -24,7 +24,7 @@ public sealed class ClusterPeers(string self)
 
                 return [Changed()];
             case ClusterChange.Changed(var member):
-                // The cluster lets the next life at an address in only after it has removed the last one.
+                // The cluster admits the next life at an address only after it has removed the previous one.
                 _members[member.Address] = member;
                 return [Changed()];
             case ClusterChange.Unreachable(var address):
@@ -41,12 +41,12 @@ public sealed class ClusterPeers(string self)
         }
     }
 
-    // Until this node is in the cluster itself, others there do not take it for a peer, and it does not know them all.
+    // Until this node has joined the cluster itself, the other members do not accept it as a peer, and it does not know them all.
     private MembershipInput Changed() =>
         new MembershipInput.PeersChanged([.. _members.Values], AwaitsMore: !_members.ContainsKey(self));
 }
 
-/// <summary>A change that the cluster around the tracker reports of its members. Closed.</summary>
+/// <summary>A membership change that the surrounding cluster reports. The set of subtypes is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ClusterChange
 {
@@ -54,25 +54,25 @@ public abstract record ClusterChange
     {
     }
 
-    /// <summary>The present members. It comes first, and replaces all that was known.</summary>
+    /// <summary>The current members. This change comes first, and replaces all known members.</summary>
     public sealed record Snapshot(ImmutableArray<ClusterMember> Members) : ClusterChange;
 
-    /// <summary>A member has been let in, or is on its way out.</summary>
+    /// <summary>A member has been admitted, or is leaving.</summary>
     public sealed record Changed(ClusterMember Member) : ClusterChange;
 
-    /// <summary>Somebody in it gets no heartbeats from the member. No verdict, but a reason to look.</summary>
+    /// <summary>Some node of the cluster gets no heartbeats from the member. This proves no failure, but prompts a probe.</summary>
     public sealed record Unreachable(string Address) : ClusterChange;
 
-    /// <summary>The member is out for good: this life is never let in again.</summary>
-    /// <param name="HasLeft">Whether it was asked to, or else was given up.</param>
+    /// <summary>The member is permanently removed. This life is never admitted again.</summary>
+    /// <param name="HasLeft">True if the member was asked to leave; false if the cluster declared it down.</param>
     public sealed record Removed(ClusterMember Member, bool HasLeft) : ClusterChange;
 }
 
-/// <summary>One life of a process in the eyes of the cluster around the tracker.</summary>
-/// <param name="Address">As <c>host:port</c>, and as the tracker there advertises itself.</param>
+/// <summary>One life of a process, as the surrounding cluster sees it.</summary>
+/// <param name="Address">The address as <c>host:port</c>, spelt as the member's tracker advertises it.</param>
 /// <param name="Uid">
-/// The number by which that cluster tells the lives at an address apart. It is the lower half of the process id in the incarnation of the tracker there.
+/// The number by which the cluster distinguishes the lives at an address. It is the lower half of the process id in the incarnation of the member's tracker.
 /// </param>
-/// <param name="IsLeaving">Whether it is on its way out: it serves until it says goodbye or is removed, but nobody need greet it any more.</param>
+/// <param name="IsLeaving">Whether the member is leaving. It serves until it announces its leave or is removed, but no node needs to greet it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ClusterMember(string Address, uint Uid, bool IsLeaving = false);

@@ -3,30 +3,30 @@ namespace PresenceTracker.Protocol.Membership;
 /// <summary>An address at which a node is, was or should be.</summary>
 internal sealed class Contact(string address)
 {
-    /// <summary>As it is dialled.</summary>
+    /// <summary>The address as this node dials it.</summary>
     public string Address { get; } = address;
 
-    /// <summary>As the node there advertises itself; differs if the address is another spelling.</summary>
+    /// <summary>The address that the node there advertises. It may be another spelling of the dialled address.</summary>
     public string KnownAs { get; private set; } = address;
 
     public bool IsSeed { get; set; }
 
-    /// <summary>Whether it has turned out to be this node under another spelling; then it is never greeted again.</summary>
+    /// <summary>Whether the address has turned out to be another spelling of this node's own. If so, this node never greets it again.</summary>
     public bool IsSelf { get; private set; }
 
-    /// <summary>Whether there was a member, up or suspect, when it was last looked at.</summary>
+    /// <summary>Whether the address had a member that was up or suspect at the last check.</summary>
     public bool IsMember { get; set; }
 
-    /// <summary>Whether it has ever answered.</summary>
+    /// <summary>Whether a node at the address has ever answered.</summary>
     public bool HasAnswered { get; private set; }
 
-    /// <summary>Whether it is greeted until it answers.</summary>
+    /// <summary>Whether this node keeps greeting the address until it answers.</summary>
     public bool IsPending { get; private set; }
 
-    /// <summary>Whether it takes its turn among the slowly greeted at once, without a time of frequent greetings.</summary>
+    /// <summary>Whether the node has left gracefully. If so, the address skips the frequent greetings and gets only the slow ones.</summary>
     public bool HasLeft { get; private set; }
 
-    /// <summary>Since when it has been lost, or greeted for the first time.</summary>
+    /// <summary>When the address was lost, or when this node began to wait for its answer.</summary>
     public MonotonicTime PendingSince { get; private set; }
 
     public MonotonicTime? GreetedAt { get; private set; }

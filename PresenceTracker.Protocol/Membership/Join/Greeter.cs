@@ -42,7 +42,7 @@ internal sealed class Greeter(MembershipState state)
         ReviewSeeds(step);
     }
 
-    /// <summary>Whether it was time to greet.</summary>
+    /// <summary>Greets the addresses that are due. Returns false if the timer is outdated.</summary>
     public bool OnGreetingDue(ulong token, MembershipStep step)
     {
         if (token != _greetingToken) return false;
@@ -61,7 +61,7 @@ internal sealed class Greeter(MembershipState state)
         if (token == _firstContactToken) BecomeAnnounceable(step);
     }
 
-    /// <summary>Greets the address now, and then again and again until it answers.</summary>
+    /// <summary>Greets the address now, and repeats the greeting until the address answers.</summary>
     public void Greet(string address, MembershipStep step)
     {
         if (!state.Admission.Admits(address)) return;
@@ -76,7 +76,7 @@ internal sealed class Greeter(MembershipState state)
         SayHello(contact, step);
     }
 
-    /// <summary>As <see cref="Greet"/>, but if that was just done, the next greeting comes in its time.</summary>
+    /// <summary>Like <see cref="Greet"/>, but waits for the next regular greeting if the address was just greeted.</summary>
     public void GreetIfNotJustDone(string address, MembershipStep step)
     {
         if (state.Addresses.TryGet(address, out var contact)
@@ -91,7 +91,7 @@ internal sealed class Greeter(MembershipState state)
         }
     }
 
-    /// <summary>Looks whether the seeds have all answered, after one of them may have.</summary>
+    /// <summary>Checks whether all seeds have answered. Runs whenever a seed may have answered.</summary>
     public void ReviewSeeds(MembershipStep step)
     {
         var unanswered = state.Addresses.UnansweredSeeds;

@@ -8,13 +8,13 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
     // This is below the message limit of 64 KB, with room for the rest of the welcome.
     private const int WelcomeBytesMax = 56 * 1024;
 
-    // The counter, process id, tags and lengths of one node take no more.
+    // An upper bound for the counter, process id, tags and lengths of one node.
     private const int NodeOverheadBytesMax = 32;
 
-    // A node that has met nobody has not shown that it fits, however long it has waited for its seeds.
+    // A node that has never had a member has not shown that its settings match the cluster's, however long it has waited for its seeds.
     private bool IsJoiner => !state.Members.HasEverHadOne && greeter.AwaitsAnswer;
 
-    /// <summary>Whether the joiner's settings agree with ours; if not, it is refused.</summary>
+    /// <summary>Whether the joiner's settings match ours. If not, this node refuses the joiner, unless this node must give way to it.</summary>
     public bool Fits(MembershipMessage.Hello hello, MembershipStep step)
     {
         if (Difference(hello) is not { } difference) return true;
@@ -25,7 +25,7 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
         if (joiner == state.Self.Address || !NodeAddress.IsValid(joiner)) return false;
         if (GivesWayTo(hello.Self.Node))
         {
-            // A stranger without the token names whatever address it likes.
+            // A sender without the token can name any address, so this node does not greet it.
             if (kind != MembershipViolationKind.OtherToken) greeter.GreetIfNotJustDone(joiner, step);
         }
         else
@@ -36,10 +36,10 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
         return false;
     }
 
-    // Deviation: SWIM §3 lets a joiner broadcast to the group or ask a static coordinator. Here a hello is the introduction itself, and
-    // a node becomes a member only by a message of its own: the joiner greets each member that it is told of, so that no late gossip revives anybody. A node
-    // greets back before it answers, and the answer ends the exchange. So each has asked the other since it became a member there, and of any two members of
-    // a third node the later one has been told of the other, even if each joined another side of a cut.
+    // Deviation: SWIM §3 lets a joiner broadcast to the group or ask a static coordinator. Here the hello is the introduction, and a node becomes a member only
+    // through its own message, so late gossip cannot revive a dead node. The joiner greets each member that it is told of. A node greets back before it
+    // answers, and the answer ends the exchange. So each of the two nodes has asked the other since it became a member there. If a third node has two members,
+    // it has told the later one of the earlier one, even if they joined different sides of a partition.
     public void OnHello(MembershipMessage.Hello hello, MembershipStep step)
     {
         var joiner = hello.Self.Node;
@@ -68,7 +68,7 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
         receiver.TellDoubt(joiner.Address, step);
     }
 
-    /// <summary>A hello of this very process: a seed is another spelling of our own address.</summary>
+    /// <summary>Handles a hello from this same process, which means that a seed is another spelling of our own address.</summary>
     public void OnOwnHello(MembershipMessage.Hello hello, MembershipStep step)
     {
         if (state.Addresses.TryGet(hello.Target, out var contact)) contact.TurnedOutToBeSelf();
@@ -111,7 +111,7 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
         state.Members.Admit(welcome.Self, precedence, step);
         if (welcome.KnownCounter >= state.Self.Node.Incarnation.Counter)
         {
-            // Not admitted there yet: greet once more, as the later life that we are.
+            // The other node has not admitted us yet, so raise the counter and greet it again as the later life.
             refuter.RaiseCounterAbove(welcome.KnownCounter, step);
             greeter.Greet(contact.Address, step);
         }
@@ -125,7 +125,9 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
         receiver.TellDoubt(host.Address, step);
     }
 
-    /// <summary>Stops this node if it is a joiner. A node that has met others has shown that it fits, so the other one does not.</summary>
+    /// <summary>
+    /// Stops this node if it is a joiner. A node that has had members has shown that its settings are right, so the refusing node's are wrong.
+    /// </summary>
     public void OnRefused(MembershipMessage.Refused refused, string from, MembershipStep step)
     {
         if (IsJoiner)
@@ -140,8 +142,8 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
         if (state.Addresses.TryGet(from, out var contact)) state.Addresses.ForgetIfNeverSeen(contact);
     }
 
-    // If two nodes wait for each other alone, the one that started first is the cluster: it refuses us, and we do not refuse it. Otherwise a new process with a
-    // wrong setting would stop one that has served for long. It may know of us before we know of it.
+    // If two nodes wait only for each other, the one that started first counts as the cluster. It refuses us, and we do not refuse it. Otherwise a new process
+    // with a wrong setting would stop one that has served for a long time. The older node may know of us before we know of it.
     private bool GivesWayTo(NodeId other) => IsJoiner && other.Incarnation < state.Self.Node.Incarnation;
 
     private (MembershipViolationKind Kind, string Setting, string Expected, string Received)? Difference(MembershipMessage.Hello hello)
@@ -173,12 +175,12 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
 
     private static string Presence(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? "not set" : "set";
 
-    // If so, each has asked the other already. Without this check two nodes that greet at different moments would return each other's greetings for ever.
+    // If so, the two nodes have already asked each other. Without this check, two nodes that greet at different moments would keep greeting each other back.
     private bool HasJustAnswered(Contact contact, Precedence precedence, MembershipStep step) =>
         precedence == Precedence.SameLife && contact.GreetedAt is { } greetedAt && step.Now - greetedAt < state.Options.GreetingInterval;
 
-    // A welcome must fit into a message however many members there are. Each host names those that follow itself, so that a joiner which
-    // greets them all hears of everyone.
+    // A welcome must fit in one message however many members there are. Each node lists the members that follow it in address order, so a joiner that greets
+    // them all learns of every member.
     private ImmutableArray<NodeId> OthersThan(string address)
     {
         var named = ImmutableArray.CreateBuilder<NodeId>(state.Members.Count);
@@ -196,7 +198,7 @@ internal sealed class Handshake(MembershipState state, Greeter greeter, Refuter 
         return named.DrainToImmutable();
     }
 
-    // Null if there are too many, or one that is no node. In a cluster at rest all are members, and thus have been looked at before.
+    // Returns null if the list is too long or has an invalid node. In a stable cluster all listed nodes are members, which have been validated before.
     private List<NodeId>? StrangersAmong(ImmutableArray<NodeId> named)
     {
         if (named.IsDefault || named.Length > state.Options.AddressesMax) return null;

@@ -4,8 +4,8 @@ using System.Text;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Proves in a handshake that a node has the token of the cluster. A proof is for one kind of message, one life of its sender and one address that was dialled, so that
-/// nobody who overhears it can greet as another node or another life of it.
+/// Proves in a handshake that a node has the cluster's token. A proof covers one kind of message, one life of the sender and one dialled address. So an
+/// eavesdropper cannot use it to greet as another node or as another life of the sender.
 /// </summary>
 internal static class HandshakeProof
 {
@@ -28,7 +28,7 @@ internal static class HandshakeProof
     private static bool Fits(SharedToken? token, ImmutableArray<byte> proof, string kind, NodeId sender, string target) =>
         token is null ? proof.IsDefaultOrEmpty : !proof.IsDefaultOrEmpty && token.IsProven(Statement(kind, sender, target), proof.AsSpan());
 
-    // Neither the kind nor an address contains a NUL, so that no two statements read alike.
+    // Neither the kind nor an address contains a NUL, so different statements never have the same bytes.
     private static byte[] Statement(string kind, NodeId sender, string target)
     {
         var text = Encoding.UTF8.GetBytes($"{kind}\0{sender.Address}\0{target}\0");

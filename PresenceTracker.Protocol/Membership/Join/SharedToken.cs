@@ -10,18 +10,18 @@ namespace PresenceTracker.Protocol.Membership;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SharedToken
 {
-    /// <summary>Somebody who overhears a proof could find a shorter secret by trying.</summary>
+    /// <summary>The shortest secret, in bytes. An eavesdropper could find a shorter secret from a proof by brute force.</summary>
     public const int BytesMin = 16;
 
     public const int BytesMax = 255;
 
-    /// <summary>As long as an HMAC with SHA-256.</summary>
+    /// <summary>The length of a proof in bytes, which is that of an HMAC with SHA-256.</summary>
     public const int ProofBytes = HMACSHA256.HashSizeInBytes;
 
     private readonly byte[] _key;
 
     /// <param name="text">The secret; <see cref="BytesMin"/> to <see cref="BytesMax"/> bytes of UTF-8.</param>
-    /// <exception cref="ArgumentException">It is shorter or longer. The message does not show it.</exception>
+    /// <exception cref="ArgumentException">The secret is too short or too long. The message does not show the secret.</exception>
     public SharedToken(string text)
     {
         _key = Encoding.UTF8.GetBytes(text);
@@ -31,10 +31,10 @@ public sealed class SharedToken
         }
     }
 
-    /// <summary>Returns a proof of these bytes that needs the secret: HMAC-SHA-256 (RFC 2104, FIPS 180-4).</summary>
+    /// <summary>Returns a proof of these bytes that only a holder of the secret can compute: HMAC-SHA-256 (RFC 2104, FIPS 180-4).</summary>
     public ImmutableArray<byte> Prove(ReadOnlySpan<byte> statement) => [.. HMACSHA256.HashData(_key, statement)];
 
-    /// <summary>Whether the proof is that of <see cref="Prove"/> for these bytes. The check takes as long whichever byte of the proof is wrong.</summary>
+    /// <summary>Whether the proof equals the result of <see cref="Prove"/> for these bytes. The comparison takes constant time.</summary>
     public bool IsProven(ReadOnlySpan<byte> statement, ReadOnlySpan<byte> proof)
     {
         Span<byte> expected = stackalloc byte[ProofBytes];
