@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>
-/// Something for each of some addresses: found by hash, because every message asks for it, and listed by rising address, because no order may
-/// depend on hashes.
+/// A map from addresses to values. Lookups use a hash table, because every message needs one. Enumeration is in address order, because no order may depend on
+/// hashes.
 /// </summary>
 internal sealed class AddressTable<TValue>
 {
@@ -14,7 +14,7 @@ internal sealed class AddressTable<TValue>
 
     public int Count => _values.Count;
 
-    /// <summary>By rising address.</summary>
+    /// <summary>The values, in address order.</summary>
     public IReadOnlyList<TValue> Values => _values;
 
     public TValue this[string address] => _byAddress.TryGet(address, out var value) ? value : throw new KeyNotFoundException(address);
@@ -23,7 +23,7 @@ internal sealed class AddressTable<TValue>
 
     public bool Contains(string address) => _byAddress.Contains(address);
 
-    /// <summary>The address must be new here.</summary>
+    /// <summary>Adds the value. The address must not be in the table yet.</summary>
     public void Add(string address, TValue value)
     {
         var place = ~_addresses.BinarySearch(address, StringComparer.Ordinal);
@@ -41,7 +41,7 @@ internal sealed class AddressTable<TValue>
         _values.RemoveAt(place);
     }
 
-    /// <summary>All, from the one that follows that address: by rising address, and then from the lowest.</summary>
+    /// <summary>Returns all values in address order. Starts after that address and wraps around.</summary>
     public IEnumerable<TValue> After(string address)
     {
         var place = _addresses.BinarySearch(address, StringComparer.Ordinal);

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>
-/// Finds the place of a key among sorted ones, mostly without reading these, which lie far from each other in memory: what all have in common is left
-/// out, as in a prefix B-tree (Bayer and Unterauer, 1977), and of the rest the first characters stand side by side. Immutable.
+/// Finds the position of a key among sorted keys, mostly without reading those keys, which are scattered in memory. It strips their common prefix, as a prefix
+/// B-tree does (Bayer and Unterauer, 1977), and stores the next few characters of each key side by side. Immutable.
 /// </summary>
 internal sealed class KeyGuide
 {
@@ -12,7 +12,7 @@ internal sealed class KeyGuide
     private readonly string _prefix;
     private readonly ulong[] _marks;
 
-    /// <param name="keys">By rising order, at least one. The guide keeps the array.</param>
+    /// <param name="keys">At least one key, in ascending order. The guide keeps the array.</param>
     public KeyGuide(string[] keys)
     {
         _keys = keys;
@@ -22,7 +22,7 @@ internal sealed class KeyGuide
         _marks = Array.ConvertAll(keys, MarkOf);
     }
 
-    /// <returns>How many of the keys come before this one or are equal to it.</returns>
+    /// <returns>How many of the keys are less than or equal to the given key.</returns>
     public int CountUpTo(string key)
     {
         if (!key.AsSpan().StartsWith(_prefix))
@@ -43,7 +43,7 @@ internal sealed class KeyGuide
         return low;
     }
 
-    /// <summary>The characters after the prefix. Of two keys with different marks the one with the lower mark comes first.</summary>
+    /// <summary>Packs the first characters after the prefix into a number. If two keys have different marks, the key with the lower mark sorts first.</summary>
     private ulong MarkOf(string key)
     {
         ulong mark = 0;

@@ -19,7 +19,7 @@ internal sealed class LookupTable<TKey, TValue>(IEqualityComparer<TKey>? compare
 
     public bool TryGet(TKey key, [MaybeNullWhen(false)] out TValue value) => _items.TryGetValue(key, out value);
 
-    /// <summary>The place of the key's value, which is the default if the key is new. Good until the next change.</summary>
+    /// <summary>Returns a reference to the key's value. Adds a new key with the default value. The reference is valid until the next change.</summary>
     public ref TValue? PlaceOf(TKey key) => ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out _);
 
     public bool Contains(TKey key) => _items.ContainsKey(key);
@@ -31,8 +31,8 @@ internal sealed class LookupTable<TKey, TValue>(IEqualityComparer<TKey>? compare
     public void Clear() => _items.Clear();
 }
 
-/// <summary>Items that contain what they are found by, so that each takes no more than its place. The order of the table cannot leak.</summary>
-/// <param name="comparer">Finds them also by other types, as far as it implements <see cref="IAlternateEqualityComparer{TAlternate, T}"/>.</param>
+/// <summary>A hash set of items that contain their own keys, so that no key is stored separately. The set never exposes its hash order.</summary>
+/// <param name="comparer">Compares items. If it implements <see cref="IAlternateEqualityComparer{TAlternate, T}"/>, it also finds them by other types.</param>
 internal sealed class LookupSet<TItem>(IEqualityComparer<TItem> comparer)
     where TItem : class
 {
@@ -40,7 +40,7 @@ internal sealed class LookupSet<TItem>(IEqualityComparer<TItem> comparer)
 
     public int Count => _items.Count;
 
-    /// <returns>Whether there was no equal one.</returns>
+    /// <returns>True if the set had no equal item.</returns>
     public bool Add(TItem item) => _items.Add(item);
 
     public bool Remove(TItem item) => _items.Remove(item);
@@ -53,6 +53,6 @@ internal sealed class LookupSet<TItem>(IEqualityComparer<TItem> comparer)
         where TAlternate : allows ref struct =>
         _items.GetAlternateLookup<TAlternate>().TryGetValue(name, out item);
 
-    /// <summary>Returns the parts of all items by rising keys, of which no two may be equal. Costs a look at every item.</summary>
+    /// <summary>Returns the parts of all items, sorted by key. No two keys may be equal. Visits every item.</summary>
     public List<TPart> Sorted<TPart, TKey>(Func<TItem, IEnumerable<TPart>> parts, Func<TPart, TKey> key) => [.. _items.SelectMany(parts).OrderBy(key)];
 }

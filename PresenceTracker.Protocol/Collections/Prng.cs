@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>
-/// The only randomness in the core: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014). Seeded and handed in, so that a run can be
-/// replayed from its seed; not for secrets.
+/// The only source of randomness in the core: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014). The caller seeds it and passes it in, so that a run can be
+/// replayed from its seed. Do not use it for secrets.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Prng(ulong seed)
@@ -25,7 +25,7 @@ public sealed class Prng(ulong seed)
         return (int)Math.BigMul(NextUInt64(), (ulong)exclusiveMax, out _);
     }
 
-    /// <summary>Distinct random items, at most that many.</summary>
+    /// <summary>Returns at most that many distinct random items.</summary>
     public T[] Sample<T>(IEnumerable<T> items, int count)
     {
         T[] left = [.. items];

@@ -1,11 +1,11 @@
 namespace PresenceTracker.Protocol.Collections;
 
-/// <summary>The nodes below it, by rising keys.</summary>
+/// <summary>An inner node, which holds its children in key order.</summary>
 internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
 {
     private SortedTreeNode<TValue>[] _children;
 
-    // Null when there are other children than it was made of. Several readers may make it at once, and all make the same.
+    // Reset to null when children are added or removed. Several readers may build the guide at once, and they all build the same one.
     private KeyGuide? _guide;
 
     public SortedTreeBranch(object editor, SortedTreeNode<TValue> left, SortedTreeNode<TValue> right)
@@ -27,11 +27,11 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
     {
         get => _children[index];
 
-        // A node that replaces a child has its keys in the same range, so the guide still leads there.
+        // A node that replaces a child has its keys in the same range, so the guide stays valid.
         set => _children[index] = value;
     }
 
-    /// <summary>The child in whose range the key lies.</summary>
+    /// <summary>Returns the index of the child whose range contains the key.</summary>
     public int IndexOf(string key) => Math.Max(0, (_guide ??= MakeGuide()).CountUpTo(key) - 1);
 
     public void Insert(int index, SortedTreeNode<TValue> child)

@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>
-/// Makes a <see cref="SortedTree{TValue}"/> of another by several changes: each node on their ways is copied once, not at every change. Not thread-safe.
+/// Applies several changes to a <see cref="SortedTree{TValue}"/> to make a new tree. It copies each affected node once, not for every change. Not thread-safe.
 /// </summary>
 internal sealed class SortedTreeEditor<TValue>
 {
@@ -19,8 +19,8 @@ internal sealed class SortedTreeEditor<TValue>
 
     public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value) => SortedTreeNode<TValue>.TryGet(_root, key, out value);
 
-    /// <summary>Goes on with another tree.</summary>
-    /// <param name="mark">Editors of different trees may have the same until they hand these out.</param>
+    /// <summary>Starts editing another tree.</summary>
+    /// <param name="mark">Marks the new nodes. Editors of different trees may share a mark until they hand out their trees.</param>
     public void Begin(SortedTree<TValue> tree, object? mark = null)
     {
         _self = mark;
@@ -30,7 +30,7 @@ internal sealed class SortedTreeEditor<TValue>
 
     public void Set(string key, TValue value) => PlaceOf(key) = value;
 
-    /// <summary>The place of the key's value, which is the default if the key is new. Good until the next change.</summary>
+    /// <summary>Returns a reference to the key's value. Adds a new key with the default value. The reference is valid until the next change.</summary>
     public ref TValue PlaceOf(string key)
     {
         _root = _root is null ? new SortedTreeLeaf<TValue>(Self) : _root.For(Self);
@@ -64,14 +64,14 @@ internal sealed class SortedTreeEditor<TValue>
         }
     }
 
-    /// <summary>Hands out what there is now. Later changes do not touch it.</summary>
+    /// <summary>Returns the current tree. Later changes do not affect it.</summary>
     public SortedTree<TValue> Complete()
     {
         _self = null;
         return new SortedTree<TValue>(_root, Count);
     }
 
-    /// <returns>A new node to the right, with all for which there was no room in this one; null if there was room.</returns>
+    /// <returns>The new right sibling if the node had to split; null if there was room.</returns>
     private SortedTreeNode<TValue>? Put(SortedTreeNode<TValue> node, string key, out SortedTreeLeaf<TValue> leaf, out int index)
     {
         if (node is SortedTreeBranch<TValue> branch)
@@ -100,7 +100,7 @@ internal sealed class SortedTreeEditor<TValue>
         return right;
     }
 
-    /// <summary>Splits a node that is full. What is to be inserted at the index then belongs to the node, and at the index, that are handed back.</summary>
+    /// <summary>Splits the node if it is full, and updates the node and index arguments to where the new item belongs.</summary>
     /// <returns>The new node to the right; null if there was room.</returns>
     private SortedTreeNode<TValue>? MakeRoom(ref SortedTreeNode<TValue> node, ref int index)
     {
@@ -109,7 +109,7 @@ internal sealed class SortedTreeEditor<TValue>
             return null;
         }
 
-        // Keys that come in order fill each node, instead of half of it.
+        // Split at the end for an append, so that keys that arrive in order fill each node completely instead of half.
         var middle = index == node.Count ? index : node.Count / 2;
         var right = node.SplitAt(middle, Self);
         if (index > middle || right.Count == 0)
@@ -144,7 +144,7 @@ internal sealed class SortedTreeEditor<TValue>
         }
     }
 
-    /// <summary>Makes one child of two that stand side by side, if they are small.</summary>
+    /// <summary>Merges two adjacent children if they are small.</summary>
     private void Merge(SortedTreeBranch<TValue> branch, int index)
     {
         if (index + 1 < branch.Count && branch[index].Count + branch[index + 1].Count <= MergedMax)

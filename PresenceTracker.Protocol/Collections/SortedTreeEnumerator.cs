@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Collections;
 
-/// <summary>Walks over a <see cref="SortedTree{TValue}"/> by rising keys.</summary>
+/// <summary>Enumerates a <see cref="SortedTree{TValue}"/> in key order.</summary>
 internal struct SortedTreeEnumerator<TValue>
 {
-    // The branches on the way to the leaf, and in each the child that comes next.
+    // The branches on the path to the current leaf, each with the index of its next child.
     private readonly Stack<(SortedTreeBranch<TValue> Branch, int Next)>? _path;
     private SortedTreeLeaf<TValue>? _leaf;
     private int _index = -1;

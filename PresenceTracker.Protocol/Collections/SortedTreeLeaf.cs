@@ -2,16 +2,17 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace PresenceTracker.Protocol.Collections;
 
-/// <summary>Keys and their values, by rising keys.</summary>
+/// <summary>A leaf, which holds keys and their values in key order.</summary>
 internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
 {
     private (string Key, TValue Value)[] _entries;
     private KeyTags _tags;
 
-    // So many entries are in an array that leaves of earlier trees read too, each as far as its own go. Others may be put behind them; all else needs another array.
+    // How many entries of the array this leaf shares with leaves of earlier trees, which each read only up to their own count. An append may reuse the array.
+    // Any other change to the shared entries must copy it first.
     private int _shared;
 
-    /// <summary>An empty one, with room for a single entry: many topics have no more.</summary>
+    /// <summary>Creates an empty leaf with room for one entry, because many topics have no more.</summary>
     public SortedTreeLeaf(object editor)
         : this(editor, new (string Key, TValue Value)[1], [])
     {
@@ -38,8 +39,8 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
         return index >= 0;
     }
 
-    /// <summary>Mostly reads one key, where <see cref="PlaceFor"/> reads one for each halving.</summary>
-    /// <returns>Where the key is; -1 if it is not.</returns>
+    /// <summary>Usually reads one key, whereas <see cref="PlaceFor"/> reads one for each step of a binary search.</summary>
+    /// <returns>The index of the key; -1 if the leaf does not have it.</returns>
     public int Find(string key)
     {
         var tag = KeyTags.Of(key);
@@ -53,12 +54,12 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
         return -1;
     }
 
-    /// <summary>Where a key belongs that is not here.</summary>
+    /// <summary>Returns the index at which to insert a key that is not in the leaf.</summary>
     public int PlaceFor(string key)
     {
         var (low, high) = (0, Count - 1);
 
-        // Keys often come in order, and each that is read may be in no cache.
+        // Check the last key first, because keys often arrive in order and each key that is read may be a cache miss.
         if (high > 0 && string.CompareOrdinal(_entries[high].Key, key) < 0) return Count;
 
         while (low <= high)
@@ -70,14 +71,14 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
         return low;
     }
 
-    /// <summary>Returns the value to be changed.</summary>
+    /// <summary>Returns a reference through which the caller may change the value.</summary>
     public ref TValue ValueAt(int index)
     {
         if (index < _shared) Own();
         return ref _entries[index].Value;
     }
 
-    /// <summary>The value is the default.</summary>
+    /// <summary>Inserts the key with the default value.</summary>
     public void Insert(int index, string key)
     {
         if (!TryAppend(index, key))
@@ -120,7 +121,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
     protected override SortedTreeNode<TValue> Copy(object editor) =>
         new SortedTreeLeaf<TValue>(editor, _entries, Tags) { _shared = Count };
 
-    /// <summary>Takes the next place of a shared array, unless another tree that was made of the same one has it.</summary>
+    /// <summary>Claims the next slot of a shared array, unless another tree that derives from the same tree has already claimed it.</summary>
     private bool TryAppend(int index, string key) =>
         _shared > 0 && index == Count && index < _entries.Length && Interlocked.CompareExchange(ref _entries[index].Key!, key, null) is null;
 

@@ -13,7 +13,7 @@ internal abstract class SortedTreeNode<TValue>(object editor)
 
     private readonly object _editor = editor;
 
-    /// <summary>Entries, or nodes below.</summary>
+    /// <summary>The number of entries in a leaf, or of children in a branch.</summary>
     public int Count { get; protected set; }
 
     public bool IsSmall => Count < CountMax / 4;
@@ -32,20 +32,20 @@ internal abstract class SortedTreeNode<TValue>(object editor)
         return root is SortedTreeLeaf<TValue> leaf && leaf.TryGetEntry(key, out value);
     }
 
-    /// <returns>This node if that editor made it, or a copy that it may change.</returns>
+    /// <returns>This node if the given editor made it; otherwise a copy that the editor may change.</returns>
     public SortedTreeNode<TValue> For(object editor) => ReferenceEquals(_editor, editor) ? this : Copy(editor);
 
     public abstract void RemoveAt(int index);
 
-    /// <summary>Moves what stands from an index on into a new node to the right of this one.</summary>
+    /// <summary>Moves the items from the index onwards into a new right sibling.</summary>
     public abstract SortedTreeNode<TValue> SplitAt(int index, object editor);
 
-    /// <summary>Takes in all of the node to the right of this one, which is of the same kind.</summary>
+    /// <summary>Appends all items of the right sibling, which must be of the same kind.</summary>
     public abstract void Append(SortedTreeNode<TValue> right);
 
     protected abstract SortedTreeNode<TValue> Copy(object editor);
 
-    /// <summary>A copy of a part, with room for more.</summary>
+    /// <summary>Returns a copy of a range of the array, with room for more items.</summary>
     protected static T[] Part<T>(T[] items, int index, int count)
     {
         var part = new T[CapacityFor(count)];

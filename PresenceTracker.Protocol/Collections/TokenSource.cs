@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Time;
 
-/// <summary>Numbers timers and requests, so that a late one is told from the one that is awaited.</summary>
-/// <param name="last">The tokens begin behind this one.</param>
+/// <summary>Numbers timers and requests, so that the core can distinguish a late one from the pending one.</summary>
+/// <param name="last">The first token is this number plus one.</param>
 internal sealed class TokenSource(ulong last = 0)
 {
     private ulong _last = last;
