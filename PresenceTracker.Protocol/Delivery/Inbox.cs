@@ -91,7 +91,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     /// <summary>The peer is gone. Keeps only the stream position, to detect duplicates, and the groups, which the peer does not resend.</summary>
     public void Rest()
     {
-        _isSkipping = _partBytes > 0;
+        _isSkipping |= _partBytes > 0;
         Forget();
     }
 

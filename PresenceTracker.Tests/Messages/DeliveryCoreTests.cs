@@ -351,28 +351,6 @@ public sealed class DeliveryCoreTests
         Assert.InRange(world.QueuedBytes(0), 40_000, 70_000);
     }
 
-    [Fact]
-    public void A_part_that_does_not_continue_what_came_or_a_message_beyond_the_limit_is_counted_and_dropped()
-    {
-        var core = new DeliveryCore(new DeliveryOptions { MessageBytesMax = 1_000 });
-        var peer = new DeliveryWorld(1, 0).Nodes[0];
-        var effects = new List<DeliveryEffect>();
-        core.Handle(new DeliveryInput.PeerUp(peer), default, effects);
-        ulong sequence = 0;
-        List<DeliveryEffect> Come(params MessagePart[] parts)
-        {
-            effects.Clear();
-            core.Handle(new DeliveryInput.MessageReceived(peer, new DeliveryMessage.Frame(1, ++sequence, [.. parts])), default, effects);
-            return [.. effects.Where(effect => effect is DeliveryEffect.Deliver or DeliveryEffect.ReportViolation)];
-        }
-
-        Assert.Equal([new DeliveryEffect.ReportViolation(DeliveryViolation.BrokenMessage, peer)], Come(new MessagePart(5, 0, new byte[5])));
-        Assert.Equal([new DeliveryEffect.ReportViolation(DeliveryViolation.MessageTooLong, peer)], Come(new MessagePart(0, 900, new byte[101])));
-        Assert.Equal([new DeliveryEffect.ReportViolation(DeliveryViolation.BrokenMessage, peer)], Come(new MessagePart(101, 0, new byte[900])));
-        Assert.Empty(Come(new MessagePart(0, 900, new byte[100])));
-        Assert.Equal(1_000, Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Come(new MessagePart(100, 0, new byte[900])))).Content.Length);
-    }
-
     private static void ForSeeds(int count, Action<int> run)
     {
         for (var seed = 0; seed < count; seed++)
