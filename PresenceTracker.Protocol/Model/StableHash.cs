@@ -8,15 +8,14 @@ namespace PresenceTracker.Protocol.Identity;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StableHash
 {
-    private const int StackBytesMax = 512;
+    private const int StackBytesMax = 1_536;
 
     /// <summary>XxHash3 of the UTF-8 bytes.</summary>
     public static ulong Of(string text)
     {
-        var length = Encoding.UTF8.GetByteCount(text);
-        var bytes = length <= StackBytesMax ? stackalloc byte[length] : new byte[length];
-        Encoding.UTF8.GetBytes(text, bytes);
-        return XxHash3.HashToUInt64(bytes);
+        // Every read hashes its topic, so short text is not counted first. A character takes at most three bytes.
+        var bytes = text.Length <= StackBytesMax / 3 ? stackalloc byte[text.Length * 3] : new byte[Encoding.UTF8.GetByteCount(text)];
+        return XxHash3.HashToUInt64(bytes[..Encoding.UTF8.GetBytes(text, bytes)]);
     }
 
     /// <summary>XxHash3 of the numbers in little-endian order.</summary>

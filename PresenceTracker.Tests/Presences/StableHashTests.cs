@@ -1,0 +1,23 @@
+using System.IO.Hashing;
+
+namespace PresenceTracker.Tests.Presences;
+
+/// <summary>Nodes of different releases must put a topic into the same shard.</summary>
+public sealed class StableHashTests
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(512)]
+    [InlineData(513)]
+    [InlineData(5_000)]
+    public void The_hash_of_any_text_is_that_of_its_bytes_in_utf8(int repeats)
+    {
+        foreach (var piece in (string[])["a", "é", "部", "😀", "\ud800"])
+        {
+            var text = string.Concat(Enumerable.Repeat(piece, repeats));
+
+            Assert.Equal(XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(text)), StableHash.Of(text));
+        }
+    }
+}
