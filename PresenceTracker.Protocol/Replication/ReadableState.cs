@@ -11,6 +11,9 @@ internal sealed class ReadableState(ulong version)
     // Few turns change more topics than this, or have more events in one topic. Memory beyond this limit is not kept for reuse.
     private const int KeptMax = 1_000;
 
+    // Only the first topic of a turn keeps a long list of events, because a busy topic often has a turn to itself. The others keep this many.
+    private const int EventsKeptMax = 16;
+
     // A TopicView, or a TopicTurn while this turn changes the topic. One table, because each look-up hashes the name again.
     private readonly LookupTable<string, object> _topics = new();
 
@@ -91,7 +94,7 @@ internal sealed class ReadableState(ulong version)
         ref var known = ref _topics.PlaceOf(topic);
         if (known is TopicTurn begun) return begun;
 
-        if (_turnCount == _turns.Count) _turns.Add(new TopicTurn());
+        if (_turnCount == _turns.Count) _turns.Add(new TopicTurn(_turnCount == 0 ? KeptMax : EventsKeptMax));
         var turn = _turns[_turnCount++];
         turn.Begin((TopicView?)known ?? TopicView.Empty(topic, Version), _mark);
         known = turn;
@@ -99,7 +102,7 @@ internal sealed class ReadableState(ulong version)
     }
 
     /// <summary>The changes of one turn in one topic. Later turns reuse the object.</summary>
-    private sealed class TopicTurn
+    private sealed class TopicTurn(int eventsKeptMax)
     {
         private static readonly TopicView Nothing = TopicView.Empty("");
 
@@ -124,7 +127,7 @@ internal sealed class ReadableState(ulong version)
             Begin(Nothing, mark: null);
             Exchanged = null;
             Events.Clear();
-            if (Events.Capacity > KeptMax) Events.Capacity = 0;
+            if (Events.Capacity > eventsKeptMax) Events.Capacity = 0;
             return diff;
         }
     }
