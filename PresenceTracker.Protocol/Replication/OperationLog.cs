@@ -1,4 +1,4 @@
-using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Protocol.Replication;
 
@@ -8,15 +8,26 @@ namespace PresenceTracker.Protocol.Replication;
 /// </summary>
 internal sealed class OperationLog(LogBudget budget)
 {
-    /// <summary>The bytes that one removal takes in memory.</summary>
-    public static readonly int BytesPerRemoval = Unsafe.SizeOf<Removal>();
+    /// <summary>
+    /// What the budget counts for one removal without text. It is a fixed number, so that a configured size reaches equally far back in every release. An
+    /// <see cref="Entry"/> takes 17 bytes of them.
+    /// </summary>
+    public const int BytesPerRemoval = 24;
+
+    // The header of a string and its place in _withText.
+    private const int TextOverheadBytes = 64;
 
     // A single array would be copied each time it grows, and would become so large that only a full garbage collection frees it.
     private const int PageMax = 256;
 
+    private static readonly Comparer<Removal> BySequence = Comparer<Removal>.Create((one, other) => one.Sequence.CompareTo(other.Sequence));
+
     // In sequence order. No page is empty, and all pages but the last are full.
-    private readonly List<Removal[]> _pages = [];
+    private readonly List<Entry[]> _pages = [];
     private int _lastCount;
+
+    // The few removals that have a text stand here too, in sequence order. So the pages hold no references, and the garbage collector never reads them.
+    private readonly List<Removal> _withText = [];
 
     /// <summary>The log holds every removal with a sequence above this one.</summary>
     public ulong Start { get; private set; }
@@ -40,19 +51,29 @@ internal sealed class OperationLog(LogBudget budget)
             Replace(_pages.Count - 1, 0, Math.Min(PageMax, _lastCount + Math.Max(1, Count / 4)));
         }
 
-        _pages[^1][_lastCount++] = removal;
+        _pages[^1][_lastCount++] = new Entry(removal.Sequence, removal.Removed, (byte)removal.Cause);
         Count++;
+        if (removal.Text is not null)
+        {
+            _withText.Add(removal);
+            budget.Bytes += TextBytes(removal);
+        }
     }
 
     /// <summary>Clears the log and restarts it at a context that was not reached by a delta.</summary>
     public void RestartAt(ulong context)
     {
         DropOldest(Count);
+        DropOldTexts();
         Start = context;
     }
 
     /// <summary>Forgets the older half, so that trimming costs O(1) per operation.</summary>
-    public void DropOlderHalf() => DropOldest((Count + 1) / 2);
+    public void DropOlderHalf()
+    {
+        DropOldest((Count + 1) / 2);
+        DropOldTexts();
+    }
 
     /// <summary>
     /// The first <paramref name="countMax"/> removals with a sequence in (from, to]; <paramref name="from"/> must not lie below
@@ -84,10 +105,19 @@ internal sealed class OperationLog(LogBudget budget)
                 break;
             }
 
-            between.AddRange(removals[first..end]);
+            foreach (var entry in removals[first..end])
+            {
+                between.Add(RemovalOf(entry));
+            }
         }
 
         return between.DrainToImmutable();
+    }
+
+    private Removal RemovalOf(Entry entry)
+    {
+        var removal = new Removal(entry.Sequence, entry.Removed, (RemovalCause)entry.Cause);
+        return _withText.Count > 0 && _withText.BinarySearch(removal, BySequence) is >= 0 and var index ? _withText[index] : removal;
     }
 
     private int CountOf(int page) => page == _pages.Count - 1 ? _lastCount : _pages[page].Length;
@@ -126,10 +156,22 @@ internal sealed class OperationLog(LogBudget budget)
         }
     }
 
+    private void DropOldTexts()
+    {
+        var count = 0;
+        for (; count < _withText.Count && _withText[count].Sequence <= Start; count++)
+        {
+            budget.Bytes -= TextBytes(_withText[count]);
+        }
+
+        _withText.RemoveRange(0, count);
+        _withText.TrimExcess();
+    }
+
     /// <summary>Replaces a page with a new array of this capacity, which keeps the page's removals from an index on.</summary>
     private void Replace(int page, int from, int capacity)
     {
-        var removals = new Removal[capacity];
+        var removals = new Entry[capacity];
         var count = CountOf(page) - from;
         Array.Copy(_pages[page], from, removals, 0, count);
         if (page == _pages.Count - 1)
@@ -144,10 +186,12 @@ internal sealed class OperationLog(LogBudget budget)
     private void Resized(int by)
     {
         Capacity += by;
-        budget.RemovalCapacity += by;
+        budget.Bytes += (long)by * BytesPerRemoval;
     }
 
-    private static int FirstAfter(ReadOnlySpan<Removal> removals, ulong sequence)
+    private static int TextBytes(Removal removal) => TextOverheadBytes + (sizeof(char) * removal.Text!.Length);
+
+    private static int FirstAfter(ReadOnlySpan<Entry> removals, ulong sequence)
     {
         var (low, high) = (0, removals.Length);
         while (low < high)
@@ -158,12 +202,13 @@ internal sealed class OperationLog(LogBudget budget)
 
         return low;
     }
+
+    [StructLayout(LayoutKind.Sequential, Pack = 1)]
+    private readonly record struct Entry(ulong Sequence, ulong Removed, byte Cause);
 }
 
-/// <summary>Counts the memory that the logs of one shard hold together.</summary>
+/// <summary>Counts what the logs of one shard hold together. They take no more memory than that.</summary>
 internal sealed class LogBudget
 {
-    public long RemovalCapacity { get; set; }
-
-    public long Bytes => RemovalCapacity * OperationLog.BytesPerRemoval;
+    public long Bytes { get; set; }
 }

@@ -52,7 +52,7 @@ public sealed record PresenceSetOptions
 
     /// <summary>
     /// The most bytes that the operation logs of all replicas take together. Beyond it the longest log forgets its older half, and peers that are further behind than that
-    /// catch up by chunks. Default 1 MB: some 30,000 operations, minutes of a busy shard.
+    /// catch up by chunks. Default 1 MiB: 43,000 operations without reason texts, minutes of a busy shard.
     /// </summary>
     public int OperationLogBytesMax { get; init; } = 1024 * 1024;
 

@@ -71,6 +71,49 @@ public sealed class OperationLogTests
         Assert.Single(_log.Between(Many, Many + 1, 2));
     }
 
+    [Fact]
+    public void A_log_of_the_default_size_holds_as_many_removals_as_the_manual_says()
+    {
+        for (var i = 1; i <= 43_000; i++)
+        {
+            Append(i);
+        }
+
+        Assert.InRange(_budget.Bytes, 0, new PresenceSetOptions().OperationLogBytesMax);
+    }
+
+    [Fact]
+    public void The_budget_counts_reason_texts_until_the_log_forgets_them()
+    {
+        for (var i = 1UL; i <= 100; i++)
+        {
+            _log.Append(new Removal(i, 0, RemovalCause.Removed) { Text = new string('x', 250) });
+        }
+
+        Assert.InRange(_budget.Bytes, 100 * 500, 100 * 700);
+        _log.DropOlderHalf();
+        Assert.InRange(_budget.Bytes, 50 * 500, 50 * 700);
+        _log.RestartAt(100);
+        Assert.Equal(0, _budget.Bytes);
+    }
+
+    [Fact]
+    public void A_removal_keeps_its_dot_its_cause_and_its_text()
+    {
+        var causes = Enum.GetValues<RemovalCause>();
+        var removals = Enumerable.Range(0, Many).Select(i =>
+        {
+            var cause = causes[i % causes.Length];
+            return new Removal(ulong.MaxValue - Many + (ulong)i, ulong.MaxValue / (ulong)(i + 2), cause) { Text = cause == RemovalCause.Removed ? $"kick {i}" : null };
+        }).ToList();
+        removals.ForEach(_log.Append);
+
+        for (; _log.Count > 0; _log.DropOlderHalf())
+        {
+            Assert.Equal(removals.TakeLast(_log.Count), _log.Between(_log.Start, ulong.MaxValue, Many));
+        }
+    }
+
     private void AppendMany()
     {
         for (var i = 1; i <= Many; i++)
