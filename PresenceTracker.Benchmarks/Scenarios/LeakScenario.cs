@@ -12,7 +12,7 @@ internal sealed class LeakScenario : Scenario
     public override string Title => $"The heap after {Changes:n0} changes";
 
     public override string Method =>
-        $"Two nodes in a process hold {Live:n0} presences; {Changes / 2:n0} others are tracked and untracked. The heap after a full collection, against that before; as many changes went before that, so that every log has its size.";
+        $"Two nodes in a process hold {Live:n0} presences; {Changes / 2:n0} others are tracked and untracked. The figure is the mean heap after a full collection, which is read every {2 * Live:n0} changes, because each log swings between half and all of its size. It stands against the mean over as many changes before. As many again went before those, to fill the logs.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
@@ -21,23 +21,25 @@ internal sealed class LeakScenario : Scenario
         await one.TrackManyAsync(Presences.Make(Live, topics: 100));
         progress("filling the logs");
         var comeAndGo = Presences.Make(Live, topics: 100, first: Live);
-        await ChangeAsync(Changes);
-        var before = Heap.Bytes();
+        await ChangeAsync();
         progress("changes");
-        await ChangeAsync(Changes);
-        var after = Heap.Bytes();
+        var before = await ChangeAsync();
+        var after = await ChangeAsync();
         GC.KeepAlive(comeAndGo);
-        return [new ScenarioLine("heap after all", " MB", after / 1e6, [new PeerValue("before", before / 1e6)], [Bar.AtMost("of the heap before", after / (double)before, 1.01)])];
+        return [new ScenarioLine("mean heap", " MB", after / 1e6, [new PeerValue("before", before / 1e6)], [Bar.AtMost("of the heap before", after / before, 1.01)])];
 
-        async Task ChangeAsync(int changes)
+        async Task<double> ChangeAsync()
         {
-            for (var made = 0; made < changes; made += 2 * Live)
+            List<long> heaps = [];
+            for (var made = 0; made < Changes; made += 2 * Live)
             {
                 await Scenarios.Callers.RunAsync(Callers, comeAndGo, one.TrackAsync);
                 await Scenarios.Callers.RunAsync(Callers, comeAndGo, one.UntrackAsync);
+                await two.HoldsAsync(Live);
+                heaps.Add(Heap.Bytes());
             }
 
-            await two.HoldsAsync(Live);
+            return heaps.Average();
         }
     }
 }
