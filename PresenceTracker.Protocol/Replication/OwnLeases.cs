@@ -76,8 +76,11 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     /// Handles a node that is back or has a new incarnation. Repeats the ends of the leases that it still held when it was last heard, so that they normally
     /// end there before any reader sees them. Requests that were on their way to the node were dropped when it went away.
     /// </summary>
-    public void HolderReturned(NodeId holder, MonotonicTime now, List<ReplicationEffect> effects) =>
-        Repeat(holder, set.HeldAt(holder.Address, _ended.Ids(now)), now, effects);
+    public void HolderReturned(NodeId holder, MonotonicTime now, List<ReplicationEffect> effects)
+    {
+        // Without this check, the shard would wait some 10 ms for the runtime to compile the query when the first peer arrives.
+        if (!_ended.IsEmpty) Repeat(holder, set.HeldAt(holder.Address, _ended.Ids(now)), now, effects);
+    }
 
     /// <summary>If this turn listed a lease that was ended here, asks its holder to end it, unless it has been renewed or tracked again since.</summary>
     public void TurnCompleted(Turn turn, MonotonicTime now, List<ReplicationEffect> effects)
