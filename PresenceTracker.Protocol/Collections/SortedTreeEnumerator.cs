@@ -1,6 +1,9 @@
+using System.Runtime.CompilerServices;
+
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>Enumerates a <see cref="SortedTree{TValue}"/> in key order.</summary>
+/// <remarks>The methods that are not inlined are static, so the compiler can keep the fields in registers while a caller loops.</remarks>
 internal struct SortedTreeEnumerator<TValue>
 {
     // The branches on the path to the current leaf, each with the index of its next child.
@@ -13,7 +16,7 @@ internal struct SortedTreeEnumerator<TValue>
         if (root is SortedTreeBranch<TValue>)
         {
             _path = new();
-            _leaf = FirstLeafOf(root);
+            _leaf = FirstLeafOf(root, _path);
         }
         else
         {
@@ -25,38 +28,36 @@ internal struct SortedTreeEnumerator<TValue>
 
     public readonly TValue Value => _leaf![_index].Value;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool MoveNext()
     {
-        if (_leaf is not null && ++_index < _leaf.Count)
-        {
-            return true;
-        }
+        if (_leaf is null) return false;
+        if (++_index < _leaf.Count) return true;
 
-        return _leaf is not null && MoveToNextLeaf();
+        _index = 0;
+        _leaf = _path is null ? null : NextLeaf(_path);
+        return _leaf is not null;
     }
 
-    private bool MoveToNextLeaf()
+    private static SortedTreeLeaf<TValue>? NextLeaf(Stack<(SortedTreeBranch<TValue> Branch, int Next)> path)
     {
-        _leaf = null;
-        while (_path is not null && _path.TryPop(out var step))
+        while (path.TryPop(out var step))
         {
             if (step.Next < step.Branch.Count)
             {
-                _path.Push((step.Branch, step.Next + 1));
-                _leaf = FirstLeafOf(step.Branch[step.Next]);
-                _index = 0;
-                return true;
+                path.Push((step.Branch, step.Next + 1));
+                return FirstLeafOf(step.Branch[step.Next], path);
             }
         }
 
-        return false;
+        return null;
     }
 
-    private readonly SortedTreeLeaf<TValue> FirstLeafOf(SortedTreeNode<TValue> node)
+    private static SortedTreeLeaf<TValue> FirstLeafOf(SortedTreeNode<TValue> node, Stack<(SortedTreeBranch<TValue> Branch, int Next)> path)
     {
         while (node is SortedTreeBranch<TValue> branch)
         {
-            _path!.Push((branch, 1));
+            path.Push((branch, 1));
             node = branch[0];
         }
 

@@ -28,6 +28,9 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
         var many => ((ImmutableSortedSet<Presence>)many).Count,
     };
 
+    /// <summary>The presence if there is exactly one; null otherwise.</summary>
+    internal Presence? Only => _presences as Presence;
+
     public Presence this[int index] => _presences switch
     {
         Presence one when index == 0 => one,

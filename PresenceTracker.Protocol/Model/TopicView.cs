@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Runtime.CompilerServices;
 
 namespace PresenceTracker.Protocol.Presences;
 
@@ -99,29 +100,29 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     public struct Enumerator : IEnumerator<Presence>
     {
         private SortedTreeEnumerator<KeyPresences> _keys;
-        private KeyPresences _presences;
-        private int _index;
+        private Presence? _current;
+
+        // How many presences of the current key are still to come.
+        private int _left;
 
         internal Enumerator(SortedTreeEnumerator<KeyPresences> keys) => _keys = keys;
 
-        public readonly Presence Current => _presences[_index];
+        public readonly Presence Current => _current!;
 
         readonly object IEnumerator.Current => Current;
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public bool MoveNext()
         {
-            if (++_index < _presences.Count)
+            if (_left == 0)
             {
-                return true;
+                if (!_keys.MoveNext()) return false;
+                if ((_current = _keys.Value.Only) is not null) return true;
+
+                _left = _keys.Value.Count;
             }
 
-            if (!_keys.MoveNext())
-            {
-                return false;
-            }
-
-            _presences = _keys.Value;
-            _index = 0;
+            _current = _keys.Value[^_left--];
             return true;
         }
 
