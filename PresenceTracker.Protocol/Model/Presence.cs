@@ -15,15 +15,16 @@ public sealed class Presence
     private readonly int _leaveGraceMilliseconds;
     private readonly uint _sinceUnixSeconds;
     private readonly ushort _ownerBytes;
-    private readonly byte _refBytes;
-    private readonly byte _termBytes;
+
+    // The length of the ref, or its complement if there is a term. A separate flag would cost every presence 8 bytes too.
+    private readonly short _refBytesAndTermFlag;
 
     public Presence(
         ReplicaId replica, ulong dot, PresenceId id, string @ref, Meta meta, TimeSpan leaveGrace, int term = 0)
         : this(replica, dot, id.Topic, id.Key, Encoding.UTF8.GetByteCount(@ref), Encoding.UTF8.GetByteCount(id.Owner), meta, leaveGrace, term)
     {
         Encoding.UTF8.GetBytes(@ref, _text);
-        Encoding.UTF8.GetBytes(id.Owner, _text.AsSpan(_refBytes));
+        Encoding.UTF8.GetBytes(id.Owner, _text.AsSpan(RefBytes));
     }
 
     /// <summary>Like the other constructor, but takes the ref and the owner in UTF-8.</summary>
@@ -32,7 +33,7 @@ public sealed class Presence
         : this(replica, dot, topic, key, @ref.Length, owner.Length, meta, leaveGrace, term)
     {
         @ref.CopyTo(_text);
-        owner.CopyTo(_text.AsSpan(_refBytes));
+        owner.CopyTo(_text.AsSpan(RefBytes));
     }
 
     private Presence(
@@ -44,9 +45,8 @@ public sealed class Presence
         Key = key;
         KeyHash = StringComparer.Ordinal.GetHashCode(key);
         _leaveGraceMilliseconds = checked((int)leaveGrace.TotalMilliseconds);
-        _refBytes = checked((byte)refBytes);
+        _refBytesAndTermFlag = checked((short)(term == 0 ? refBytes : ~refBytes));
         _ownerBytes = checked((ushort)ownerBytes);
-        _termBytes = (byte)(term == 0 ? 0 : sizeof(int));
         _text = new byte[MetaStart + meta.Utf8.Length];
         if (term != 0) BinaryPrimitives.WriteInt32LittleEndian(_text.AsSpan(TermStart), term);
         meta.Utf8.Span.CopyTo(_text.AsSpan(MetaStart));
@@ -76,7 +76,7 @@ public sealed class Presence
 
     /// <summary><see cref="Owner"/> as it is stored, in UTF-8.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(_refBytes, _ownerBytes);
+    public ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(RefBytes, _ownerBytes);
 
     /// <summary>
     /// A short, printable and unique id, which Phoenix clients see as <c>phx_ref</c>. Each track and update makes a new ref, and a restart of a shard keeps it.
@@ -86,7 +86,7 @@ public sealed class Presence
 
     /// <summary><see cref="Ref"/> as it is stored, in UTF-8.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, _refBytes);
+    public ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, RefBytes);
 
     /// <summary>The meta. Each call allocates a new object, but does not copy the text.</summary>
     public Meta Meta => Meta.Of(_text.AsMemory(MetaStart));
@@ -100,7 +100,7 @@ public sealed class Presence
     /// The term of a lease, as in Raft: it starts at 1 and rises with each takeover. 0 for other owners, which never move to another node.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int Term => _termBytes == 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(_text.AsSpan(TermStart));
+    public int Term => TermBytes == 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(_text.AsSpan(TermStart));
 
     /// <summary>
     /// When the presence was tracked, in Unix seconds by its node's clock. An update does not change it. 0 if that node runs a release that does not send it.
@@ -118,11 +118,15 @@ public sealed class Presence
 
     /// <summary>An upper bound of the bytes that this presence takes in a message.</summary>
     internal int EncodedBytesMax =>
-        EncodedOverheadBytes + Encoding.UTF8.GetByteCount(Topic) + Encoding.UTF8.GetByteCount(Key) + _text.Length - _termBytes;
+        EncodedOverheadBytes + Encoding.UTF8.GetByteCount(Topic) + Encoding.UTF8.GetByteCount(Key) + _text.Length - TermBytes;
 
-    private int TermStart => _refBytes + _ownerBytes;
+    private int RefBytes => _refBytesAndTermFlag < 0 ? ~_refBytesAndTermFlag : _refBytesAndTermFlag;
 
-    private int MetaStart => TermStart + _termBytes;
+    private int TermBytes => _refBytesAndTermFlag < 0 ? sizeof(int) : 0;
+
+    private int TermStart => RefBytes + _ownerBytes;
+
+    private int MetaStart => TermStart + TermBytes;
 
     /// <summary>Whether the text equals the presence's <see cref="Owner"/>.</summary>
     public bool IsOwnedBy(string owner) =>

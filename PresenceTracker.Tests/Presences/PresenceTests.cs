@@ -27,6 +27,20 @@ public sealed class PresenceTests
         Assert.True(ofStrings.ReadsLike(ofBytes));
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(0, 3)]
+    [InlineData(256, 0)]
+    [InlineData(256, 3)]
+    public void A_presence_takes_an_empty_or_a_long_ref_with_or_without_a_term(int length, int term)
+    {
+        var (id, @ref) = (new PresenceId("room:1", "alice", "lease:http"), new string('r', length));
+
+        var presence = new Presence(Replica, 7, id, @ref, Online, TimeSpan.Zero, term);
+
+        Assert.Equal((id, @ref, term, Online.ToString()), (presence.Id, presence.Ref, presence.Term, presence.Meta.ToString()));
+    }
+
     [Fact]
     public void Only_of_a_leave_it_is_written_why()
     {
