@@ -70,7 +70,7 @@ public sealed class ChatServerTests
             await EnterAsync(alice, "games");
             await alice.InvokeAsync(way, "games").InTime();
             var refused = await Assert.ThrowsAsync<HubException>(() => alice.InvokeAsync("Say", "hello").InTime());
-            Assert.Contains("enter a room first", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("Enter a room first.", refused.Message, StringComparison.Ordinal);
         }
 
         Task EnterAsync(HubConnection who, string room) => who.InvokeAsync("Enter", room, who == alice ? "alice" : "bob", "phone").InTime();

@@ -51,7 +51,7 @@ public sealed class ReplayTests
         var player = new Player(new ReplayOptions([a.Url], Speed: null, Days: 1), output) { WaitTimeout = TimeSpan.FromMilliseconds(100) };
 
         Assert.False(await player.RunAsync().WaitAsync(WaitTimeout));
-        Assert.Contains("room00: lists, though they are not there, 1 users: stranger", output.ToString(), StringComparison.Ordinal);
+        Assert.Contains("room00: wrongly lists 1 users: stranger", output.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -61,9 +61,9 @@ public sealed class ReplayTests
         var nobody = Json("{}");
         var state = RoomState.Of(alice);
 
-        Assert.Equal("told twice that alice joined (1)", state.Apply(Diff(alice, nobody)));
+        Assert.Equal("reported a duplicate join of alice (1)", state.Apply(Diff(alice, nobody)));
         Assert.Null(state.Apply(Diff(nobody, alice)));
-        Assert.Equal("told that alice left, who was not there (1)", state.Apply(Diff(nobody, alice)));
+        Assert.Equal("reported a leave of alice, who was not present (1)", state.Apply(Diff(nobody, alice)));
         Assert.True(state.IsEqualTo(RoomState.Of(nobody)));
     }
 
@@ -74,7 +74,7 @@ public sealed class ReplayTests
 
         var fault = await Assert.ThrowsAsync<ReplayException>(() => new Player(options, TextWriter.Null).RunAsync());
 
-        Assert.Contains("does not answer", fault.Message, StringComparison.Ordinal);
+        Assert.Contains("is not responding", fault.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -8,12 +8,12 @@ using PresenceTracker.Protocol.Replication;
 
 namespace ActorTests;
 
-/// <summary>What is tested here: an actor that is in a room itself, and greets whoever comes.</summary>
+/// <summary>The actor under test. It joins a room and greets each user who joins.</summary>
 public sealed class GreeterActor : ReceiveActor
 {
     public GreeterActor(string room, IRequiredActor<Tracker> presence, IActorRef door)
     {
-        // It is seen in the room only when it hears who comes, so that nobody who has seen it is missed.
+        // Subscribe before joining, so that the actor misses no user who has seen it in the room.
         Receive<TopicView>(_ => presence.ActorRef.Tell(new TrackerMessage.Track(room, "greeter"), Self));
         Receive<TopicDiff>(diff =>
         {
@@ -22,7 +22,7 @@ public sealed class GreeterActor : ReceiveActor
         });
         Receive<TrackResult>(_ => { });
         Receive<Status.Failure>(failure =>
-            Context.GetLogger().Error(failure.Cause, "The greeter is not in {0}, or does not hear who comes", room)
+            Context.GetLogger().Error(failure.Cause, "The greeter failed to join or subscribe to {0}", room)
         );
         presence.ActorRef.Tell(new TrackerMessage.Subscribe(room), Self);
     }

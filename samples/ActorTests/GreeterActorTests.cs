@@ -8,19 +8,19 @@ using Xunit;
 
 namespace ActorTests;
 
-/// <summary>With Akka.Hosting's TestKit each test has an actor system of its own, and a tracker in it that is ready at once.</summary>
+/// <summary>Akka.Hosting's TestKit gives each test its own actor system, with a tracker that is ready immediately.</summary>
 public sealed class GreeterActorTests : Akka.Hosting.TestKit.TestKit
 {
     private const string Room = "lobby";
 
     protected override void ConfigureServices(HostBuilderContext context, IServiceCollection services) => services.AddPresenceTracker();
 
-    // What Akka.NET advises for tests: that every message and every actor could go to another node.
+    // Akka.NET recommends these settings for tests. They check that all messages and Props can be serialized.
     protected override void ConfigureAkka(AkkaConfigurationBuilder builder, IServiceProvider provider) =>
         builder.AddHocon("akka.actor { serialize-messages = on, serialize-creators = on }", HoconAddMode.Prepend).WithPresenceTracker();
 
     [Fact]
-    public async Task It_greets_who_comes_and_is_gone_when_it_stops()
+    public async Task Greeter_greets_new_users_and_leaves_when_it_stops()
     {
         var stop = TestContext.Current.CancellationToken;
         var tracker = Host.Services.GetRequiredService<Tracker>();

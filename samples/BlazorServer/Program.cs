@@ -1,12 +1,12 @@
 using BlazorServer.Components;
 using PresenceTracker;
 
-// One more server of the same application: -- --urls http://127.0.0.1:5201 --Presence:Seeds:0 NODE, with the node that the first one
-// prints.
+// To add a second server, pass -- --urls http://127.0.0.1:5201 --Presence:Seeds:0 NODE,
+// where NODE is the address that the first server prints.
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
 builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddPresence();
 
-// Finds Blazor's scripts beside a program that was built and not published, whatever its environment is called.
+// Serves Blazor's scripts from the build output in any environment.
 builder.WebHost.UseStaticWebAssets();
 
 var app = builder.Build();

@@ -4,14 +4,14 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace ChatServer;
 
-/// <summary>The hub of presences, with chat. Who is in the room, on any server and on any device, the base class tells the page.</summary>
+/// <summary>Adds chat to the presence hub. The base class sends each page the room's users, from all servers and devices.</summary>
 internal sealed class ChatHub(HubPresence presence) : PresenceHub(presence)
 {
     private const int CharactersMax = 1_000;
     private const string RoomItem = "room";
     private const string NameItem = "name";
 
-    private string Room => Context.Items[RoomItem] as string ?? throw new HubException("enter a room first");
+    private string Room => Context.Items[RoomItem] as string ?? throw new HubException("Enter a room first.");
 
     public async Task Enter(string room, string name, string device)
     {
@@ -23,32 +23,32 @@ internal sealed class ChatHub(HubPresence presence) : PresenceHub(presence)
         Context.Items[NameItem] = name;
     }
 
-    /// <summary>Whoever has left neither speaks in the room nor hears it.</summary>
+    /// <summary>Leaves the room. The client can no longer send or receive its messages.</summary>
     public override async Task Leave(string topic)
     {
         await ExitAsync(topic);
         await base.Leave(topic);
     }
 
-    /// <summary>This ends the presence in the room too.</summary>
+    /// <summary>Watches the room without being listed. The client also leaves the chat.</summary>
     public override async Task Watch(string topic)
     {
         await ExitAsync(topic);
         await base.Watch(topic);
     }
 
-    /// <summary>Sends a text to those in the room, on whichever server they are.</summary>
+    /// <summary>Sends a message to the users in the room, on all servers.</summary>
     public async Task Say(string text)
     {
         if (text.Length > CharactersMax)
         {
-            throw new HubException($"at most {CharactersMax} characters");
+            throw new HubException($"The message is too long. The limit is {CharactersMax} characters.");
         }
 
         await Clients.Group(Room).SendAsync("said", Context.Items[NameItem], text);
     }
 
-    /// <summary>Tells the others in the room that this one is writing.</summary>
+    /// <summary>Notifies the other users in the room that this user is typing.</summary>
     public Task Typing() => Clients.OthersInGroup(Room).SendAsync("typing", Context.Items[NameItem]);
 
     private Task ExitAsync(string room)

@@ -1,8 +1,8 @@
 using ChatServer;
 using PresenceTracker;
 
-// One more server of the same chat: -- --urls http://127.0.0.1:5101 --seeds NODE, with the node that the first one prints. Or both: ./demo
-// chat. On several machines, also give each its own address: --node-host 10.0.0.5.
+// To add a second server, pass -- --urls http://127.0.0.1:5101 --seeds NODE, where NODE is the address that the first server prints.
+// ./demo chat starts both. On separate machines, also give each server its own address: --node-host 10.0.0.5.
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
 builder.Services.AddPresenceTracker(options =>
 {

@@ -2,7 +2,7 @@ using PresenceTracker;
 
 namespace ClusterGameServer;
 
-/// <summary>Somebody who plays a few rounds in one room and then comes back as somebody else; stands for the network.</summary>
+/// <summary>Simulates a client that plays a few rounds in one room and then rejoins as a new player.</summary>
 internal static class Player
 {
     public static async Task PlayAsync(PresenceClient presence)
@@ -14,7 +14,7 @@ internal static class Player
             var room = Random.Shared.GetItems(Room.Names, 1)[0];
             for (var (level, levels) = (1, Random.Shared.Next(2, 10)); level <= levels; level++)
             {
-                // Waits for the cluster if no node answers, and is repeated with another one.
+                // If the node does not respond, the call waits and is retried on another node.
                 await presence.TrackOrUpdateAsync(room, name, new PlayerMeta(level));
                 await round.WaitForNextTickAsync();
             }

@@ -3,7 +3,7 @@ using PresenceTracker;
 
 namespace GameServer;
 
-/// <summary>Lets players in, one every tick, as long as there is room; stands for the network.</summary>
+/// <summary>Simulates incoming connections: adds one player per tick until the server is full.</summary>
 internal sealed class LobbyActor : ReceiveActor, IWithTimers
 {
     private const int PlayersMax = 12;
@@ -23,7 +23,7 @@ internal sealed class LobbyActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    // By default Akka restarts an actor that crashes, and its presence would go on.
+    // By default Akka restarts an actor that crashes, and its presence would stay listed.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
     protected override void PreStart() => Timers.StartPeriodicTimer("next", new NextPlayer(), TimeSpan.Zero, Tick);

@@ -5,8 +5,8 @@ using PresenceTracker.Owners;
 namespace GameServer;
 
 /// <summary>
-/// A player's session: plays in a room, changes rooms, ends. It owns its presence, so when it stops, the player is out of the room without
-/// any code for that. After a crash too, because the lobby does not restart it.
+/// A player's session. The actor owns its presence, so the player leaves the room automatically when the actor stops. This includes a
+/// crash, because the lobby does not restart it.
 /// </summary>
 internal sealed class PlayerActor : ReceiveActor, IWithTimers
 {
@@ -46,7 +46,7 @@ internal sealed class PlayerActor : ReceiveActor, IWithTimers
                 break;
         }
 
-        // Lists the player, or shows the new level; changes nothing if all is as it was.
+        // Tracks the player or updates the level. An unchanged meta has no effect.
         await _tracker.TrackOrUpdateAsync(_room, Name, _owner, new PlayerMeta(_level));
     }
 

@@ -1,4 +1,4 @@
 namespace GameServer;
 
-/// <summary>What others see of a player.</summary>
+/// <summary>The player's metadata, which is visible to other players.</summary>
 internal sealed record PlayerMeta(int Level);

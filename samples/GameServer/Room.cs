@@ -3,14 +3,14 @@ using PresenceTracker.Protocol.Presences;
 
 namespace GameServer;
 
-/// <summary>The rooms of the game. Each is a topic, the players in it are the keys.</summary>
+/// <summary>The rooms of the game. Each room is a topic, and its players are the keys.</summary>
 internal static class Room
 {
     public static readonly string[] Names = ["arena", "castle", "swamp"];
 
     public static string Any() => Random.Shared.GetItems(Names, 1)[0];
 
-    /// <summary>Prints who comes and who goes, on whichever server they play.</summary>
+    /// <summary>Prints the players who join and leave, on any server.</summary>
     public static async Task ReportAsync(Tracker tracker, string room)
     {
         await using var subscription = await tracker.SubscribeAsync(room);

@@ -1,5 +1,5 @@
 namespace Replay;
 
-/// <summary>One user comes into a room, or goes.</summary>
-/// <param name="Minute">Of the year, from 0.</param>
+/// <summary>A user joins or leaves a room.</summary>
+/// <param name="Minute">The number of minutes since the start of the year.</param>
 internal readonly record struct Change(int Minute, RoomUser Who, bool IsJoin);

@@ -3,8 +3,8 @@ using System.Threading.Channels;
 namespace Replay;
 
 /// <summary>
-/// Some of the users: their changes go to one node, in order. Several lanes write at once. When its node is lost, the lane moves to the
-/// next one, and tracks there everybody who was present.
+/// Sends the changes of a subset of the users to one node, in order. Several lanes write concurrently. If its node is lost, the lane fails
+/// over to the next node and tracks its present users there.
 /// </summary>
 internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
 {
@@ -14,7 +14,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
     private readonly HashSet<RoomUser> _present = [];
     private int _node = home;
 
-    /// <summary>Waits while the lane has enough to do.</summary>
+    /// <summary>Queues a change. Waits while the queue is full.</summary>
     public async ValueTask AddAsync(Change change)
     {
         try
@@ -29,7 +29,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
 
     public void Complete() => _changes.Writer.Complete();
 
-    /// <summary>Writes until <see cref="Complete"/> was called and all is written.</summary>
+    /// <summary>Writes until <see cref="Complete"/> has been called and the queue is empty.</summary>
     public async Task RunAsync()
     {
         try
@@ -48,14 +48,14 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
         }
         catch (Exception fault)
         {
-            // Who adds to the lane is told too, instead of waiting for ever.
+            // Fail the producer too, so that it does not wait forever.
             _changes.Writer.TryComplete(fault);
             throw;
         }
     }
 
     /// <summary>
-    /// Writes to a node that is there. What a lost node may or may not have taken is written again, which comes to the same.
+    /// Writes to a live node. Writes are idempotent, so those sent to a lost node are repeated.
     /// </summary>
     public async Task WriteAsync(IReadOnlyCollection<Change> batch)
     {
@@ -73,7 +73,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
             }
             catch (NodeLostException)
             {
-                // The next turn of the loop moves.
+                // The next iteration fails over to another node.
             }
         }
 
@@ -83,7 +83,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
         }
     }
 
-    // Joins are sent together; one that is followed by its user's leave is sent before that.
+    // Joins are batched. The batch is sent early if one of its users leaves, to keep the join before the leave.
     private static async Task WriteAsync(Node node, IReadOnlyCollection<Change> batch)
     {
         HashSet<RoomUser> joins = [];
@@ -114,7 +114,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
     {
         if (nodes.All(node => node.IsLost))
         {
-            throw new ReplayException("no node answers any more");
+            throw new ReplayException("No node is responding.");
         }
 
         while (nodes[_node].IsLost)

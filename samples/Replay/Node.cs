@@ -9,16 +9,16 @@ using System.Text.Json;
 
 namespace Replay;
 
-/// <summary>One node of the cluster, over its HTTP API. Thread-safe.</summary>
+/// <summary>A client for the HTTP API of one node. Thread-safe.</summary>
 internal sealed class Node(Uri url, string? apiKey) : IDisposable
 {
-    // The owner tells the replay's presences from those that somebody else has in the same rooms; the longest lease there is.
+    // The owner distinguishes the replay's presences from others in the same rooms. 24 hours is the longest allowed lease.
     private const string Lease = "lease=24h&owner=replay";
 
-    // As long as a holder that was killed can be taken for alive, and then some.
+    // Longer than it takes to detect that a lease's node was killed.
     private static readonly TimeSpan UnavailableMax = TimeSpan.FromSeconds(30);
 
-    // Where the node does not say when to come back.
+    // Used if the response has no Retry-After header.
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMilliseconds(100);
 
     private readonly HttpClient _http = new()
@@ -33,13 +33,13 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
 
     public string Name => url.Authority;
 
-    /// <summary>Whether what it held is gone. It stays so if the node comes back.</summary>
+    /// <summary>Whether the node's presences are lost. Stays true if the node comes back.</summary>
     public bool IsLost => _isLost;
 
-    /// <summary>Before anything else: notes which process it is.</summary>
+    /// <summary>Records the node's incarnation, to detect restarts. Call this first.</summary>
     public async Task StartAsync() => _incarnation = await IncarnationAsync();
 
-    /// <summary>Finds out whether it is still the same process.</summary>
+    /// <summary>Marks the node as lost and throws if it has restarted.</summary>
     public async Task CheckAsync()
     {
         if (!_isLost && await IncarnationAsync() != _incarnation)
@@ -48,7 +48,7 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
         }
     }
 
-    /// <summary>Tracks or renews, in order.</summary>
+    /// <summary>Tracks the presences or renews their leases, in order.</summary>
     public async Task TrackAsync(IReadOnlyCollection<RoomUser> presences)
     {
         var lines = new StringBuilder();
@@ -76,11 +76,11 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
         );
         if (answer.RootElement.GetProperty("failed").GetInt32() > 0)
         {
-            throw new ReplayException($"{Name} refused a presence: {answer.RootElement.GetProperty("errors")[0]}");
+            throw new ReplayException($"{Name} rejected a presence: {answer.RootElement.GetProperty("errors")[0]}");
         }
     }
 
-    /// <summary>Ends a presence; that there was none is no fault, because the trace has leaves of who is not there.</summary>
+    /// <summary>Removes a presence. A missing one is not an error, because the trace contains leaves of absent users.</summary>
     public async Task UntrackAsync(RoomUser presence) =>
         await SendAsync(
             () =>
@@ -91,11 +91,11 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
             HttpStatusCode.NotFound
         );
 
-    /// <summary>Who is in a room, as <c>presence_state</c>.</summary>
+    /// <summary>Returns the users in a room, in the format of <c>presence_state</c>.</summary>
     public async Task<JsonDocument> ListAsync(string room) =>
         JsonDocument.Parse(await SendAsync(() => new HttpRequestMessage(HttpMethod.Get, $"/api/topics/{room}/presences")));
 
-    /// <summary>A room's <c>presence_state</c> and then each <c>presence_diff</c>, until the node ends the stream.</summary>
+    /// <summary>Streams a room's <c>presence_state</c> and then each <c>presence_diff</c>, until the node ends the stream.</summary>
     public async IAsyncEnumerable<SseItem<string>> EventsAsync(string room, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var stream = await _http.GetStreamAsync(new Uri($"/api/topics/{room}/events", UriKind.Relative), cancellationToken);
@@ -115,10 +115,10 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
     }
 
     /// <summary>
-    /// Sends until it is answered otherwise than by 503, which says that the same request may succeed later: the node that holds the
-    /// presence may not have answered, or this one has too much to do.
+    /// Sends a request, and retries it on a 503 response. That status means that this node is overloaded, or that the node that holds the
+    /// presence did not respond.
     /// </summary>
-    /// <param name="newRequest">None can be sent twice.</param>
+    /// <param name="newRequest">Creates a request for each attempt, because a request cannot be resent.</param>
     private async Task<string> SendAsync(Func<HttpRequestMessage> newRequest, HttpStatusCode alsoAllowed = HttpStatusCode.OK)
     {
         var began = Stopwatch.GetTimestamp();
@@ -134,7 +134,7 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
 
             if (response.StatusCode != HttpStatusCode.ServiceUnavailable || Stopwatch.GetElapsedTime(began) >= UnavailableMax)
             {
-                throw new ReplayException($"{Name} answered {request.Method} {request.RequestUri} by {(int)response.StatusCode}: {body}");
+                throw new ReplayException($"{Name} answered {request.Method} {request.RequestUri} with {(int)response.StatusCode}: {body}");
             }
 
             await Task.Delay(response.Headers.RetryAfter?.Delta ?? RepeatAfter);
@@ -150,7 +150,7 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
         // HttpClient does not wrap the SocketException if the node dies just after accepting the connection.
         catch (Exception silent) when (silent is HttpRequestException or SocketException or TaskCanceledException)
         {
-            throw Lost($"does not answer: {silent.Message}", silent);
+            throw Lost($"is not responding: {silent.Message}", silent);
         }
     }
 

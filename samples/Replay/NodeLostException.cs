@@ -1,4 +1,4 @@
 namespace Replay;
 
-/// <summary>A node does not answer, or is not the process any more that the replay began with: what it held is gone.</summary>
+/// <summary>Thrown when a node is not responding or has restarted, so that its presences are lost.</summary>
 internal sealed class NodeLostException(string message, Exception? inner = null) : Exception(message, inner);

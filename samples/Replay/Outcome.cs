@@ -1,6 +1,6 @@
 namespace Replay;
 
-/// <summary>What must hold at the end: every node lists what the trace folds to, and so does every event stream.</summary>
+/// <summary>Checks that every node and every event stream ends with the state that the trace predicts.</summary>
 internal sealed class Outcome(
     IReadOnlyList<Node> nodes,
     IReadOnlyDictionary<(Node Node, string Room), RoomStream> streams,
@@ -9,13 +9,13 @@ internal sealed class Outcome(
 {
     private const int UsersShownMax = 5;
 
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <returns>The difference that remains after the timeout, or null if there is none.</returns>
     public async Task<string?> DifferenceAsync(ILookup<string, string> expected)
     {
         using var enough = new CancellationTokenSource(timeout);
-        using var asking = new PeriodicTimer(AskAgainAfter);
+        using var asking = new PeriodicTimer(PollInterval);
         while (true)
         {
             var difference = await DifferenceNowAsync(expected);
@@ -55,10 +55,10 @@ internal sealed class Outcome(
     private string? Difference(Node node, string room, RoomState list, string[] expected)
     {
         var stream = streams[(node, room)];
-        return Named("lists, though they are not there,", list.Users.Except(expected))
+        return Named("wrongly lists", list.Users.Except(expected))
             ?? Named("does not list", expected.Except(list.Users))
             ?? Named("lists more than once", list.Doubles)
-            ?? (stream.IsEqualTo(list) ? null : $"{node.Name}, {room}: the diffs of the event stream do not fold to the list")
+            ?? (stream.IsEqualTo(list) ? null : $"{node.Name}, {room}: applying the event stream's diffs does not produce the node's list")
             ?? (stream.Fault is { } fault ? $"{node.Name}, {room}: the event stream {fault}" : null);
 
         string? Named(string what, IEnumerable<string> users)

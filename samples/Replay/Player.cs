@@ -5,22 +5,22 @@ using System.Text;
 
 namespace Replay;
 
-/// <summary>Plays the trace into a running cluster, and compares what comes of it with what the trace folds to.</summary>
+/// <summary>Plays the trace into a running cluster, and compares the result with the state that the trace predicts.</summary>
 internal sealed class Player(ReplayOptions options, TextWriter output)
 {
     private const int LanesPerNode = 8;
 
-    // Half of the lease: only replays of less than 730 times the speed of 2014 take so long.
+    // Half of the lease duration. A replay only runs this long if its speed is below 730.
     private static readonly TimeSpan RenewAfter = TimeSpan.FromHours(12);
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
 
     private readonly HashSet<RoomUser> _present = [];
 
-    /// <summary>How long the nodes may take to be equal: one that was killed is noticed by its silence, and listed until then.</summary>
+    /// <summary>How long the nodes may take to converge. The users of a killed node stay listed until its failure is detected.</summary>
     public TimeSpan WaitTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <returns>Whether all nodes and all event streams came to the same as the trace.</returns>
+    /// <returns>Whether all nodes and all event streams match the trace.</returns>
     public async Task<bool> RunAsync()
     {
         var nodes = options.Nodes.Select(url => new Node(url, options.ApiKey)).ToList();
@@ -56,7 +56,7 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
         lanes.ForEach(lane => lane.Complete());
         await Task.WhenAll(writing);
 
-        // Lanes that had nothing to write since their node was lost move now.
+        // Fail over the lanes that have been idle since their node was lost.
         await Task.WhenAll(lanes.Select(lane => lane.WriteAsync([])));
         output.WriteLine($"\n{progress.Events:N0} events in {progress.Elapsed.TotalSeconds:F1} s, {progress.EventsPerSecond:N0} events/s");
 
@@ -68,7 +68,7 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
             difference is null
                 ? $"Equal {Stopwatch.GetElapsedTime(written).TotalSeconds:F1} s later: {nodes.Count} nodes list the "
                     + $"{_present.Count:N0} presences "
-                    + $"that the trace folds to, and {streams.Count} event streams by "
+                    + $"that the trace predicts, and {streams.Count} event streams match after "
                     + $"{streams.Values.Sum(stream => stream.DiffCount):N0} diffs."
                 : $"NOT EQUAL: {difference}"
         );
@@ -85,11 +85,11 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
         }
         catch (TimeoutException)
         {
-            throw new ReplayException($"not every event stream has told its room's state within {StartTimeout.TotalSeconds} s");
+            throw new ReplayException($"Some event streams did not send their initial state within {StartTimeout.TotalSeconds} s.");
         }
     }
 
-    // A replay before this one may have left its presences.
+    // Removes any presences that an earlier replay left behind.
     private static async Task EmptyAsync(List<Node> nodes)
     {
         foreach (var (node, room) in nodes.SelectMany(_ => Trace.Rooms, (node, room) => (node, room)))
@@ -136,7 +136,7 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
         }
     }
 
-    // The same in every run, unlike GetHashCode.
+    // Unlike GetHashCode, this hash is the same in every run.
     private static int LaneOf(string user, int lanes) =>
         (int)(BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(user))) % (uint)lanes);
 }

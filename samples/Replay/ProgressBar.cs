@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Replay;
 
-/// <summary>One line that tells how far the replay is; where the output is no terminal, a line every few seconds.</summary>
+/// <summary>Shows the replay's progress on one line. If the output is redirected, prints a new line every few seconds.</summary>
 internal sealed class ProgressBar(TextWriter output, int eventsInAll)
 {
     private const int Width = 30;
@@ -39,7 +39,7 @@ internal sealed class ProgressBar(TextWriter output, int eventsInAll)
         }
         else
         {
-            // The last line may have been longer.
+            // Pad the line to overwrite a longer previous one.
             output.Write($"\r{line, -110}");
         }
     }

@@ -1,4 +1,4 @@
 namespace Replay;
 
-/// <summary>The replay cannot begin or go on.</summary>
+/// <summary>Thrown when the replay cannot start or continue.</summary>
 internal sealed class ReplayException(string message) : Exception(message);

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Replay;
 
 /// <summary>
-/// The replay's presences in one room, folded from <c>presence_state</c> and <c>presence_diff</c>: for each user the refs. Others who are
-/// in the room too are passed over.
+/// The replay's presences in one room, built from <c>presence_state</c> and <c>presence_diff</c>. Stores the refs of each user, and ignores
+/// presences that the replay did not create.
 /// </summary>
 internal sealed class RoomState
 {
@@ -14,7 +14,7 @@ internal sealed class RoomState
 
     public IEnumerable<string> Users => _users.Keys;
 
-    /// <summary>Users who are listed more than once: each is only here once, on one node.</summary>
+    /// <summary>Users who are listed more than once. This is an error, because the replay tracks each user on one node.</summary>
     public IEnumerable<string> Doubles => _users.Where(user => user.Value.Count > 1).Select(user => user.Key);
 
     public static RoomState Of(JsonElement presenceState)
@@ -28,19 +28,19 @@ internal sealed class RoomState
         return state;
     }
 
-    /// <summary>Joins first, then leaves.</summary>
-    /// <returns>What is wrong with it: who joined was there, or who left was not; null if nothing is.</returns>
+    /// <summary>Applies a diff: first its joins, then its leaves.</summary>
+    /// <returns>An error for a duplicate join or a leave of an absent user; otherwise null.</returns>
     public string? Apply(JsonElement presenceDiff)
     {
         string? fault = null;
         foreach (var (user, @ref) in Refs(presenceDiff.GetProperty("joins")))
         {
-            fault = Join(user, @ref) ? fault : $"told twice that {user} joined ({@ref})";
+            fault = Join(user, @ref) ? fault : $"reported a duplicate join of {user} ({@ref})";
         }
 
         foreach (var (user, @ref) in Refs(presenceDiff.GetProperty("leaves")))
         {
-            fault = Leave(user, @ref) ? fault : $"told that {user} left, who was not there ({@ref})";
+            fault = Leave(user, @ref) ? fault : $"reported a leave of {user}, who was not present ({@ref})";
         }
 
         return fault;

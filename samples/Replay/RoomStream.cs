@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Replay;
 
-/// <summary>A client of one node's event stream of one room, that folds every diff.</summary>
+/// <summary>Reads a room's event stream from one node, and applies every diff to a local copy of the state.</summary>
 internal sealed class RoomStream(Node node, string room)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -13,15 +13,15 @@ internal sealed class RoomStream(Node node, string room)
     private readonly Lock _lock = new();
     private RoomState? _state;
 
-    /// <summary>Completes with the first state of the room.</summary>
+    /// <summary>Completes when the room's initial state arrives.</summary>
     public Task Began => _began.Task;
 
-    /// <summary>The first thing that was wrong with what it was told; null if nothing was.</summary>
+    /// <summary>The first error in the stream; null if there was none.</summary>
     public string? Fault { get; private set; }
 
     public int DiffCount { get; private set; }
 
-    /// <summary>Follows the room until cancelled; also a node that ends the stream, or is away for some time.</summary>
+    /// <summary>Reads the stream until cancelled. Reconnects if the node ends the stream or is temporarily unavailable.</summary>
     public async Task FollowAsync(CancellationToken cancellationToken)
     {
         using var retry = new PeriodicTimer(RetryAfter);
@@ -39,7 +39,7 @@ internal sealed class RoomStream(Node node, string room)
         }
     }
 
-    /// <returns>Whether the folded diffs are what the node lists.</returns>
+    /// <returns>Whether the state built from the diffs equals the node's list.</returns>
     public bool IsEqualTo(RoomState list)
     {
         lock (_lock)
@@ -60,7 +60,7 @@ internal sealed class RoomStream(Node node, string room)
         }
         catch (Exception ended) when (ended is NodeLostException or HttpRequestException or SocketException or IOException)
         {
-            // It begins anew with the next state.
+            // The next presence_state replaces the state.
         }
     }
 

@@ -3,7 +3,7 @@ using System.IO.Compression;
 
 namespace Replay;
 
-/// <summary>The joins, leaves and renames of 4,265 people in seven public chat rooms during 2014, under pseudonyms.</summary>
+/// <summary>The joins, leaves and renames of 4,265 users in seven public chat rooms during 2014, under pseudonyms.</summary>
 internal static class Trace
 {
     public const int MinutesPerDay = 24 * 60;
@@ -12,7 +12,7 @@ internal static class Trace
 
     public static DateTime DateOf(int minute) => new DateTime(2014, 1, 1).AddMinutes(minute);
 
-    /// <summary>In order. Each event is the changes of one line: one, or for a rename two.</summary>
+    /// <summary>Returns the events in order. A join or a leave is one change, and a rename is two.</summary>
     public static IEnumerable<IReadOnlyList<Change>> Events(int days)
     {
         using var resource = typeof(Trace).Assembly.GetManifestResourceStream("rooms-2014.tsv.gz")!;
@@ -33,7 +33,7 @@ internal static class Trace
                 "join" => [new Change(minute, who, IsJoin: true)],
                 "leave" => [new Change(minute, who, IsJoin: false)],
                 "rename" => [new Change(minute, who, IsJoin: false), new Change(minute, new RoomUser(room, newUser), IsJoin: true)],
-                _ => throw new InvalidDataException($"{action} is no action of a room"),
+                _ => throw new InvalidDataException($"Unknown action '{action}'."),
             };
         }
     }
