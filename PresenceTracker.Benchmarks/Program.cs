@@ -31,7 +31,7 @@ if (args is [EdgeProgram.Name])
     return 0;
 }
 
-var root = new RootCommand("Measures what the tracker costs, beside its peers and the bare machine, in one run.")
+var root = new RootCommand("Measures the tracker's performance, and compares it with alternatives and a baseline in the same run.")
 {
     ScenariosCommand.Create(),
     OperationsCommand.Create(),

@@ -99,10 +99,10 @@ internal sealed class ClientSimulation
 
     private void Converge()
     {
-        PassUntil("the backends are answered", () => !_clients.AreBusy);
+        PassUntil("all backend requests have completed", () => !_clients.AreBusy);
         _clients.Settle();
         var lastFault = _history.Disturbances.Max(disturbance => disturbance.Span.To);
-        var missing = "the backends are not answered";
+        var missing = "backend requests are still pending";
         while (_cluster.Events.Elapsed - lastFault < ConvergesWithin)
         {
             Pass(PollInterval);
@@ -114,7 +114,7 @@ internal sealed class ClientSimulation
             }
         }
 
-        throw new CheckFailedException(nameof(Convergence), "all nodes come to list what the backends keep", missing);
+        throw new CheckFailedException(nameof(Convergence), "all nodes converge on the backends' presences", missing);
     }
 
     private RunFailure? Judge()
@@ -126,8 +126,8 @@ internal sealed class ClientSimulation
         Note("lists read", _history.Lists.Count);
         Note("seconds for which a node had to list a key", judgement.Lost.Required.TotalSeconds);
         Note("seconds for which a node had to list a key, judged", judgement.Lost.Judged.TotalSeconds);
-        Note("seconds for which a node must not list what was over", judgement.Ghosts.Required.TotalSeconds);
-        Note("seconds for which a node must not list what was over, judged", judgement.Ghosts.Judged.TotalSeconds);
+        Note("seconds for which a node must not list an ended presence", judgement.Ghosts.Required.TotalSeconds);
+        Note("seconds for which a node must not list an ended presence, judged", judgement.Ghosts.Judged.TotalSeconds);
         return judgement.Breaches is [var first, ..]
             ? new RunFailure(
                 $"{judgement.Breaches.Count} breaches:\n{string.Join('\n', judgement.Breaches.Take(BreachesShown))}",
@@ -146,7 +146,7 @@ internal sealed class ClientSimulation
         while (!condition())
         {
             if (_cluster.Events.Now - begin > WaitTimeout)
-                throw new CheckFailedException(nameof(ClientSimulation), what, $"not within {WaitTimeout}");
+                throw new CheckFailedException(nameof(ClientSimulation), what, $"timed out after {WaitTimeout}");
             Pass(PollInterval);
         }
     }

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using PresenceTracker.Simulator.Commands;
 
-var root = new RootCommand("Runs whole clusters of the pure cores on virtual time, with faults, from seeds.")
+var root = new RootCommand("Simulates clusters on virtual time with injected faults. A seed determines each run.")
 {
     SwarmCommand.Create(),
     SwarmCommand.CreateOfClients(),

@@ -92,7 +92,7 @@ internal sealed class Simulation
         });
         if (failure is not null)
         {
-            var calm = _calmSince > default(MonotonicTime) ? $", calm since {_calmSince}" : "";
+            var calm = _calmSince > default(MonotonicTime) ? $", no faults since {_calmSince}" : "";
             failure = failure with { What = $"at {_cluster.Events.Now}{calm}: {failure.What}" };
             _cluster.Trace.Write(failure.What);
         }
@@ -133,7 +133,7 @@ internal sealed class Simulation
     {
         // A node that was asked to leave while it stood still has a moment to do so.
         Pass(PollInterval, PollInterval);
-        var missing = "not looked at";
+        var missing = "not checked";
         while (_cluster.Events.Now - _calmSince < DownWithin + CatchesUpWithin)
         {
             _cluster.Faults.StartMissing();
@@ -142,12 +142,12 @@ internal sealed class Simulation
             if (missing is null)
             {
                 _convergedAfter = _cluster.Events.Now - _calmSince;
-                _cluster.Trace.Write("all list the same");
+                _cluster.Trace.Write("converged");
                 return;
             }
         }
 
-        throw new CheckFailedException(nameof(Convergence), "all nodes come to list the same", missing!);
+        throw new CheckFailedException(nameof(Convergence), "all nodes converge", missing!);
     }
 
     private void Rest()
@@ -179,7 +179,7 @@ internal sealed class Simulation
         TryTree();
         if (Convergence.Missing(_cluster) is { } missing)
         {
-            throw new CheckFailedException(nameof(Convergence), "what all list stays so", missing);
+            throw new CheckFailedException(nameof(Convergence), "the cluster stays converged", missing);
         }
 
         TryPush();
@@ -195,13 +195,13 @@ internal sealed class Simulation
         var undead = Convergence.Undead(_cluster);
         if (undead is not null && calmFor > DownWithin + CatchesUpWithin)
         {
-            throw new CheckFailedException(nameof(Convergence), "who is gone is down in time", undead);
+            throw new CheckFailedException(nameof(Convergence), "failed nodes are marked down in time", undead);
         }
 
         var suspected = Convergence.Suspected(_cluster);
         if (suspected is not null && calmFor > purged + DownWithin + CatchesUpWithin)
         {
-            throw new CheckFailedException(nameof(Convergence), "who lives is trusted in time", suspected);
+            throw new CheckFailedException(nameof(Convergence), "running nodes are marked up in time", suspected);
         }
 
         var unheard = Convergence.Unheard(_cluster);
@@ -245,7 +245,7 @@ internal sealed class Simulation
             return;
 
         if (_cluster.Running.DistinctBy(node => node.Overlay!.IsPartial).Count() > 1)
-            _cluster.Marks.Add("pushed where some speak to neighbours and some to all");
+            _cluster.Marks.Add("pushed while only some nodes use the overlay");
         foreach (
             var origin in _cluster.Running.DistinctBy(node => node.Overlay!.IsPartial).OrderBy(node => node.Overlay!.IsPartial).ToList()
         )
@@ -258,7 +258,7 @@ internal sealed class Simulation
             );
             if (Convergence.Missing(_cluster, told) is { } missing)
             {
-                throw new CheckFailedException(nameof(Convergence), $"a change at {origin} comes to all at once", missing);
+                throw new CheckFailedException(nameof(Convergence), $"a change at {origin} reaches all nodes immediately", missing);
             }
         }
     }
@@ -283,7 +283,7 @@ internal sealed class Simulation
 
                 throw new CheckFailedException(
                     nameof(MessageChecker),
-                    "a message comes to all who listen",
+                    "a message reaches all subscribers",
                     $"{node} has {node.Delivery.LastFrom(sender)} of {sender}, which has sent {sender.Delivery.LastSent}"
                 );
             }

@@ -9,8 +9,11 @@ internal static class OperationsCommand
 {
     public static Command Create()
     {
-        var options = new Argument<string[]>("options") { Description = "Those of BenchmarkDotNet, such as --filter *Merge* --job short." };
-        var command = new Command("operations", "Shows what single operations cost, and what they allocate.") { options };
+        var options = new Argument<string[]>("options") { Description = "BenchmarkDotNet options, such as --filter *Merge* --job short." };
+        var command = new Command("operations", "Runs microbenchmarks that measure the time and allocations of single operations.")
+        {
+            options,
+        };
         command.TreatUnmatchedTokensAsErrors = false;
         command.SetAction(parsed =>
             BenchmarkSwitcher

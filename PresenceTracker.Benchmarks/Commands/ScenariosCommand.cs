@@ -17,7 +17,8 @@ internal static class ScenariosCommand
         var isLong = new Option<bool>("--long") { Description = "Run the full number of repetitions, such as 30 kills instead of 5." };
         var withoutPeers = new Option<bool>("--without-peers")
         {
-            Description = "Compare tracking only with the baseline, which is ten times faster.",
+            Description =
+                "Compare the tracking benchmark only with the baseline. Skipping Redis and DistributedData makes the run much shorter.",
         };
         var write = new Option<DirectoryInfo?>("--write")
         {
@@ -102,7 +103,9 @@ internal static class ScenariosCommand
             { } unknown
         )
         {
-            output.WriteLine($"There is no workload '{unknown}'; there are {string.Join(", ", all.Select(scenario => scenario.Name))}.");
+            output.WriteLine(
+                $"Unknown benchmark '{unknown}'. Available benchmarks: {string.Join(", ", all.Select(scenario => scenario.Name))}."
+            );
             return 2;
         }
 

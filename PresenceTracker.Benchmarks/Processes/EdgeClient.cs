@@ -44,7 +44,7 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
         for (var length = 0; !answer.AsSpan(0, length).EndsWith("\r\n\r\n"u8); )
         {
             var read = await stream.ReadAsync(answer.AsMemory(length));
-            length += read > 0 ? read : throw new IOException("the server takes no more connections");
+            length += read > 0 ? read : throw new IOException("The server is not accepting connections.");
         }
 
         _socket = WebSocket.CreateFromStream(stream, new WebSocketCreationOptions());

@@ -153,7 +153,7 @@ internal sealed class EdgeClients : IDisposable
         for (var since = Stopwatch.StartNew(); !_changes.IsEmpty; )
         {
             if (since.Elapsed > WaitTimeout)
-                throw new TimeoutException($"{_changes.Count} changes were not seen by all");
+                throw new TimeoutException($"{_changes.Count} changes did not reach all clients.");
             await Task.Delay(TimeSpan.FromMilliseconds(1));
         }
     }

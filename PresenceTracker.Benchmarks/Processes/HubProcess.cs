@@ -82,7 +82,7 @@ internal sealed class HubProcess : IAsyncDisposable
             }
         }
 
-        throw new InvalidOperationException("the Host has ended");
+        throw new InvalidOperationException("The Host process has exited.");
     }
 
     public static TimeSpan TimeOf(Process process)
@@ -112,7 +112,7 @@ internal sealed class HubProcess : IAsyncDisposable
         var start = DotnetCommand.Of([typeof(HubProcess).Assembly.Location, .. arguments], core);
         change(start);
         var process = Process.Start(start)!;
-        var line = await process.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("a server has ended");
+        var line = await process.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("A server process has exited.");
         var words = line.Split(' ');
         return new HubProcess(process, words[0], words[1]);
     }

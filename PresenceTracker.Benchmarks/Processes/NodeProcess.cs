@@ -149,7 +149,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     }
 
     private static async Task<string> ReadAsync(Process process) =>
-        await process.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("the process of a node has ended");
+        await process.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("A node process has exited.");
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -97,7 +97,7 @@ internal static class NodeProgram
                     answer = (await probe!.StopAsync()).TotalMilliseconds.ToString(CultureInfo.InvariantCulture);
                     break;
                 default:
-                    throw new InvalidOperationException($"a node was asked '{request}'");
+                    throw new InvalidOperationException($"Unknown request '{request}'.");
             }
 
             await Console.Out.WriteLineAsync(answer);

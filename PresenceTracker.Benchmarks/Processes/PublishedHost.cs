@@ -13,7 +13,7 @@ internal static class PublishedHost
         var root = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(root, "PresenceTracker.sln")))
         {
-            root = Path.GetDirectoryName(root) ?? throw new DirectoryNotFoundException("the benchmark has to run within the repository");
+            root = Path.GetDirectoryName(root) ?? throw new DirectoryNotFoundException("Run the benchmark from a clone of the repository.");
         }
 
         var folder = Path.Combine(AppContext.BaseDirectory, "host");
@@ -35,6 +35,6 @@ internal static class PublishedHost
         await publish.WaitForExitAsync();
         return publish.ExitCode == 0
             ? Path.Combine(folder, "PresenceTracker.Host.dll")
-            : throw new InvalidOperationException("the Host cannot be published");
+            : throw new InvalidOperationException("Failed to publish the Host.");
     }
 }

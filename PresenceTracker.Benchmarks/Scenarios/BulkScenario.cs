@@ -65,6 +65,6 @@ internal sealed class BulkScenario : Scenario
         var taken = (await response.Content.ReadFromJsonAsync<JsonElement>()).GetProperty("tracked").GetInt32();
         return taken == Count
             ? Stopwatch.GetElapsedTime(began).TotalSeconds
-            : throw new InvalidOperationException($"{taken} presences were taken");
+            : throw new InvalidOperationException($"Expected {Count} accepted presences, but got {taken}.");
     }
 }

@@ -119,7 +119,7 @@ internal sealed class GrowthScenario : Scenario
         {
             if (reader.Apply(delta) is var verdict and not ApplyVerdict.Applied and not ApplyVerdict.Incomplete)
             {
-                throw new InvalidOperationException($"a delta was {verdict}");
+                throw new InvalidOperationException($"Merging a delta returned {verdict}.");
             }
         }
 

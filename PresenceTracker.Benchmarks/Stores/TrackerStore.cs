@@ -75,7 +75,7 @@ internal sealed class TrackerStore : IPresenceStore
         {
             if (clock.Elapsed > ChangeMax)
             {
-                throw new TimeoutException($"{Count:n0} presences are listed after {ChangeMax}, and not {count:n0}");
+                throw new TimeoutException($"Expected {count:n0} presences within {ChangeMax}, but {Count:n0} are listed.");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(5));

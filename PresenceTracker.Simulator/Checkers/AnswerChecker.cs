@@ -5,7 +5,7 @@ internal sealed class AnswerChecker : Checker
 {
     private readonly SortedSet<ulong> _leaving = [];
 
-    public override string Rule => "nobody is told what is not so";
+    public override string Rule => "callers receive only true answers";
 
     public override void MembershipSent(SimulatedNode node, string address, MembershipMessage message)
     {
@@ -17,7 +17,7 @@ internal sealed class AnswerChecker : Checker
     {
         if (!_leaving.Contains(node.ProcessId) && node.Directory.Nodes.Any(known => known.State == MemberState.Up))
         {
-            throw Breach($"{node} stops before it has told anybody that it leaves");
+            throw Breach($"{node} stopped before it notified any node of its leave");
         }
     }
 
@@ -25,7 +25,7 @@ internal sealed class AnswerChecker : Checker
     {
         if (fault is RequestFault.StaysDown || (fault is RequestFault.Crashed(var shard, _) && !node.Shards[shard].HasCrashed))
         {
-            throw Breach($"{node} tells a caller {fault}, and that is not so");
+            throw Breach($"{node} wrongly returned {fault} to a caller");
         }
     }
 
@@ -36,7 +36,7 @@ internal sealed class AnswerChecker : Checker
             .Where(id => id.Owner == owner && StableHash.ShardOf(id.Topic, node.Options.Shards) == shard)
             .ToList();
         if (left.Count > 0)
-            throw Breach($"{node} says that it has ended all of {owner}, and holds {left[0]}");
+            throw Breach($"{node} reported that it removed all presences of {owner}, but still holds {left[0]}");
     }
 
     public override void OwnersDisconnected(SimulatedNode node, ImmutableArray<PresenceId> ids)

@@ -6,7 +6,7 @@ internal sealed class ContextChecker : Checker
     private readonly SortedDictionary<(ulong Process, int Shard), SortedDictionary<ReplicaId, ulong>> _contexts = [];
     private readonly SortedDictionary<ReplicaId, ulong> _versions = [];
 
-    public override string Rule => "dots never go back";
+    public override string Rule => "contexts never decrease";
 
     public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _contexts[(node.ProcessId, replica.Shard)] = [];
 
@@ -63,13 +63,15 @@ internal sealed class ContextChecker : Checker
         }
         else if (context > _versions.GetValueOrDefault(replica))
         {
-            throw Breach($"{node} has {replica} at {context}, which has written {_versions.GetValueOrDefault(replica)} operations");
+            throw Breach(
+                $"{node} has {replica} at {context}, but that replica has written only {_versions.GetValueOrDefault(replica)} operations"
+            );
         }
 
         var contexts = _contexts[(node.ProcessId, shard)];
         if (contexts.TryGetValue(replica, out var known) && context < known)
         {
-            throw Breach($"{node} had {replica} at {known}, and now at {context}");
+            throw Breach($"{node} had {replica} at {known}, but now has it at {context}");
         }
 
         contexts[replica] = context;

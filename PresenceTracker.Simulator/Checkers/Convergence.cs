@@ -70,7 +70,7 @@ internal static class Convergence
         return (
             from node in cluster.Running
             from replica in living.Except(node.Shards.SelectMany(shard => shard.Core.Replicas))
-            select $"{node} has not heard of {replica}"
+            select $"{node} does not know the replica {replica}"
         ).FirstOrDefault();
     }
 
@@ -126,7 +126,7 @@ internal static class ListDifference
             return $"{who} lists more than once [{string.Join("; ", repeated)}]";
         return expected.SetEquals(listed)
             ? null
-            : $"{who} lacks [{string.Join("; ", expected.Except(listed))}] and lists in excess "
+            : $"{who} lacks [{string.Join("; ", expected.Except(listed))}] and wrongly lists "
                 + $"[{string.Join("; ", listed.Except(expected))}]";
     }
 }

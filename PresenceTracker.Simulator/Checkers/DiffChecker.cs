@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Checkers;
 /// <summary>Each diff begins where the one before ended, and what a subscriber folds is the list, at every step.</summary>
 internal sealed class DiffChecker : Checker
 {
-    public override string Rule => "the folded diffs are the list";
+    public override string Rule => "applying the diffs produces the list";
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
     {
@@ -17,7 +17,7 @@ internal sealed class DiffChecker : Checker
             var present = before.Topic(diff.Topic);
             if (!ReferenceEquals(diff.Before, present) && !diff.Before.SequenceEqual(present))
             {
-                throw Breach($"on {node} a diff of {diff.Topic} begins at {Text(diff.Before)}, but listed is {Text(present)}");
+                throw Breach($"on {node} a diff of {diff.Topic} begins at {Text(diff.Before)}, but the list is {Text(present)}");
             }
 
             if (diff.After.Count() != diff.After.MetaCount || diff.After.Keys.Count() != diff.After.KeyCount)
@@ -39,7 +39,7 @@ internal sealed class DiffChecker : Checker
 
         if (!isList)
             throw Breach(
-                $"a subscriber on {node} has {string.Join(", ", subscriber.Folded)}, but listed in {diff.Topic} is {Text(diff.After)}"
+                $"a subscriber on {node} has {string.Join(", ", subscriber.Folded)}, but the list of {diff.Topic} is {Text(diff.After)}"
             );
     }
 

@@ -23,7 +23,7 @@ internal sealed class GhostChecker : Checker
             var presence = change.Presence;
             if (node.Cluster.Truth.Find(presence.Ref) is not { } entry)
             {
-                throw Breach($"{node} shows {presence}, which nobody has tracked");
+                throw Breach($"{node} shows {presence}, which was never tracked");
             }
 
             if (
@@ -40,7 +40,7 @@ internal sealed class GhostChecker : Checker
             // When a new epoch is released, it may list presences that are held, or that are about to be hidden slice by slice.
             if (change.Kind == PresenceEventKind.Joined && !isRelease && entry.Node != node && !_told.IsVisible(node, shard, presence.Node))
             {
-                throw Breach($"{presence} joined on {node}, where its node is not held as up");
+                throw Breach($"{presence} joined on {node}, where its node is not marked up");
             }
         }
     }

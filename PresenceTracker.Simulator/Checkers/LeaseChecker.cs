@@ -20,7 +20,7 @@ internal sealed class LeaseChecker : Checker
             {
                 if (!diff.Before.Concat(diff.After).Any(other => other.Id == yielded.Presence.Id && other.IsNewerThan(yielded.Presence)))
                 {
-                    throw Breach($"{node} gave {yielded.Presence} of term {yielded.Presence.Term} up, and lists no newer one");
+                    throw Breach($"{node} gave up {yielded.Presence} of term {yielded.Presence.Term}, but lists no newer one");
                 }
             }
 

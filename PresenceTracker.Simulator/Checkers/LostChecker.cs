@@ -22,7 +22,7 @@ internal sealed class LostChecker : Checker
     public override void Yielded(SimulatedNode node, PresenceId id)
     {
         if (!node.Cluster.Truth.MayEnd(node, id))
-            throw Breach($"{node} ends {id} by itself, though its owner is there, and no other node has taken it over");
+            throw Breach($"{node} removed {id}, although its owner is alive and no other node has taken it over");
     }
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
@@ -59,7 +59,7 @@ internal sealed class LostChecker : Checker
         var within = isSlow ? ShowSlowlyWithin : ShowWithin;
         if (entry.Node == node || !_told.WasHiddenWithin(node, shard, presence.Node, within + presence.LeaveGrace))
         {
-            throw Breach($"{presence} {what}, but its owner has not ended it, and its node was not said to be gone");
+            throw Breach($"{presence} {what}, but its owner has not ended it, and its node was not reported as down");
         }
     }
 }

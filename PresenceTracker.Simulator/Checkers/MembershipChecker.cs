@@ -45,7 +45,7 @@ internal sealed class MembershipChecker : Checker
         switch (effect)
         {
             case MembershipEffect.NodeSuspected(var other) when _isAtRest && Runs(node, other.Incarnation.ProcessId):
-                throw Breach($"{node} doubts {other}, which runs, when all is calm");
+                throw Breach($"{node} suspects the running node {other} after all faults have ended");
             case MembershipEffect.NodeSuspected(var other):
                 _suspected[(node.ProcessId, other.Incarnation.ProcessId)] = node.Clock.Now;
                 break;
@@ -112,7 +112,7 @@ internal sealed class MembershipChecker : Checker
         var shortest = node.Options.Membership.Swim.SuspicionMin(nodes: 1);
         if (suspected < shortest)
         {
-            throw Breach($"{node} hides {other}, which runs, after a doubt of {suspected}, of at least {shortest}");
+            throw Breach($"{node} hides the running node {other} after a suspicion of {suspected}; the minimum is {shortest}");
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class MembershipChecker : Checker
 
         if (reason == LeaveReason.NodeLeft)
         {
-            throw Breach($"{node} says that {address} has left, which it has not");
+            throw Breach($"{node} wrongly reports that {address} has left");
         }
 
         var isSuperseded = node.Monitor.Members.Any(member =>
@@ -134,7 +134,7 @@ internal sealed class MembershipChecker : Checker
         var silence = _heard.TryGetValue((node.ProcessId, process), out var heard) ? node.Clock.Now - heard : TimeSpan.MaxValue;
         if (!isSuperseded && silence < node.Options.Membership.RemovedAfter)
         {
-            throw Breach($"{node} removes {address}, of which it has heard a proof of life {silence} ago");
+            throw Breach($"{node} removes {address}, although it received evidence that the node was alive {silence} ago");
         }
     }
 }

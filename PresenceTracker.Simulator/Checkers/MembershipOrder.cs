@@ -39,11 +39,11 @@ internal sealed class MembershipOrder(MembershipOptions options)
             case MembershipEffect.NodeRenamed(var old, var record):
                 Require(
                     record.Node.Supersedes(old) && record.Node.Incarnation.ProcessId == old.Incarnation.ProcessId,
-                    $"{old} goes on as {record.Node}"
+                    $"{old} continues as {record.Node}"
                 );
                 Require(
                     _nodes.TryGetValue(old.Address, out var known) && known.Node == old && known.State != MemberState.Removed,
-                    $"{old} goes on after {known}"
+                    $"{old} continues after {known}"
                 );
                 _nodes[old.Address] = (record.Node, known.State, record.Refutation);
                 break;
@@ -69,11 +69,7 @@ internal sealed class MembershipOrder(MembershipOptions options)
     private static void Require(bool holds, string otherwise)
     {
         if (!holds)
-            throw new CheckFailedException(
-                nameof(MembershipOrder),
-                "what is decided about a node makes sense after what was decided before",
-                otherwise
-            );
+            throw new CheckFailedException(nameof(MembershipOrder), "membership changes of a node occur in a valid order", otherwise);
     }
 
     private void CheckUp(NodeRecord record, MonotonicTime now)

@@ -18,7 +18,7 @@ internal sealed class OverlayChecker : Checker
     private bool _isAtRest;
     private bool _isRepaired;
 
-    public override string Rule => "the overlay is symmetric, and its tree carries";
+    public override string Rule => "the overlay is symmetric, and its tree delivers broadcasts";
 
     public override void OverlayGiven(SimulatedNode node, TopologyInput input)
     {
@@ -105,7 +105,7 @@ internal sealed class OverlayChecker : Checker
             }
             else if (cluster.Events.Now - since > OneWayMax)
             {
-                throw Breach($"{link.From:x} holds {link.To} as a neighbour since {since}, which does not hold it");
+                throw Breach($"{link.From:x} has had a one-way link to {link.To} since {since}");
             }
         }
     }
@@ -122,9 +122,9 @@ internal sealed class OverlayChecker : Checker
     {
         var linked = LinkedTo(origin);
         if (linked.Count < origin.Cluster.Running.Count())
-            origin.Cluster.Marks.Add("overlay in islands");
+            origin.Cluster.Marks.Add("overlay partitioned");
         if (!linked.IsSubsetOf(_reached))
-            throw Breach($"a broadcast of {origin} came to {_reached.Count} of the {linked.Count} nodes that links lead to");
+            throw Breach($"a broadcast of {origin} reached {_reached.Count} of the {linked.Count} connected nodes");
 
         if (!_trials.TryGetValue(origin.ProcessId, out var repaired))
             _trials[origin.ProcessId] = repaired = [];
@@ -159,8 +159,7 @@ internal sealed class OverlayChecker : Checker
             if (repaired.Skip(1).All(isRepaired => isRepaired))
             {
                 throw Breach(
-                    $"each of the last {repaired.Count - 1} broadcasts of {origin:x} had to be asked for somewhere, though no "
-                        + $"link had changed"
+                    $"each of the last {repaired.Count - 1} broadcasts of {origin:x} needed a repair, although no link had changed"
                 );
             }
         }
@@ -172,7 +171,7 @@ internal sealed class OverlayChecker : Checker
         foreach (var known in view)
         {
             if (!addresses.Add(known.Address))
-                throw Breach($"{node} has {known} in a view twice, or is it itself");
+                throw Breach($"{node} has {known} in a view twice, or has itself in a view");
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class ReadyChecker : Checker
     // How much of its own the gossip of each node knows: a digest names no more.
     private readonly SortedDictionary<ReplicaId, ulong> _known = [];
 
-    public override string Rule => "who is ready lists what was there";
+    public override string Rule => "a ready node lists the presences that existed when it joined";
 
     public override void EpochBegan(SimulatedNode node, ReplicaId replica)
     {
@@ -111,7 +111,7 @@ internal sealed class ReadyChecker : Checker
             node.Cluster.Marks.Add("listed when ready");
             if (!node.Shards.SelectMany(shard => shard.View.Topic(id.Topic)).Any(presence => presence.Id == id))
             {
-                throw Breach($"{node} is ready, and does not list {entry.Latest.Presence} of {entry.Node}, which was there before");
+                throw Breach($"{node} is ready, but does not list {entry.Latest.Presence} of {entry.Node}, which existed before it joined");
             }
         }
     }

@@ -16,7 +16,7 @@ internal sealed class RestChecker : Checker
     private long _welcomes;
     private object? _latest;
 
-    public override string Rule => "rest costs nothing, and holds what lives only";
+    public override string Rule => "an idle cluster sends no changes and keeps only live state";
 
     public override void GossipGiven(SimulatedNode node, GossipInput input)
     {
@@ -53,11 +53,11 @@ internal sealed class RestChecker : Checker
         var nodes = cluster.Running.ToList();
         if (_changes > 0)
         {
-            throw Breach($"{_changes} messages were sent, though nothing changed, the last of them {_latest}");
+            throw Breach($"{_changes} messages were sent, though nothing changed; the last was {_latest}");
         }
 
         if (_welcomes > 0)
-            throw Breach($"{_welcomes} greetings were answered, though all have met");
+            throw Breach($"{_welcomes} handshakes were answered, although all nodes are connected");
 
         // In an overlay each probes its neighbours, and now and then one beyond.
         var topology = cluster.Options.Topology;
@@ -104,7 +104,7 @@ internal sealed class RestChecker : Checker
         if (!found.SetEquals(living))
         {
             throw Breach(
-                $"{what} of {node}: {string.Join(", ", found.Except(living))} too much, {string.Join(", ", living.Except(found))} missing"
+                $"{what} of {node}: {string.Join(", ", found.Except(living))} unexpected, {string.Join(", ", living.Except(found))} missing"
             );
         }
     }

@@ -19,7 +19,7 @@ internal sealed class ResurrectionChecker : Checker
     private readonly List<SimulatedNode> _dead = [];
     private readonly SortedSet<ulong> _forgotten = [];
 
-    public override string Rule => "nothing comes back from the dead";
+    public override string Rule => "removed nodes and presences do not reappear";
 
     public override void Ended(SimulatedNode node) => _dead.Add(node);
 
@@ -32,7 +32,7 @@ internal sealed class ResurrectionChecker : Checker
 
         foreach (var node in _dead.Where(node => node.InFlight == 0 && !IsKnown(cluster, node)).ToList())
         {
-            cluster.Marks.Add("dead process forgotten by all");
+            cluster.Marks.Add("dead process removed by all nodes");
             _forgotten.Add(node.ProcessId);
             _dead.Remove(node);
         }
@@ -49,7 +49,7 @@ internal sealed class ResurrectionChecker : Checker
         };
         if (shown is not null && _forgotten.Contains(shown.Node.Incarnation.ProcessId))
         {
-            throw Breach($"{node} holds {shown.Node} as up, which is dead, was removed by all, and says nothing any more");
+            throw Breach($"{node} holds {shown.Node} as up, although it is dead, silent and was removed by all nodes");
         }
 
         if (effect is MembershipEffect.NodeRemoved(var removed, _))
@@ -100,7 +100,7 @@ internal sealed class ResurrectionChecker : Checker
             {
                 if (process != Forgotten)
                 {
-                    throw Breach($"{change.Presence} is shown again on {node}, which has shown its end");
+                    throw Breach($"{change.Presence} is shown again on {node}, which has already reported its leave");
                 }
 
                 // For a moment, or the end of the run will show that it stays.

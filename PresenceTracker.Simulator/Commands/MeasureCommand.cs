@@ -12,19 +12,14 @@ internal static class MeasureCommand
     {
         var name = new Argument<string?>("name")
         {
-            Description = "What to measure, or 'all'. Without it, the names are listed.",
+            Description = "The measurement to run, or 'all'. Omit it to list the names.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var write = new Option<DirectoryInfo?>("--write")
         {
-            Description =
-                $"The folder in which to write {EvaluationPage.FileName} and its plots; the figures of what is not measured "
-                + $"now stay in it.",
+            Description = $"The folder in which to write {EvaluationPage.FileName} and its plots. Results of other measurements are kept.",
         };
-        var full = new Option<bool>("--full")
-        {
-            Description = "Takes all cases where by default some are taken, for the sake of time. May take hours.",
-        };
+        var full = new Option<bool>("--full") { Description = "Run all cases instead of the default subset. This can take hours." };
         var command = new Command("measure", "Runs protocol measurements. The exit code is 0 if all targets are met.")
         {
             name,
@@ -56,7 +51,7 @@ internal static class MeasureCommand
         var chosen = MeasurementCatalog.All.Where(measurement => name == AllName || measurement.Name == name).ToList();
         if (chosen.Count == 0)
         {
-            output.WriteLine($"There is no measurement '{name}'.");
+            output.WriteLine($"Unknown measurement '{name}'.");
             List(output);
             return 1;
         }
@@ -70,7 +65,7 @@ internal static class MeasureCommand
         if (folder is not null)
         {
             EvaluationPage.Write(folder, [.. chosen.Zip(reports)]);
-            output.WriteLine($"{Path.Combine(folder.Name, EvaluationPage.FileName)} is written");
+            output.WriteLine($"Wrote {Path.Combine(folder.Name, EvaluationPage.FileName)}");
         }
 
         var figures = reports.SelectMany(report => report.Figures).ToList();

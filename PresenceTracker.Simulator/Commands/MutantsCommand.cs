@@ -18,11 +18,14 @@ internal static class MutantsCommand
         var only = new Option<string?>("--only") { Description = "The names of the bugs to plant, separated by commas." };
         var seeds = new Option<int>("--seeds")
         {
-            Description = "How many seeds may pass until a bug is found.",
+            Description = "The maximum number of seeds to run for each bug.",
             DefaultValueFactory = _ => SeedsDefault,
         };
-        var clients = new Option<bool>("--clients") { Description = "Hunt by the runs of `clients`, and not by those of `swarm`." };
-        var command = new Command("mutants", "Plants bugs in copies of the cores; the exit code says whether the checkers found each.")
+        var clients = new Option<bool>("--clients") { Description = "Search with the `clients` simulation instead of `swarm`." };
+        var command = new Command(
+            "mutants",
+            "Plants bugs in copies of the protocol code. The exit code is 0 if the checkers find all of them."
+        )
         {
             only,
             seeds,
@@ -38,7 +41,7 @@ internal static class MutantsCommand
     {
         if (SourceTree.Find() is not { } sources)
         {
-            output.WriteLine("Mutants are compiled from the sources, and this program does not lie in the repository.");
+            output.WriteLine("The sources were not found. Run the mutants command from a clone of the repository.");
             return UsageError;
         }
 
@@ -47,14 +50,14 @@ internal static class MutantsCommand
         var mutants = all.Where(mutant => names?.Contains(mutant.Name) ?? true).ToList();
         if (names?.Except(all.Select(mutant => mutant.Name)).FirstOrDefault() is { } unknown)
         {
-            output.WriteLine($"There is no mutant '{unknown}'. There are: {string.Join(", ", all.Select(mutant => mutant.Name))}");
+            output.WriteLine($"Unknown mutant '{unknown}'. Available mutants: {string.Join(", ", all.Select(mutant => mutant.Name))}");
             return UsageError;
         }
 
         var hunt = new MutantHunt(sources, isByClients ? typeof(ClientSimulation) : typeof(Simulation));
         if (hunt.RunSound(SoundSeeds) is { } unsound)
         {
-            output.WriteLine($"Without any bug, seed {unsound.Seed} fails: {unsound.What}");
+            output.WriteLine($"Seed {unsound.Seed} fails without a planted bug: {unsound.What}");
             return UsageError;
         }
 

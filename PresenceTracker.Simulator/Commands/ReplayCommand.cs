@@ -8,9 +8,9 @@ internal static class ReplayCommand
     public static Command Create()
     {
         var seed = new Option<ulong>("--seed") { Description = "The seed to run.", Required = true };
-        var clients = new Option<bool>("--clients") { Description = "Run what `clients` runs of the seed, and not what `swarm` does." };
-        var trace = new Option<bool>("--trace") { Description = "Print a line for everything that happens." };
-        var command = new Command("replay", "Runs one seed again; prints its trace's hash, which is the same each time.")
+        var clients = new Option<bool>("--clients") { Description = "Replay a seed of the `clients` command instead of `swarm`." };
+        var trace = new Option<bool>("--trace") { Description = "Print every simulated event." };
+        var command = new Command("replay", "Replays one seed and prints the hash of its trace, which is the same on every run.")
         {
             seed,
             clients,
@@ -30,7 +30,7 @@ internal static class ReplayCommand
         output.WriteLine($"trace {report.TraceHash:x16}");
         output.WriteLine(
             report.HasPassed
-                ? $"passed; all listed the same {report.ConvergedAfter!.Value.TotalSeconds:f2} s after the last fault"
+                ? $"passed; converged {report.ConvergedAfter!.Value.TotalSeconds:f2} s after the last fault"
                 : $"FAILED {report.Failure}"
         );
         return report.HasPassed ? 0 : 1;

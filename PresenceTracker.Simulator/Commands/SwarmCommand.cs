@@ -11,7 +11,8 @@ internal static class SwarmCommand
     public static Command Create() =>
         Create(
             "swarm",
-            "Runs many seeds; the exit code says whether all passed and, from 300 seeds on, every kind of fault was hit.",
+            "Runs many seeds. The exit code is 0 if all pass. With 300 or more seeds, every kind of fault must also occur, "
+                + "and 99% of the runs must converge in time.",
             seed => Simulation.Run(seed),
             SwarmSummary.OfSimulations
         );
@@ -20,14 +21,14 @@ internal static class SwarmCommand
     public static Command CreateOfClients() =>
         Create(
             "clients",
-            "As swarm, with default options, and judged by the rules by which a test judges real processes, from what their clients see.",
+            "Like swarm, but uses default options and checks only what clients receive.",
             seed => ClientSimulation.Run(seed),
             SwarmSummary.OfClientSimulations
         );
 
     private static Command Create(string name, string description, Func<ulong, RunReport> run, Func<SwarmSummary> summary)
     {
-        var seeds = new Option<int>("--seeds") { Description = "How many seeds to run.", Required = true };
+        var seeds = new Option<int>("--seeds") { Description = "The number of seeds to run.", Required = true };
         var from = new Option<ulong>("--from") { Description = "The first seed.", DefaultValueFactory = _ => 1 };
         var command = new Command(name, description) { seeds, from };
         command.SetAction(parsed =>

@@ -29,7 +29,7 @@ internal sealed class FaultSchedule
     public void Calm()
     {
         _isCalm = true;
-        _cluster.Trace.Write("all is calm");
+        _cluster.Trace.Write("all faults have ended");
         _cluster.Network.Calm();
         _processes.Calm();
     }

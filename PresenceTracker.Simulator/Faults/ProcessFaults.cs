@@ -81,7 +81,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         {
             foreach (var surplus in cluster.At(slot).SkipLast(1))
             {
-                cluster.Marks.Add("two at one address until the end");
+                cluster.Marks.Add("two processes at one address until the end");
                 surplus.End("only one process may be here");
             }
         }
@@ -141,7 +141,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         cluster.Marks.Add(FaultKind.CrashForGood);
         foreach (var process in cluster.At(node.Slot))
         {
-            process.End("crash for good");
+            process.End("permanent crash");
         }
 
         return true;
@@ -151,7 +151,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
     {
         foreach (var node in running)
         {
-            node.End("crash of all");
+            node.End("crash of all nodes");
             StartWithin(TimeSpan.FromSeconds(5), node.Slot, FaultKind.CrashOfAll);
         }
     }

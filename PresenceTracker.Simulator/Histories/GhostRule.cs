@@ -28,7 +28,7 @@ internal static class GhostRule
             .ToLookup(write => (write.Topic, write.Key, write.Number!.Value), write => write.Began);
         return shown
             .Where(one => !asked[(one.Session.Topic, one.Presence.Key, one.Presence.Number)].Any(began => began <= one.Presence.From))
-            .Select(one => $"node {one.Session.Node} shows {one.Presence}, which nobody has asked for");
+            .Select(one => $"node {one.Session.Node} shows {one.Presence}, which was never tracked");
     }
 
     private static IEnumerable<string> Ambiguous(List<(WatchSession Session, ShownPresence Presence)> shown) =>

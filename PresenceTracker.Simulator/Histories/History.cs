@@ -83,8 +83,8 @@ internal sealed class History
                     write.Topic,
                     write.Key,
                     At: write.Began,
-                    Text: $"{new Span(write.Began, write.Ended)} asked of node {write.Through}: "
-                        + $"{(write.Number is { } number ? $"{number}" : "end")}{(write.IsAcknowledged ? "" : ", in suspicion")}"
+                    Text: $"{new Span(write.Began, write.Ended)} sent to node {write.Through}: "
+                        + $"{(write.Number is { } number ? $"{number}" : "end")}{(write.IsAcknowledged ? "" : ", not acknowledged")}"
                 )
             )
             .Concat(

@@ -23,7 +23,7 @@ internal sealed record Judgement(Verdict Lost, Verdict Ghosts, IReadOnlyList<Bre
                 .. Of(nameof(ListRule), ListRule.Breaches(history, end)),
                 .. Of(nameof(RefusalRule), RefusalRule.Breaches(history)),
                 .. Of(nameof(LostRule), TooLittle("for which a node had to list a key", lost)),
-                .. Of(nameof(GhostRule), TooLittle("for which a node must not list what was over", ghosts)),
+                .. Of(nameof(GhostRule), TooLittle("for which a node must not list an ended presence", ghosts)),
             ]
         );
     }
@@ -31,7 +31,7 @@ internal sealed record Judgement(Verdict Lost, Verdict Ghosts, IReadOnlyList<Bre
     private static IEnumerable<Breach> Of(string rule, IEnumerable<string> breaches) => breaches.Select(what => new Breach(rule, what));
 
     private static IEnumerable<string> TooLittle(string what, Verdict verdict) =>
-        verdict.Judged < JudgedMin ? [$"only {verdict.Judged} were judged of the time {what}, and not {JudgedMin}"] : [];
+        verdict.Judged < JudgedMin ? [$"only {verdict.Judged} of the time {what} could be checked; the minimum is {JudgedMin}"] : [];
 }
 
 /// <summary>What a rule has found.</summary>

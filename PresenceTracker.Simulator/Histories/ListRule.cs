@@ -25,7 +25,8 @@ internal static class ListRule
             );
             if (!steps.Any(step => step.Digest == list.Digest && step.Span.Meets(span)))
             {
-                yield return $"what node {list.Node} lists in {list.Topic} at {new Span(list.Began, list.Ended)} is at no step what its event stream folds to";
+                yield return $"the list of {list.Topic} on node {list.Node} at {new Span(list.Began, list.Ended)} "
+                    + "matches no state of its event stream";
             }
         }
     }

@@ -21,12 +21,12 @@ internal sealed class PresenceFold<TPresence>
     public void Join(string @ref, TPresence presence)
     {
         if (!_byRef.TryAdd(@ref, presence))
-            throw Breach($"{presence} joined as {@ref}, which was there");
+            throw Breach($"{presence} joined as {@ref}, which was already present");
     }
 
     /// <exception cref="CheckFailedException">It is not there.</exception>
     public TPresence Leave(string @ref) =>
-        _byRef.Remove(@ref, out var presence) ? presence : throw Breach($"{@ref} left, and was not there");
+        _byRef.Remove(@ref, out var presence) ? presence : throw Breach($"{@ref} left, but was not present");
 
     /// <summary>The list begins anew.</summary>
     public void Clear() => _byRef.Clear();

@@ -11,7 +11,7 @@ internal static class RefusalRule
             .Refusals.Where(refusal => !history.Disturbances.Any(one => Excuses(one, refusal)))
             .Select(refusal =>
                 $"node {refusal.Node} {(refusal.IsOfStream ? "has ended or refused an event stream" : "has refused a write again")} "
-                + $"at {refusal.Span}, when nothing was done that explains it: {refusal.Text}"
+                + $"at {refusal.Span}, although no injected fault explains it: {refusal.Text}"
             );
 
     private static bool Excuses(Disturbance disturbance, Refusal refusal) =>

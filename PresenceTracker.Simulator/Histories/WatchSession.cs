@@ -61,7 +61,7 @@ internal sealed class WatchSession(int node, string topic)
         {
             var gone = _fold.Leave(left);
             if (gone.Key != key)
-                throw new CheckFailedException(nameof(WatchSession), "who leaves is who joined", $"{gone} left as {key}");
+                throw new CheckFailedException(nameof(WatchSession), "a leave matches its join", $"{gone} left as {key}");
             gone.Until = at;
             _digest ^= HashOf(left);
         }

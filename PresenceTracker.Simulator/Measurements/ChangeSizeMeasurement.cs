@@ -75,7 +75,7 @@ internal sealed class ChangeSizeMeasurement()
                             [.. oneChange.Select(point => (point.State, point.Repaired))]
                         ),
                         new PlotLine(
-                            "the whole state, as a joiner gets it",
+                            "full state sent to a joining node",
                             2,
                             IsAnchor: true,
                             [.. oneChange.Select(point => (point.State, point.Joined))]

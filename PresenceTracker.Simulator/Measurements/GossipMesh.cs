@@ -75,7 +75,7 @@ internal sealed class GossipMesh
         var took = Events.RunUntil(
             () => unaware == 0,
             WaitTimeout,
-            () => $"a change comes to all nodes: {unaware} of {_nodes.Count} lack it"
+            () => $"a change reaches all nodes: {unaware} of {_nodes.Count} lack it"
         );
         ContextShown = _ => { };
         return took;

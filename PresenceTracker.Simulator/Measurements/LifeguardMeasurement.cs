@@ -119,8 +119,8 @@ internal sealed class LifeguardMeasurement()
                 new Plot(
                     "false-positives",
                     "False positives, by nodes that are partitioned together",
-                    new PlotAxis("nodes cut off, of 128", IsLogarithmic: false),
-                    new PlotAxis("false positives (one more, for the axis)", IsLogarithmic: true),
+                    new PlotAxis("partitioned nodes, of 128", IsLogarithmic: false),
+                    new PlotAxis("false positives + 1 (log scale)", IsLogarithmic: true),
                     [
                         .. outcomes.Select(
                             (outcome, i) =>

@@ -120,7 +120,7 @@ internal sealed class MeasuredCluster : Checker
         return _cluster.Events.RunUntil(
             () => _unaware.Count == 0,
             WaitTimeout,
-            () => $"a change comes to all nodes: {_unaware.Count} are not aware"
+            () => $"a change reaches all nodes: {_unaware.Count} are not aware"
         );
     }
 
@@ -164,7 +164,7 @@ internal sealed class MeasuredCluster : Checker
         return _cluster.Events.RunUntil(
             () => !_shown.Values.Any(shown => shown.Overlaps(silent)),
             WaitTimeout,
-            () => "the silent are gone everywhere",
+            () => "the silent nodes are down on all other nodes",
             Second / 10
         );
     }

@@ -21,7 +21,7 @@ internal static class MeasurementRunner
         {
             Tell("begins");
             reports[place] = isFull ? measurements[place].RunInFull(Tell) : measurements[place].Run(Tell);
-            Tell("is done");
+            Tell("done");
 
             void Tell(string line)
             {

@@ -69,7 +69,7 @@ internal sealed class RedundancyMeasurement()
                         each.Second <= PartialBar
                     )
                     {
-                        WhyMissed = "what is announced and is still under way is asked for, and comes twice.",
+                        WhyMissed = "data that is announced while still in transit is requested, and arrives twice.",
                     }),
             ],
             new ResultTable("Dots", ["setting", "dots received", "new", "ratio", "pulls"], [.. rows])

@@ -48,7 +48,7 @@ internal sealed class MutantCompiler(SourceTree sources, Type simulation)
     {
         foreach (var edit in edits.Where(edit => edit.CountIn(sources.Read(edit.File)) != 1))
         {
-            throw new InvalidOperationException($"stands not exactly once in {edit.File}: {edit.Text}");
+            throw new InvalidOperationException($"The patched text must occur exactly once in {edit.File}: {edit.Text}");
         }
 
         var protocol = Compile(Protocol, edits, _references);

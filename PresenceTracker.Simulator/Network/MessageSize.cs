@@ -39,7 +39,7 @@ internal static class MessageSize
             GossipMessage.PullReply reply => NumberBytes
                 + FlagBytes
                 + (reply.Dots is { } dots ? DotsSize.Of(dots) : ReplicaBytes(reply.Replica)),
-            _ => throw new InvalidOperationException($"{message.GetType().Name} is no message that has a size here"),
+            _ => throw new InvalidOperationException($"No size is defined for the message {message.GetType().Name}."),
         };
 
     public static int Of(NodeId sender, OverlayMessage message) =>
@@ -85,7 +85,7 @@ internal static class MessageSize
             MembershipMessage.Announcement announcement => ProbeBytes(announcement.Self, announcement.Updates),
             MembershipMessage.Leaving leaving => NodeBytes(leaving.Node),
             MembershipMessage.RemovalNotice notice => NodeBytes(notice.Node) + NumberBytes,
-            _ => throw new InvalidOperationException($"{message.GetType().Name} is no message that has a size here"),
+            _ => throw new InvalidOperationException($"No size is defined for the message {message.GetType().Name}."),
         };
 
     // With a token and a root.

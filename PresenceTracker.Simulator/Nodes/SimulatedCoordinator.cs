@@ -37,7 +37,7 @@ internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(n
                 Node.Stop("it left");
                 break;
             case MembershipEffect.StopNode(var cause):
-                Node.Cluster.Marks.Add("gave way to another process");
+                Node.Cluster.Marks.Add("replaced by another process");
                 Node.Stop($"{cause}");
                 break;
             case MembershipEffect.SelfRaised:

@@ -96,7 +96,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
                 // Skips only a reader that takes nothing. The node waits for a slow reader.
                 if (_slowBytes == 0)
                     Read(_unreadBytes);
-                Node.Cluster.Marks.Add(_slowBytes == 0 ? "reader passed over" : "slow reader waited for");
+                Node.Cluster.Marks.Add(_slowBytes == 0 ? "reader skipped" : "slow reader waited for");
                 break;
             case DeliveryEffect.Accepted(var request):
                 if (_joining.Remove(request, out var group))

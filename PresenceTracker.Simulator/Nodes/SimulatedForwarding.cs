@@ -77,6 +77,6 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
         public override void Complete() => node.Call(completed);
 
         public override void Refuse(int waitingMax) =>
-            throw new InvalidOperationException($"{node} has more than {waitingMax} requests under way");
+            throw new InvalidOperationException($"{node} has more than {waitingMax} requests in flight");
     }
 }

@@ -13,7 +13,7 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
                 Node.Cluster.Network.Send(Node, to.Address, new LeaseEnvelope(Node, Node.Directory.Self, message));
                 break;
             case LeaseEffect.ServeHolder(_, _, var call):
-                Node.Cluster.Marks.Add($"asked by another node: {call.Action}");
+                Node.Cluster.Marks.Add($"requested by another node: {call.Action}");
                 break;
             case OwnersDisconnected(var call):
                 Node.Cluster.Check(checker => checker.OwnersDisconnected(Node, call.Ids));
@@ -28,7 +28,7 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
                 Node.Cluster.Marks.Add($"violation {violation}");
                 break;
             case CallsUnserved:
-                Node.Cluster.Marks.Add("lease request that a crash has lost");
+                Node.Cluster.Marks.Add("lease request lost in a crash");
                 break;
             default:
                 base.Carry(effect);

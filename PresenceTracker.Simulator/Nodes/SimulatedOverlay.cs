@@ -48,8 +48,8 @@ internal sealed class SimulatedOverlay : SimulatedPart
                 break;
             case TopologyEffect.NeighborsChanged(var neighbors):
                 IsPartial = neighbors is not null;
-                Node.Cluster.Marks.Add(IsPartial ? "speaks to neighbours" : "speaks to all again");
-                Node.Cluster.Trace.Write(Node, $"speaks to {(neighbors is { } some ? string.Join(", ", some) : "all")}");
+                Node.Cluster.Marks.Add(IsPartial ? "switched to the overlay" : "switched back to a full mesh");
+                Node.Cluster.Trace.Write(Node, $"sends to {(neighbors is { } some ? string.Join(", ", some) : "all")}");
                 break;
             case TopologyEffect.ReportOverlay(var violation, _):
                 Node.Cluster.Marks.Add($"violation {violation}");

@@ -28,7 +28,7 @@ internal sealed class SimulatedPublisher(SimulatedNode node) : SimulatedPart(nod
 
                 break;
             default:
-                throw new InvalidOperationException($"{message} is nothing for a publisher");
+                throw new InvalidOperationException($"The publisher does not handle the message {message}.");
         }
     }
 

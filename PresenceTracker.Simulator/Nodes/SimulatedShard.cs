@@ -214,7 +214,7 @@ internal sealed class SimulatedShard : SimulatedPart
         }
 
         if (effects.Count(effect => effect is ReplicationEffect.Written) > 1)
-            Node.Cluster.Marks.Add("several writes in one turn");
+            Node.Cluster.Marks.Add("several writes in one batch");
     }
 
     private void Publish(Turn batch)
@@ -249,5 +249,5 @@ internal sealed class SimulatedShard : SimulatedPart
     /// <summary>A request that crashes the core. The other requests of the same turn are valid.</summary>
     private sealed class UnreadableRequest() : ShardRequest([null!]);
 
-    private sealed class PlantedCrashException() : Exception("the simulator has the shard crash");
+    private sealed class PlantedCrashException() : Exception("The simulator injected a shard crash.");
 }

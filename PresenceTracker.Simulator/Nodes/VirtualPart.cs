@@ -24,12 +24,12 @@ internal abstract class VirtualPart(EventQueue events) : IPartContext
 
     public virtual void Schedule(object message, TimeSpan after) => events.After(after, () => Deliver(message));
 
-    public virtual void Watch(object actor) => throw new NotSupportedException($"{GetType().Name} watches nobody");
+    public virtual void Watch(object actor) => throw new NotSupportedException($"{GetType().Name} does not support watching.");
 
-    public virtual void Unwatch(object actor) => throw new NotSupportedException($"{GetType().Name} watches nobody");
+    public virtual void Unwatch(object actor) => throw new NotSupportedException($"{GetType().Name} does not support watching.");
 
     public virtual void Carry(object effect) =>
-        throw new NotSupportedException($"{effect.GetType().Name} is nothing that {GetType().Name} may do");
+        throw new NotSupportedException($"{GetType().Name} cannot run the effect {effect.GetType().Name}.");
 
     /// <summary>Queues messages from now on, as a mailbox does between the crash of an actor and its restart.</summary>
     public void Suspend() => IsSuspended = true;

@@ -66,7 +66,7 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
             output.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"all listed the same after the last fault: median {At(0.5):f2} s, 99 % {At(0.99):f2} s, most {At(1):f2} s by "
+                    $"convergence after the last fault: median {At(0.5):f2} s, p99 {At(0.99):f2} s, max {At(1):f2} s with "
                         + $"seed {_convergence[^1].Seed}"
                 )
             );
@@ -74,12 +74,12 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
 
         if (!IsSoonEqual)
         {
-            output.WriteLine($"99 of 100 were not equal within {convergenceMax.TotalSeconds} s");
+            output.WriteLine($"Fewer than 99% of the runs converged within {convergenceMax.TotalSeconds} s");
         }
 
         if (Missed.Count > 0)
         {
-            output.WriteLine($"never hit: {string.Join(", ", Missed)}");
+            output.WriteLine($"faults that never occurred: {string.Join(", ", Missed)}");
         }
 
         output.WriteLine(

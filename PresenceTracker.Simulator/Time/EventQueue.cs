@@ -49,7 +49,7 @@ internal sealed class EventQueue
                 Pass(span);
             if ((step is null && !RunNext()) || Now - start > atMost)
             {
-                throw new InvalidOperationException($"within {atMost} it did not come to pass that {what()}");
+                throw new InvalidOperationException($"Timed out after {atMost} waiting until {what()}.");
             }
         }
 

@@ -76,7 +76,7 @@ internal sealed class LastingLease(SimulatedCluster cluster, MovingLease lease, 
                 }
 
                 _acknowledged = mayBeRenewed ? null : new Acknowledgement(node, replica);
-                cluster.Marks.Add(mayBeRenewed ? "end of a lease acknowledged, and in doubt" : "end of a lease acknowledged");
+                cluster.Marks.Add(mayBeRenewed ? "end of a lease acknowledged, but may be renewed" : "end of a lease acknowledged");
             });
         }
 

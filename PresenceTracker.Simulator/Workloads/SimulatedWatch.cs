@@ -20,7 +20,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
         _node = cluster.At(slot).Find(node => node.Shards.Count > 0);
         if (_node is null)
         {
-            history.Add(new Refusal(slot, IsOfStream: true, new Span(now, now), $"{topic}: no process takes connections"));
+            history.Add(new Refusal(slot, IsOfStream: true, new Span(now, now), $"{topic}: no process accepts connections"));
         }
 
         if (_node is not { IsReady: true })

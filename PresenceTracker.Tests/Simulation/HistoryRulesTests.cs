@@ -141,7 +141,7 @@ public sealed class HistoryRulesTests
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 2);
 
-        Assert.Contains("which nobody has asked for", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("which was never tracked", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]

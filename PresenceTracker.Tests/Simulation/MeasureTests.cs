@@ -33,7 +33,7 @@ public sealed class MeasureTests
 
         Assert.Equal(MeasurementCatalog.All.Select(measurement => measurement.Name), listed);
         await list.EndsWellAsync();
-        Assert.StartsWith("There is no measurement 'everything'.", refused, StringComparison.Ordinal);
+        Assert.StartsWith("Unknown measurement 'everything'.", refused, StringComparison.Ordinal);
         Assert.Equal(1, await wrong.ExitedAsync());
     }
 
@@ -47,7 +47,7 @@ public sealed class MeasureTests
         var reports = MeasurementRunner.Run(asked, isFull: false, lines.Add);
 
         Assert.Equal(asked.Select(measurement => Figures(measurement.Run(_ => { }))), reports.Select(Figures));
-        Assert.Equal(3, lines.Count(line => line.EndsWith(": is done", StringComparison.Ordinal)));
+        Assert.Equal(3, lines.Count(line => line.EndsWith(": done", StringComparison.Ordinal)));
     }
 
     private static string Figures(MeasurementReport report) => string.Join('\n', report.Figures);
