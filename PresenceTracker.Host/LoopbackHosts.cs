@@ -16,9 +16,9 @@ internal static class LoopbackHosts
         {
             var address = BindingAddress.Parse(url);
             return IsPipe(address) ? null
-                : !IsHttp(address) ? "expected http://HOST:PORT, without quotes, and with ; between several"
+                : !IsHttp(address) ? "expected http://HOST:PORT without quotes; separate several URLs with a semicolon"
                 : address.Port is >= 0 and <= ushort.MaxValue ? null
-                : $"allowed are the ports 0, for any free one, to {ushort.MaxValue}";
+                : $"expected a port from 0 (any free port) to {ushort.MaxValue}";
         }
         catch (FormatException malformed)
         {

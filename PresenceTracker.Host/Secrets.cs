@@ -7,7 +7,7 @@ namespace PresenceTracker.Host;
 /// <summary>The formats of the secrets, for startup and for files that change later.</summary>
 internal static class Secrets
 {
-    public const string WebhookFormat = "24 to 64 bytes in base64, such as openssl rand -base64 32 prints";
+    public const string WebhookFormat = "24 to 64 bytes in base64, such as the output of openssl rand -base64 32";
 
     /// <returns>What the secret must be instead; null if it is valid. Never contains the secret.</returns>
     public static string? ExpectedInsteadOf(HostOption option, string secret)

@@ -25,7 +25,7 @@ internal static class TokenCommand
         var (own, others) = Split(arguments);
         if (HostApplication.ReadSettings(others).Tokens is not { Secrets: [var secret, ..] } settings)
         {
-            throw new HostStartException($"there is no secret to sign with: set {HostOption.JwtSecret.Spellings}");
+            throw new HostStartException($"no signing secret is configured: set {HostOption.JwtSecret.Spellings}");
         }
 
         var lifetime = own["expires"].LastOrDefault() is { } text ? TimeText.Parse(text) : TimeSpan.FromHours(1);

@@ -102,8 +102,8 @@ public sealed class BroadcastCore
         if (payload.Length > _options.PayloadBytesMax)
         {
             throw new ArgumentException(
-                $"a payload has at most {_options.PayloadBytesMax} bytes ({nameof(BroadcastOptions.PayloadBytesMax)}), but this "
-                    + $"has {payload.Length}"
+                $"The payload of {payload.Length} bytes exceeds the limit of {_options.PayloadBytesMax} bytes "
+                    + $"({nameof(BroadcastOptions.PayloadBytesMax)})."
             );
         }
 

@@ -52,7 +52,7 @@ internal sealed class ContextTable(int shardCount)
     {
         if (replica.Shard < 0 || replica.Shard >= shardCount)
         {
-            throw new InvariantViolationException($"{replica} lies outside the {shardCount} shards");
+            throw new InvariantViolationException($"The shard of {replica} is out of range for {shardCount} shards.");
         }
 
         Remove(replica);

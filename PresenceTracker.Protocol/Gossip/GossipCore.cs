@@ -242,7 +242,7 @@ public sealed class GossipCore
             case GossipMessage.PullReply reply:
                 return TakeReply(peer, reply, now, effects);
             default:
-                throw new InvariantViolationException($"a gossip message of unknown type {message.GetType()}");
+                throw new InvariantViolationException($"Unknown gossip message type {message.GetType()}.");
         }
     }
 

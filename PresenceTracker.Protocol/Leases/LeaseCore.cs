@@ -94,7 +94,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 TakeAnswer(from, answer, now, effects);
                 break;
             default:
-                throw new InvariantViolationException($"{input} is no input of the lease core");
+                throw new InvariantViolationException($"Unknown lease input {input}.");
         }
     }
 

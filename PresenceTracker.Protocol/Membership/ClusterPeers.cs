@@ -38,7 +38,7 @@ public sealed class ClusterPeers(string self)
 
                 return [Changed(), new MembershipInput.Expelled(member, hasLeft ? LeaveReason.NodeLeft : LeaveReason.NodeDown)];
             default:
-                throw new InvariantViolationException($"No rule for the change {change}.");
+                throw new InvariantViolationException($"Unknown cluster change {change}.");
         }
     }
 

@@ -110,7 +110,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
                 AddNew(record, step);
                 break;
             default:
-                throw new InvariantViolationException($"{record.Node} was to be admitted as {precedence}.");
+                throw new InvariantViolationException($"Cannot admit {record.Node} with the precedence {precedence}.");
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
             return new MembershipMessage.RemovalNotice(member.Node, 0);
         if (_removed.TryGet(address, out var record))
             return new MembershipMessage.RemovalNotice(record.Node, record.Refutation);
-        throw new InvariantViolationException($"{address} was to be sent a notice, but nothing is known of it.");
+        throw new InvariantViolationException($"Cannot create a removal notice for the unknown address {address}.");
     }
 
     /// <summary>

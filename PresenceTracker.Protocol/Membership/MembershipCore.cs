@@ -33,7 +33,7 @@ public sealed class MembershipCore
     {
         options.Validate();
         if (!RecordCheck.IsNode(self))
-            throw new ArgumentException($"{self} is no host:port with a possible counter.", nameof(self));
+            throw new ArgumentException($"Invalid node id {self}. Expected host:port and a valid incarnation counter.", nameof(self));
 
         _state = new MembershipState(options, self, prng);
         _dissemination = new Dissemination(_state);
@@ -60,7 +60,7 @@ public sealed class MembershipCore
         if (_isStarted == input is MembershipInput.Started)
         {
             throw new InvalidOperationException(
-                $"The first input, and only that, must be {nameof(MembershipInput.Started)}; now came {input}."
+                $"Unexpected input {input}. {nameof(MembershipInput.Started)} must be the first input, and must not be repeated."
             );
         }
 
@@ -159,7 +159,7 @@ public sealed class MembershipCore
                 Expel(member, reason, step);
                 break;
             default:
-                throw new InvariantViolationException($"No rule for the input {input}.");
+                throw new InvariantViolationException($"Unknown membership input {input}.");
         }
     }
 
@@ -195,7 +195,7 @@ public sealed class MembershipCore
                 _contacts.OnFirstContactOver(timer.Token, step);
                 break;
             default:
-                throw new InvariantViolationException($"No rule for the timer {timer}.");
+                throw new InvariantViolationException($"Unknown membership timer {timer}.");
         }
     }
 
@@ -342,7 +342,7 @@ public sealed class MembershipCore
         {
             if (_state.Admission.Admits(record.Node))
                 return true;
-            step.Report(MembershipViolationKind.OutsideCluster, record.Node.Address, $"{record.Node} is no member of the cluster around");
+            step.Report(MembershipViolationKind.OutsideCluster, record.Node.Address, $"{record.Node} is not in the Akka.Cluster");
             return false;
         }
 
@@ -368,7 +368,7 @@ public sealed class MembershipCore
     {
         if (!RecordCheck.IsEpoch(epoch, _state.Options.ShardCount))
         {
-            throw new ArgumentException($"{epoch} is no epoch of one of {_state.Options.ShardCount} shards.");
+            throw new ArgumentException($"{epoch} is not a valid epoch for a node with {_state.Options.ShardCount} shards.");
         }
 
         // Announce the epoch now, not with the next probe, because peers drop what a shard sends in an epoch that they do not know.

@@ -120,7 +120,9 @@ public sealed record MembershipOptions
             throw new ArgumentException($"{nameof(Seeds)} must be an array");
         if (seeds.Length > AddressesMax)
         {
-            throw new ArgumentException($"{nameof(Seeds)} must be at most {AddressesMax} ({nameof(AddressesMax)}), but are {seeds.Length}");
+            throw new ArgumentException(
+                $"{nameof(Seeds)} must have at most {AddressesMax} entries ({nameof(AddressesMax)}), but has {seeds.Length}"
+            );
         }
 
         var faults = seeds.Where(seed => !NodeAddress.IsValid(seed)).ToArray();

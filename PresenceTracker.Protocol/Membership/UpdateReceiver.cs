@@ -75,7 +75,7 @@ internal sealed class UpdateReceiver(
             case Precedence.Outdated:
                 return false;
             default:
-                throw new InvariantViolationException($"What {record.Node} said was judged {precedence}.");
+                throw new InvariantViolationException($"Unexpected precedence {precedence} for the record of {record.Node}.");
         }
     }
 
@@ -163,7 +163,7 @@ internal sealed class UpdateReceiver(
     {
         if (!state.Members.TryGet(update.Node.Address, out var member))
         {
-            throw new InvariantViolationException($"{update.Node} was judged a member, and is none.");
+            throw new InvariantViolationException($"Cannot apply an update for {update.Node}, which is not a member.");
         }
 
         switch (update.Kind)
@@ -178,7 +178,7 @@ internal sealed class UpdateReceiver(
                 suspicions.HearDown(member, update.Refutation, from, step);
                 break;
             default:
-                throw new InvariantViolationException($"No rule for the update {update}.");
+                throw new InvariantViolationException($"Unknown membership update {update}.");
         }
     }
 }

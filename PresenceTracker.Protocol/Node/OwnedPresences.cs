@@ -177,7 +177,8 @@ internal sealed class OwnedPresences(int shardCount)
 
         public int GetHashCode((string Topic, string Key) name) => HashOf(name.Topic, StringComparer.Ordinal.GetHashCode(name.Key));
 
-        public object Create((string Topic, string Key) name) => throw new NotSupportedException("a name alone makes no presence");
+        public object Create((string Topic, string Key) name) =>
+            throw new NotSupportedException("A presence cannot be created from only a topic and a key.");
 
         private static int HashOf(string topic, int keyHash) => unchecked((StringComparer.Ordinal.GetHashCode(topic) * 31) + keyHash);
     }
@@ -197,7 +198,7 @@ internal sealed class OwnedPresences(int shardCount)
 
         public int GetHashCode(Place place) => (int)XxHash3.HashToUInt64(place.Owner.Span, Seed + place.Shard);
 
-        public object Create(Place place) => throw new NotSupportedException("an owner without a presence has no place");
+        public object Create(Place place) => throw new NotSupportedException("An entry cannot be created for an owner without a presence.");
     }
 }
 

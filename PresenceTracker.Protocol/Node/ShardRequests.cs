@@ -49,7 +49,7 @@ internal sealed class ShardRequests
     public ShardRequest Get(ulong token) =>
         _pending.TryGet(token, out var request)
             ? request
-            : throw new InvariantViolationException($"the core has answered {token}, which nobody has asked");
+            : throw new InvariantViolationException($"The core replied to the unknown request {token}.");
 
     /// <summary>Removes and returns a request that the core has answered.</summary>
     public ShardRequest Complete(ReplicationEffect.Written written)

@@ -53,7 +53,7 @@ public sealed class OverlayCore
                 ScheduleShuffle(_options.ShufflePeriod * _prng.NextDouble(), step);
                 break;
             case OverlayInput.JoinVia(var contact) when contact.Address == _self.Address:
-                throw new ArgumentException($"{contact} cannot be the contact of {_self}, whose address it has");
+                throw new ArgumentException($"{_self} cannot join through {contact}, which has the same address.");
             case OverlayInput.JoinVia(var contact) when IsRunning:
                 _neighborhood.Join(contact, step);
                 break;
@@ -150,7 +150,7 @@ public sealed class OverlayCore
                 _shuffler.OnReply(from, reply, step);
                 break;
             default:
-                throw new InvariantViolationException($"an overlay message of unknown type {message.GetType()}");
+                throw new InvariantViolationException($"Unknown overlay message type {message.GetType()}.");
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed class PartialView(int capacity, Prng prng)
     public void Add(NodeId node)
     {
         if (IsFull || At(node.Address) is not null)
-            throw new InvariantViolationException($"{node} does not fit into a view of {capacity}");
+            throw new InvariantViolationException($"Cannot add {node} to a view with a capacity of {capacity}.");
         _nodes.Add(node);
     }
 

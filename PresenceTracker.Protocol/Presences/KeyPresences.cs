@@ -83,7 +83,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
             return few.Length == 2 ? new(few[1 - index]) : new(Removed(few, index));
         }
 
-        throw new InvariantViolationException($"{presence} is to leave the readable state, which does not list it");
+        throw new InvariantViolationException($"Cannot remove {presence} from the readable state, because it is not listed.");
     }
 
     private static Presence[] Inserted(Presence[] few, Presence presence)

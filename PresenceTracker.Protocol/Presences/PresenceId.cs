@@ -3,7 +3,7 @@ using System.Text;
 
 namespace PresenceTracker.Protocol.Presences;
 
-/// <summary>Names a presence within its replica: the user (key), the room (topic), and the owner with which it ends.</summary>
+/// <summary>Identifies a presence by its topic, its key (usually a user id) and the owner that determines its lifetime.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PresenceId(string Topic, string Key, string Owner);
 
@@ -32,7 +32,7 @@ internal sealed class PresenceIdentity : IEqualityComparer<Presence>, IAlternate
         return HashOf(id.Topic, StringComparer.Ordinal.GetHashCode(id.Key), owner);
     }
 
-    public Presence Create(PresenceId id) => throw new NotSupportedException($"{id} alone makes no presence");
+    public Presence Create(PresenceId id) => throw new NotSupportedException($"A presence cannot be created from only its id {id}.");
 
     // String hashes differ in each process, so nobody can choose names that collide. Using them as the seed protects the owner's hash too.
     private static int HashOf(string topic, int keyHash, ReadOnlySpan<byte> owner) =>

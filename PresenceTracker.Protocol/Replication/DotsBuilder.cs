@@ -63,7 +63,7 @@ internal static class DotsBuilder
     {
         if (part.To <= part.From)
         {
-            throw new InvariantViolationException($"no entry of {part.Replica} after {part.From} fits into {bytesMax} bytes");
+            throw new InvariantViolationException($"No entry of {part.Replica} after {part.From} fits into {bytesMax} bytes.");
         }
 
         parts.Add(part);

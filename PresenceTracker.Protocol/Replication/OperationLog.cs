@@ -84,7 +84,7 @@ internal sealed class OperationLog(LogBudget budget)
     {
         if (from < Start)
         {
-            throw new InvariantViolationException($"a log that begins at {Start} was asked for operations after {from}");
+            throw new InvariantViolationException($"Cannot read the operations after {from}, because the log starts at {Start}.");
         }
 
         var between = ImmutableArray.CreateBuilder<Removal>();

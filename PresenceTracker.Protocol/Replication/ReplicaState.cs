@@ -70,7 +70,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     {
         if (!_entries.Add(presence) || !_byId.Add(presence))
         {
-            throw new InvariantViolationException($"the dot or the id of {presence} is already held");
+            throw new InvariantViolationException($"The replica already contains the dot or the id of {presence}.");
         }
 
         _last = presence;
@@ -80,7 +80,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     {
         if (!_entries.Remove(presence.Dot) || !_byId.Remove(presence))
         {
-            throw new InvariantViolationException($"{presence} is not held");
+            throw new InvariantViolationException($"The replica does not contain {presence}.");
         }
 
         if (_last?.Dot == presence.Dot)

@@ -190,7 +190,7 @@ public sealed class ReplicationCore
             WriteOperation.Refresh refresh => _set.Refresh(refresh.Id, refresh.Ref),
             WriteOperation.Untrack untrack => _set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
             WriteOperation.Disconnect disconnect => _set.Disconnect(disconnect.Id, now),
-            _ => throw new InvariantViolationException($"{operation.GetType()} is no write"),
+            _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
         };
 
     private TrackResult Track(WriteOperation.Track track)
@@ -269,7 +269,7 @@ public sealed class ReplicationCore
                 CompleteBatch(now, effects);
                 break;
             default:
-                throw new InvariantViolationException($"{effect.GetType()} is nothing for a shard");
+                throw new InvariantViolationException($"{effect.GetType()} is not a shard effect.");
         }
     }
 

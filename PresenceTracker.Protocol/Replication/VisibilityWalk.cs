@@ -152,7 +152,7 @@ internal static class VisibilityWalk
     }
 
     private static Presence Expect(ReplicaState replica, ulong dot) =>
-        replica.Get(dot) ?? throw new InvariantViolationException($"the dot {dot} of {replica.Id} is shown but not held");
+        replica.Get(dot) ?? throw new InvariantViolationException($"The dot {dot} of {replica.Id} is visible, but is not in the replica.");
 }
 
 internal enum WalkDirection

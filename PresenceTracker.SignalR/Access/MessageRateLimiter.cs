@@ -49,7 +49,7 @@ internal sealed class MessageRateLimiter(PresenceHubOptions options, TimeProvide
             return;
 
         EndUpload();
-        throw new LimitExceededException("message uploads", "one more", $"at most {UploadsMax} in progress", "none")
+        throw new LimitExceededException("message uploads", "too many concurrent uploads", $"at most {UploadsMax} in progress", "none")
         {
             IsTemporary = true,
             Code = PresenceErrorCode.RateLimited,

@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Feeds;
 internal sealed class PresencePayloadConverter : JsonConverter<PresencePayload>
 {
     public override PresencePayload Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        throw new NotSupportedException("payloads are only sent");
+        throw new NotSupportedException("Presence payloads can only be serialized, not deserialized.");
 
     public override void Write(Utf8JsonWriter writer, PresencePayload value, JsonSerializerOptions options) =>
         writer.WriteRawValue(value.Utf8, skipInputValidation: true);

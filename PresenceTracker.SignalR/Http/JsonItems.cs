@@ -86,8 +86,8 @@ internal sealed class JsonItems
     /// <summary>What the parser says, without a word of the body that may be as long as that.</summary>
     public static string FaultOf(JsonException malformed) =>
         malformed.Message.Length <= FaultCharactersMax
-            ? $"not JSON: {malformed.Message}"
-            : $"not JSON, from byte {malformed.BytePositionInLine} on";
+            ? $"not valid JSON: {malformed.Message}"
+            : $"not valid JSON at byte {malformed.BytePositionInLine}";
 
     /// <returns>Null if more is needed for it, or there is nothing left.</returns>
     private JsonItem? Take(ref ReadOnlySequence<byte> rest, bool isWhole)
@@ -134,7 +134,7 @@ internal sealed class JsonItems
             ? Skipped($"the line is longer than {ItemBytesMax} bytes")
             : throw new LimitExceededException(
                 ItemLimit,
-                $"more than {ItemBytesMax} bytes from line {_line} on",
+                $"more than {ItemBytesMax} bytes, starting on line {_line}",
                 $"at most {ItemBytesMax} bytes",
                 "none"
             )

@@ -13,7 +13,7 @@ internal static class LeaseOwner
     {
         if (name is "")
         {
-            throw new LimitExceededException("owner", "empty", "at least one character, or none given", option: "the parameter owner");
+            throw new LimitExceededException("owner", "empty", "at least one character, or no parameter", option: "the parameter owner");
         }
 
         try

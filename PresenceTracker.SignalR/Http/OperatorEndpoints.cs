@@ -136,7 +136,7 @@ internal static class OperatorEndpoints
         foreach (var (name, value) in new[] { ("topic", topic), ("key", key), ("owner", owner) })
         {
             if (value is "")
-                throw new LimitExceededException(name, "empty", "at least one character, or none given", $"the parameter {name}");
+                throw new LimitExceededException(name, "empty", "at least one character, or no parameter", $"the parameter {name}");
         }
 
         // The requests that track name a lease without this.

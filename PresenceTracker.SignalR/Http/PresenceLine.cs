@@ -52,7 +52,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
         catch (InvalidOperationException malformed)
         {
             // What the parser takes as it comes, and cannot read as text: half of a surrogate pair.
-            error = Refusal.Invalid($"not JSON: {malformed.Message}");
+            error = Refusal.Invalid($"not valid JSON: {malformed.Message}");
         }
         catch (PresenceException refused)
         {
@@ -92,9 +92,8 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
                 default:
                     throw new FormatException(
                         member.Name.Length <= NameCharactersMax
-                            ? $"the member {member.Name} is unknown, or there twice; there are topic, key and meta, in which all "
-                                + $"else belongs"
-                            : "a member is unknown"
+                            ? $"The member {member.Name} is unknown or duplicated. Expected topic, key and meta. Put other fields in meta."
+                            : "Unknown member. Expected topic, key and meta."
                     );
             }
         }

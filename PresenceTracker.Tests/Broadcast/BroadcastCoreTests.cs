@@ -295,7 +295,7 @@ public sealed class BroadcastCoreTests
 
         var refusal = Assert.Throws<ArgumentException>(() => node.Publish([.. new byte[11]]));
 
-        Assert.Equal("a payload has at most 10 bytes (PayloadBytesMax), but this has 11", refusal.Message);
+        Assert.Equal("The payload of 11 bytes exceeds the limit of 10 bytes (PayloadBytesMax).", refusal.Message);
         Assert.Equal(
             "StoredBytesMax",
             Assert.Throws<ArgumentOutOfRangeException>(() => new BroadcastCore(new BroadcastOptions { StoredBytesMax = 0 }, Self)).ParamName

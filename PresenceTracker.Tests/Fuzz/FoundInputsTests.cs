@@ -21,8 +21,8 @@ public sealed class FoundInputsTests
         Assert.Null(Meta.TryParse($$"""{"a":{{word}}}""", out var fault));
         Assert.Equal("it is not valid JSON of at most 32 levels: at byte 6 of line 0 (zero-based)", fault);
 
-        Assert.Equal("not JSON, from byte 20 on", ErrorOf($$"""{"topic":"t","key":{{word}}}"""));
-        Assert.Equal("a member is unknown", ErrorOf($$"""{"{{word}}":1}"""));
+        Assert.Equal("not valid JSON at byte 20", ErrorOf($$"""{"topic":"t","key":{{word}}}"""));
+        Assert.Equal("Unknown member. Expected topic, key and meta.", ErrorOf($$"""{"{{word}}":1}"""));
     }
 
     [Theory]

@@ -71,15 +71,15 @@ public sealed class BodyFormTests(SharedHost host)
     /// <summary>With a part of what must be said.</summary>
     private static readonly Dictionary<string, (byte[] Body, string Cause)> Refused = new()
     {
-        ["a spreadsheet's text"] = (Utf8("topic,key\nROOM,ann\n"), "Line 1: not JSON"),
-        ["a word"] = (Utf8("hello"), "Line 1: not JSON"),
+        ["a spreadsheet's text"] = (Utf8("topic,key\nROOM,ann\n"), "Line 1: not valid JSON"),
+        ["a word"] = (Utf8("hello"), "Line 1: not valid JSON"),
         ["an array that is cut off"] = (Utf8("[" + Ann + ",\n"), "it was cut off"),
-        ["an array with a wrong element"] = (Utf8($"[hello,{Ben}]"), "line 1 is not JSON"),
-        ["an object that is cut off"] = (Utf8("""{"topic":"ROOM","key":"ann""" + '"'), "Line 1: not JSON"),
+        ["an array with a wrong element"] = (Utf8($"[hello,{Ben}]"), "line 1 is not valid JSON"),
+        ["an object that is cut off"] = (Utf8("""{"topic":"ROOM","key":"ann""" + '"'), "Line 1: not valid JSON"),
         ["a packed body that is cut off"] = (Packed(Utf8(Lines))[..^12], "corrupt or truncated"),
         ["UTF-16 that is cut off"] = ([.. Utf16.Preamble, .. Utf16.GetBytes("""{"topic":"ROOM","key":"ann"}""")[..^1]], "UTF-16"),
         ["Latin-1"] = (Encoding.Latin1.GetBytes("""{"topic":"ROOM","key":"Änn"}"""), "UTF-8"),
-        ["an object around the array"] = (Utf8("""{"presences":[]}"""), "the member presences is unknown"),
+        ["an object around the array"] = (Utf8("""{"presences":[]}"""), "The member presences is unknown"),
         ["a number for a key"] = (Utf8("""{"topic":"ROOM","key":42}"""), "The member key must be a string, not Number."),
         ["no key"] = (Utf8("""{"topic":"ROOM"}"""), "The member key is missing."),
         ["a meta that is text"] = (Utf8("""{"topic":"ROOM","key":"k","meta":"away"}"""), "not String. Expected a JSON object"),

@@ -247,7 +247,7 @@ public sealed class SpellingTests : IDisposable
     [InlineData("unknown argument --tokn; did you mean --token?", "--tokn=" + Token)]
     [InlineData("unknown argument --port; did you mean --node-port?", "--port", "4055")]
     [InlineData(
-        "--urls \"http://127.0.0.1:5000\": expected http://HOST:PORT, without quotes",
+        "--urls \"http://127.0.0.1:5000\": expected http://HOST:PORT without quotes",
         "--urls=\"http://127.0.0.1:5000\"",
         "--insecure"
     )]

@@ -107,10 +107,7 @@ public sealed class HostileBytesTests : IDisposable
         );
         digest.Contexts.AddRange(Enumerable.Range(1, 230).Select(i => new Schema.Context { Node = (uint)i, Context_ = 1 }));
 
-        Assert.Equal(
-            "a digest with more buckets, contexts and addresses than one message has room for",
-            Refusal("gc", digest.ToByteArray())
-        );
+        Assert.Equal("the buckets, contexts and addresses of a digest exceed the message size limit", Refusal("gc", digest.ToByteArray()));
         while (digest.CalculateSize() > WireLimits.MessageBytesMax - (230 * 48))
         {
             digest.Nodes.RemoveAt(digest.Nodes.Count - 1);

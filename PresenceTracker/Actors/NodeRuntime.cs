@@ -199,7 +199,7 @@ internal sealed class NodeRuntime
             return;
 
         HasFailed = newFault is not null;
-        _fault = newFault ?? (() => new TrackerStoppedException("it was asked to") { HostClock = HostClock });
+        _fault = newFault ?? (() => new TrackerStoppedException("shutdown was requested") { HostClock = HostClock });
         var fault = _fault();
         _started.TrySetException(fault);
         _synced.TrySetException(fault);

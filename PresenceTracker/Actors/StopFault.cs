@@ -10,7 +10,7 @@ internal static class StopFault
                 new ClusterMismatchException(setting, expected, actual, peer),
             StopCause.AddressTaken(var address) => () => new AddressTakenException(address),
             StopCause.Expelled(var address) => () => new RemovedFromClusterException(address),
-            _ => throw new InvalidOperationException($"{cause.GetType().Name} is no cause that this shell knows"),
+            _ => throw new InvalidOperationException($"Unknown stop cause {cause.GetType().Name}."),
         };
 
     public static Func<TrackerStoppedException> OfCrash(IActorRef actor, Exception cause) =>

@@ -16,7 +16,7 @@ internal abstract record ClientCall
     public virtual bool IsGivenUp => false;
 
     public static LimitExceededException TooManyWaiting(int max) =>
-        new("calls", $"more than {max} at one time", $"at most {max} that wait for the cluster", LimitExceededException.CallLater)
+        new("calls", $"more than {max} at one time", $"at most {max} pending calls", LimitExceededException.CallLater)
         {
             IsTemporary = true,
         };

@@ -8,6 +8,7 @@ namespace PresenceTracker.Errors;
 public sealed class ShardUnavailableException(int shard, Exception? cause)
     : PresenceException($"shard {shard} is not available: {cause?.Message ?? "it is down after repeated crashes"}", cause)
 {
+    /// <summary>The index of the unavailable shard.</summary>
     public int Shard { get; } = shard;
 
     /// <summary>Whether the shard is permanently down. If false, the shard restarts and you can retry the call.</summary>

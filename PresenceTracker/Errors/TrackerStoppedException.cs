@@ -7,6 +7,7 @@ namespace PresenceTracker.Errors;
 /// </summary>
 public class TrackerStoppedException(string reason) : PresenceException($"the presence tracker has stopped: {reason}")
 {
+    /// <summary>Why the tracker stopped.</summary>
     public string Reason { get; } = reason;
 
     /// <summary>If it was asked to because the host of this process ends: the clock of that host. Null otherwise.</summary>

@@ -124,9 +124,9 @@ internal sealed class MessageExchange
     /// <summary>That more waits than may.</summary>
     public static LimitExceededException TooMuchWaits() =>
         new(
-            "messages that wait",
-            "one more",
-            $"at most {DeliveryActor.Options.WaitingBytesMax} bytes for a node",
+            "queued messages",
+            "the queue is full",
+            $"at most {DeliveryActor.Options.WaitingBytesMax} bytes per destination node",
             LimitExceededException.CallLater
         )
         {

@@ -26,8 +26,8 @@ internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, strin
         _answer.TrySetException(
             new LimitExceededException(
                 "bans",
-                "one more ban",
-                $"at most {runtime.Settings.BansBytesMax} bytes of bans in force",
+                "the ban table is full",
+                $"at most {runtime.Settings.BansBytesMax} bytes of active bans",
                 "presence.limits.bans-size"
             )
             {

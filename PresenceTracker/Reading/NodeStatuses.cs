@@ -57,7 +57,7 @@ internal static class NodeStatuses
             MemberState.Up => NodeState.Up,
             MemberState.Suspect => NodeState.Suspect,
             MemberState.Down => NodeState.Down,
-            _ => throw new InvalidOperationException($"a node that is {state} is in no directory"),
+            _ => throw new InvalidOperationException($"The node directory must not contain a node in the state {state}."),
         };
 
     private static Dictionary<NodeId, ulong[]> ContextsByNode(IReadOnlyList<ShardView> views)

@@ -79,7 +79,7 @@ internal static class DigestCodec
                     fields.Number(Schema.DigestBuckets.QuestionFieldNumber)
                 )
             )
-            : throw new WireFormatException("a digest whose hashes are not one for each bucket of each shard");
+            : throw new WireFormatException("a digest does not have exactly one hash per bucket of each shard");
     }
 
     public static GossipEnvelope DecodeContexts(in FieldIndex fields, NodeId from)
@@ -115,7 +115,7 @@ internal static class DigestCodec
     private static int CheckedPage(int bytes) =>
         bytes <= WireLimits.MessageBytesMax
             ? bytes
-            : throw new WireFormatException("a digest with more buckets, contexts and addresses than one message has room for");
+            : throw new WireFormatException("the buckets, contexts and addresses of a digest exceed the message size limit");
 
     private static int DecodeBucketsPerShard(in FieldIndex fields, int field)
     {

@@ -238,7 +238,7 @@ internal static class DotsCodec
     {
         RefSource.Write(
             node.Incarnation.ProcessId,
-            number <= RefSource.NumberMax ? number : throw new WireFormatException($"no ref has the number {number}"),
+            number <= RefSource.NumberMax ? number : throw new WireFormatException($"the ref number {number} is out of range"),
             made
         );
         return made;

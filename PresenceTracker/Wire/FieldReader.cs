@@ -62,7 +62,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
         var field = tag >> 3;
         if (field is 0 or > 536_870_911)
         {
-            throw new WireFormatException("a field has an impossible number");
+            throw new WireFormatException("a field number is out of range");
         }
 
         Field = (int)field;
@@ -174,7 +174,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
     {
         if (length > (ulong)_rest.Length)
         {
-            throw new WireFormatException("a field ends after its message");
+            throw new WireFormatException("a field extends past the end of its message");
         }
 
         var taken = _rest[..(int)length];
@@ -209,7 +209,7 @@ internal static class Varint
             }
         }
 
-        throw new WireFormatException("a number does not end, or is too large");
+        throw new WireFormatException("a varint is truncated or too large");
     }
 }
 

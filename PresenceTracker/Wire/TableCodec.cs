@@ -30,7 +30,7 @@ internal static class TableCodec
                 Last = page.IsLast,
             },
             TableMessage.PageAck(var number) => new Schema.PageAck { From = from, Number = number },
-            var unknown => throw new WireFormatException($"{unknown.GetType()} is not on the wire"),
+            var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
     }
 
@@ -106,7 +106,7 @@ internal static class TableCodec
         var step = (long)(zigzag >> 1) ^ -(long)(zigzag & 1);
         return step >= -at && step <= UtcTicks.Max - at
             ? new(fields.Text(Schema.LastSeenRow.KeyFieldNumber, WireLimits.KeyBytesMax, "a key"), new LastSeenValue(at + step, at))
-            : throw new WireFormatException("a rank that is not a time");
+            : throw new WireFormatException("a last-seen rank is not a valid time");
     }
 
     private static long DecodeTime(in FieldIndex fields, int field) =>

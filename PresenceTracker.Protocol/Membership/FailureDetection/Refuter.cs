@@ -44,7 +44,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         var named = notice.Node;
         if (named.Address != state.Self.Address || !RecordCheck.IsNode(named))
         {
-            step.Report(MembershipViolationKind.MisaddressedNotice, from, $"a notice about {named}, here is {state.Self.Node}");
+            step.Report(MembershipViolationKind.MisaddressedNotice, from, $"a notice about {named}, but this node is {state.Self.Node}");
         }
         else if (named.Incarnation > state.Self.Node.Incarnation)
         {
@@ -60,7 +60,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     /// <summary>Another process claims this node's address.</summary>
     public void OnAddressClaimed(NodeId rival, MembershipStep step)
     {
-        step.Report(MembershipViolationKind.AddressClaimed, rival.Address, $"{rival} says that it is at the address of {state.Self.Node}");
+        step.Report(MembershipViolationKind.AddressClaimed, rival.Address, $"{rival} claims the address of {state.Self.Node}");
         if (rival.Incarnation > state.Self.Node.Incarnation)
             TryRiseAbove(rival, step);
     }
@@ -121,7 +121,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     }
 
     private void ReportFalseLeave(string from, MembershipStep step) =>
-        step.Report(MembershipViolationKind.MisaddressedNotice, from, $"{state.Self.Node} is said to have left, but has not");
+        step.Report(MembershipViolationKind.MisaddressedNotice, from, $"{state.Self.Node} was falsely reported to have left");
 
     // The sender of the notice no longer considers this node a member, so only a handshake can introduce this node again.
     private void ContactAgain(string from, MembershipStep step)

@@ -118,7 +118,7 @@ internal sealed class PeerContacts(MembershipState state)
         step.Report(
             MembershipViolationKind.TooManyAddresses,
             address,
-            $"there is room for {state.Options.AddressesMax} addresses ({nameof(MembershipOptions.AddressesMax)})"
+            $"the limit is {state.Options.AddressesMax} addresses ({nameof(MembershipOptions.AddressesMax)})"
         );
 
     private void BecomeAnnounceable(MembershipStep step)
