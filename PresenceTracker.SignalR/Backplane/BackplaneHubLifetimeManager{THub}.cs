@@ -1,12 +1,9 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using System.Globalization;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Identity;
 using PresenceTracker.SignalR.Backplane.Schema;
 
@@ -19,19 +16,12 @@ namespace PresenceTracker.SignalR.Backplane;
 internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THub>, IDisposable
     where THub : Hub
 {
-    // Room for the names and numbers around a client's result.
-    private const int AnswerOverheadBytes = 1024;
-
     private readonly Lazy<BackplaneBudget> _budget;
     private readonly LocalConnections _connections;
     private readonly ClientResults _results = new();
-
-    // What clients of this node are asked for others, until the answer is on its way.
-    private readonly ConcurrentDictionary<string, bool> _askedByOthers = new(StringComparer.Ordinal);
     private readonly HubMessageCodec _codec;
     private readonly HubNodes _nodes;
-    private readonly string _invocationPrefix = $"{Guid.NewGuid():N}-";
-    private long _invocations;
+    private readonly ClientInvocations _invocations;
 
     public BackplaneHubLifetimeManager(
         IServiceProvider services,
@@ -46,6 +36,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         var tracker = new Lazy<Tracker>(services.GetRequiredService<Tracker>, LazyThreadSafetyMode.PublicationOnly);
         _nodes = new HubNodes(HubName.Of(typeof(THub)), tracker, _budget, Receive, logger);
         _connections = new LocalConnections(_nodes);
+        _invocations = new ClientInvocations(_connections, _nodes, _codec, _results);
     }
 
     public void Dispose() => _nodes.Dispose();
@@ -87,7 +78,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     {
         ArgumentNullException.ThrowIfNull(connectionId);
         return _connections.Find(connectionId) is { } client
-            ? WaitAsync(SendToOneAsync(client, new InvocationMessage(methodName, args)), cancellationToken)
+            ? WaitAsync(client.SendAsync(new InvocationMessage(methodName, args)), cancellationToken)
             : SendAsync(Audience.Connections, [connectionId], [], methodName, args, cancellationToken);
     }
 
@@ -146,46 +137,12 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         CancellationToken cancellationToken = default
     ) => SendAsync(Audience.Users, userIds, [], methodName, args, cancellationToken);
 
-    public override async Task<T> InvokeConnectionAsync<T>(
+    public override Task<T> InvokeConnectionAsync<T>(
         string connectionId,
         string methodName,
         object?[] args,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(connectionId);
-        var invocation = new InvocationMessage(
-            _invocationPrefix + Interlocked.Increment(ref _invocations).ToString(CultureInfo.InvariantCulture),
-            methodName,
-            args
-        );
-        CompletionMessage? completion;
-        try
-        {
-            completion = _connections.Find(connectionId) is { } client
-                ? await _results.WaitAsync(
-                    invocation.InvocationId!,
-                    connectionId,
-                    typeof(T),
-                    () => SendToOneAsync(client, invocation),
-                    client.Connection.ConnectionAborted,
-                    cancellationToken
-                )
-                : await InvokeElsewhereAsync(connectionId, invocation, typeof(T), cancellationToken);
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            // As SignalR's own manager has it.
-            throw new HubException("Invocation canceled by the server.");
-        }
-
-        return completion switch
-        {
-            null => throw new IOException($"Connection '{connectionId}' disconnected."),
-            { Error: { } error } => throw new HubException(error),
-            _ => (T)completion.Result!,
-        };
-    }
+    ) => _invocations.InvokeAsync<T>(connectionId, methodName, args, cancellationToken);
 
     public override Task SetConnectionResultAsync(string connectionId, CompletionMessage result)
     {
@@ -223,7 +180,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         CancellationToken cancellationToken
     )
     {
-        var encoded = Encode(new InvocationMessage(methodName, args));
+        var encoded = _codec.Encode(new InvocationMessage(methodName, args));
         (names, excluded) = (WithoutNull(names), WithoutNull(excluded));
         var delivery = new Delivery
         {
@@ -255,7 +212,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         recipients = 0;
         foreach (var client in _connections.Of(delivery.Audience, delivery.Names, delivery.ExcludedConnections))
         {
-            var index = EncodingFor(client, encoded);
+            var index = HubMessageCodec.IndexOf(client.Connection.Protocol, encoded);
             client.Send(messages[index] ??= new OutgoingMessage(encoded[index], lane: delivery.Names.Count > 0 ? delivery.Names[0] : ""));
             if (client.IsBacklogged)
                 (backlogged ??= []).Add(client);
@@ -265,81 +222,9 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         return backlogged;
     }
 
-    /// <returns>The index of the client's protocol. If the sender lacks it, SignalR gets another one and closes the connection.</returns>
-    private static int EncodingFor(ClientQueue client, List<SerializedMessage> encoded)
-    {
-        var index = encoded.Count - 1;
-        while (index > 0 && encoded[index].ProtocolName != client.Connection.Protocol.Name)
-            index--;
-        return index;
-    }
-
-    /// <summary>Waits for the client, as the Redis backplane does, so a hub that streams to its caller gets backpressure.</summary>
-    private async Task SendToOneAsync(ClientQueue client, HubMessage message)
-    {
-        var protocol = client.Connection.Protocol;
-        await SendToOneAsync(client, new SerializedMessage(protocol.Name, protocol.GetMessageBytes(message)));
-    }
-
-    private Task SendToOneAsync(ClientQueue client, SerializedMessage encoded)
-    {
-        _budget.Value.ShedIfFull();
-        return client.SendAsync(new OutgoingMessage(encoded, lane: client.Connection.ConnectionId));
-    }
-
     /// <summary>Matches SignalR's own manager: a null among several names is ignored, and the others receive the message.</summary>
     private static IReadOnlyList<string> WithoutNull(IReadOnlyList<string> names) =>
         names.Contains(null!) ? [.. names.Where(name => name is not null)] : names;
-
-    private async Task<CompletionMessage?> InvokeElsewhereAsync(
-        string connectionId,
-        InvocationMessage invocation,
-        Type type,
-        CancellationToken cancellationToken
-    )
-    {
-        var asked = new Invocation { Connection = connectionId, InvocationId = invocation.InvocationId! };
-        HubMessageCodec.Add(asked.Encoded, Encode(invocation));
-        using var cancelling = cancellationToken.UnsafeRegister(_ => Cancel(asked.InvocationId), null);
-        var answer = await _nodes.AskAsync(
-            question =>
-            {
-                asked.Question = question;
-                return new BackplaneMessage { Invocation = asked };
-            },
-            question => new BackplaneMessage
-            {
-                Reminder = new Reminder { Question = question, InvocationId = asked.InvocationId },
-            },
-            cancellationToken
-        ) ?? throw new IOException($"Connection '{connectionId}' does not exist, or its server is not responding.");
-        return answer.Completion is null
-            ? null
-            : _codec.Decode(answer.Completion, type)
-                ?? throw new HubException(
-                    $"The result of connection '{connectionId}' uses the hub protocol {answer.Completion.Protocol}, which this server does "
-                        + "not support."
-                );
-    }
-
-    private async void Cancel(string invocationId) =>
-        await _nodes
-            .SendAsync(new BackplaneMessage { Cancellation = new Cancellation { InvocationId = invocationId } }, CancellationToken.None)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-    /// <exception cref="LimitExceededException">The encodings together are too large to be sent to another node.</exception>
-    private List<SerializedMessage> Encode(HubMessage message)
-    {
-        var encoded = _codec.Encode(message);
-        var (bytes, max) = (encoded.Sum(one => (long)one.Serialized.Length), NodeChannel.MessageBytesMax);
-        if (bytes <= max)
-            return encoded;
-
-        throw new LimitExceededException("hub message", $"{bytes} bytes", $"at most {max} bytes in all hub protocols together", "none")
-        {
-            Code = PresenceErrorCode.TooLarge,
-        };
-    }
 
     private void Receive(NodeId from, BackplaneMessage payload)
     {
@@ -352,18 +237,8 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
                 _nodes.GroupChanges.Observe(payload.GroupChange);
                 _ = ChangeGroupForAsync(from, payload.GroupChange);
                 break;
-            case BackplaneMessage.BodyOneofCase.Invocation when _connections.Find(payload.Invocation.Connection) is { } client:
-                // A user may take long to answer.
-                _ = InvokeForAsync(from, payload.Invocation, client);
-                break;
-            case BackplaneMessage.BodyOneofCase.Invocation:
-                _nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Invocation.Question } }, from);
-                break;
-            case BackplaneMessage.BodyOneofCase.Reminder when !_askedByOthers.ContainsKey(payload.Reminder.InvocationId):
-                _nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Reminder.Question } }, from);
-                break;
-            case BackplaneMessage.BodyOneofCase.Cancellation:
-                _results.Cancel(payload.Cancellation.InvocationId);
+            default:
+                _invocations.Receive(from, payload);
                 break;
         }
     }
@@ -380,51 +255,5 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
             LaterStamp = laterStamp,
         };
         _nodes.Tell(new BackplaneMessage { Answer = answer }, from);
-    }
-
-    private async Task InvokeForAsync(NodeId from, Invocation asked, ClientQueue client)
-    {
-        _askedByOthers[asked.InvocationId] = true;
-        try
-        {
-            _nodes.Tell(new BackplaneMessage { Answer = await AnswerOfAsync(asked, client) }, from);
-        }
-        finally
-        {
-            _askedByOthers.TryRemove(asked.InvocationId, out _);
-        }
-    }
-
-    private async Task<Answer> AnswerOfAsync(Invocation asked, ClientQueue client)
-    {
-        // The result stays raw, because only the calling node knows its type.
-        var (connection, encoded) = (client.Connection, HubMessageCodec.FromWire(asked.Encoded));
-        var completion = await _results.WaitAsync(
-            asked.InvocationId,
-            asked.Connection,
-            typeof(RawResult),
-            () => SendToOneAsync(client, encoded[EncodingFor(client, encoded)]),
-            connection.ConnectionAborted,
-            CancellationToken.None
-        );
-        var answer = new Answer { Question = asked.Question, IsHere = true };
-        if (completion is not null)
-        {
-            var result = connection.Protocol.GetMessageBytes(completion);
-            if (result.Length > NodeChannel.MessageBytesMax - AnswerOverheadBytes)
-            {
-                result = connection.Protocol.GetMessageBytes(
-                    CompletionMessage.WithError(
-                        asked.InvocationId,
-                        $"The client's result has {result.Length} bytes, which "
-                            + $"exceeds the backplane's limit of {NodeChannel.MessageBytesMax} bytes."
-                    )
-                );
-            }
-
-            answer.Completion = HubMessageCodec.ToWire(connection.Protocol.Name, result);
-        }
-
-        return answer;
     }
 }

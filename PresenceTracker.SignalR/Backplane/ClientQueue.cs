@@ -46,9 +46,16 @@ internal sealed class ClientQueue(HubConnectionContext connection, BackplaneBudg
             Enqueue(message, written: null);
     }
 
+    /// <inheritdoc cref="SendAsync(SerializedMessage)"/>
+    public async Task SendAsync(HubMessage message) =>
+        await SendAsync(new SerializedMessage(connection.Protocol.Name, connection.Protocol.GetMessageBytes(message)));
+
+    /// <summary>Sends a message to this client only. Like the Redis backplane, it waits, so that the sender gets backpressure.</summary>
     /// <returns>Completes when the message has been written, or the connection has ended.</returns>
-    public Task SendAsync(OutgoingMessage message)
+    public Task SendAsync(SerializedMessage encoded)
     {
+        budget.ShedIfFull();
+        var message = new OutgoingMessage(encoded, lane: connection.ConnectionId);
         if (WriteDirectly(message) is { } write)
             return write;
 

@@ -3,11 +3,12 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
+using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Backplane.Schema;
 
 namespace PresenceTracker.SignalR.Backplane;
 
-/// <summary>Hub messages as the protocols of SignalR write them: once for each that the hub speaks, on the node that sends.</summary>
+/// <summary>Serializes a hub message on the sending node, once for each protocol that the hub supports.</summary>
 internal sealed class HubMessageCodec(IHubProtocolResolver resolver, IList<string>? supported)
 {
     private readonly List<IHubProtocol> _protocols =
@@ -17,8 +18,28 @@ internal sealed class HubMessageCodec(IHubProtocolResolver resolver, IList<strin
         ),
     ];
 
-    public List<SerializedMessage> Encode(HubMessage message) =>
-        [.. _protocols.Select(protocol => new SerializedMessage(protocol.Name, protocol.GetMessageBytes(message)))];
+    /// <exception cref="LimitExceededException">The encodings together are too large to be sent to another node.</exception>
+    public List<SerializedMessage> Encode(HubMessage message)
+    {
+        var encoded = _protocols.ConvertAll(protocol => new SerializedMessage(protocol.Name, protocol.GetMessageBytes(message)));
+        var (bytes, max) = (encoded.Sum(one => (long)one.Serialized.Length), NodeChannel.MessageBytesMax);
+        if (bytes <= max)
+            return encoded;
+
+        throw new LimitExceededException("hub message", $"{bytes} bytes", $"at most {max} bytes in all hub protocols together", "none")
+        {
+            Code = PresenceErrorCode.TooLarge,
+        };
+    }
+
+    /// <returns>The index of the protocol's encoding. If the sender lacks it, SignalR gets another one and closes the connection.</returns>
+    public static int IndexOf(IHubProtocol protocol, List<SerializedMessage> encoded)
+    {
+        var index = encoded.Count - 1;
+        while (index > 0 && encoded[index].ProtocolName != protocol.Name)
+            index--;
+        return index;
+    }
 
     public static void Add(RepeatedField<EncodedMessage> encoded, List<SerializedMessage> messages) =>
         encoded.AddRange(messages.Select(message => ToWire(message.ProtocolName, message.Serialized)));
@@ -30,7 +51,7 @@ internal sealed class HubMessageCodec(IHubProtocolResolver resolver, IList<strin
         [.. encoded.Select(message => new SerializedMessage(message.Protocol, message.Content.Memory))];
 
     /// <summary>Reads the result of a client of another node.</summary>
-    /// <returns>Null if this node does not speak that protocol.</returns>
+    /// <returns>Null if this node does not support that protocol.</returns>
     public CompletionMessage? Decode(EncodedMessage completion, Type type)
     {
         var content = new ReadOnlySequence<byte>(completion.Content.Memory);

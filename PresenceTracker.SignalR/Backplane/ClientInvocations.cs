@@ -1,0 +1,162 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
+using PresenceTracker.Messages;
+using PresenceTracker.Protocol.Identity;
+using PresenceTracker.SignalR.Backplane.Schema;
+
+namespace PresenceTracker.SignalR.Backplane;
+
+/// <summary>
+/// Implements SignalR's client results across nodes: invokes a method on a client of any node, and returns its result. Thread-safe.
+/// </summary>
+internal sealed class ClientInvocations(LocalConnections connections, HubNodes nodes, HubMessageCodec codec, ClientResults results)
+{
+    // Room for the names and numbers around a client's result.
+    private const int AnswerOverheadBytes = 1024;
+
+    // The invocations that other nodes have started on this node's clients, until the result has been sent.
+    private readonly ConcurrentDictionary<string, bool> _remoteInvocations = new(StringComparer.Ordinal);
+    private readonly string _invocationPrefix = $"{Guid.NewGuid():N}-";
+    private long _invocations;
+
+    public async Task<T> InvokeAsync<T>(string connectionId, string methodName, object?[] args, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(connectionId);
+        var invocation = new InvocationMessage(
+            _invocationPrefix + Interlocked.Increment(ref _invocations).ToString(CultureInfo.InvariantCulture),
+            methodName,
+            args
+        );
+        CompletionMessage? completion;
+        try
+        {
+            completion = connections.Find(connectionId) is { } client
+                ? await results.WaitAsync(
+                    invocation.InvocationId!,
+                    connectionId,
+                    typeof(T),
+                    () => client.SendAsync(invocation),
+                    client.Connection.ConnectionAborted,
+                    cancellationToken
+                )
+                : await InvokeElsewhereAsync(connectionId, invocation, typeof(T), cancellationToken);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            // SignalR's default lifetime manager throws the same exception.
+            throw new HubException("Invocation canceled by the server.");
+        }
+
+        return completion switch
+        {
+            null => throw new IOException($"Connection '{connectionId}' disconnected."),
+            { Error: { } error } => throw new HubException(error),
+            _ => (T)completion.Result!,
+        };
+    }
+
+    /// <summary>Handles an invocation, a reminder or a cancellation from another node.</summary>
+    public void Receive(NodeId from, BackplaneMessage payload)
+    {
+        switch (payload.BodyCase)
+        {
+            case BackplaneMessage.BodyOneofCase.Invocation when connections.Find(payload.Invocation.Connection) is { } client:
+                // A user may take long to answer.
+                _ = InvokeForAsync(from, payload.Invocation, client);
+                break;
+            case BackplaneMessage.BodyOneofCase.Invocation:
+                nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Invocation.Question } }, from);
+                break;
+            case BackplaneMessage.BodyOneofCase.Reminder when !_remoteInvocations.ContainsKey(payload.Reminder.InvocationId):
+                nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Reminder.Question } }, from);
+                break;
+            case BackplaneMessage.BodyOneofCase.Cancellation:
+                results.Cancel(payload.Cancellation.InvocationId);
+                break;
+        }
+    }
+
+    private async Task<CompletionMessage?> InvokeElsewhereAsync(
+        string connectionId,
+        InvocationMessage invocation,
+        Type type,
+        CancellationToken cancellationToken
+    )
+    {
+        var asked = new Invocation { Connection = connectionId, InvocationId = invocation.InvocationId! };
+        HubMessageCodec.Add(asked.Encoded, codec.Encode(invocation));
+        using var cancelling = cancellationToken.UnsafeRegister(_ => Cancel(asked.InvocationId), null);
+        var answer = await nodes.AskAsync(
+            question =>
+            {
+                asked.Question = question;
+                return new BackplaneMessage { Invocation = asked };
+            },
+            question => new BackplaneMessage
+            {
+                Reminder = new Reminder { Question = question, InvocationId = asked.InvocationId },
+            },
+            cancellationToken
+        ) ?? throw new IOException($"Connection '{connectionId}' does not exist, or its server is not responding.");
+        return answer.Completion is null
+            ? null
+            : codec.Decode(answer.Completion, type)
+                ?? throw new HubException(
+                    $"The result of connection '{connectionId}' uses the hub protocol {answer.Completion.Protocol}, which this server does "
+                        + "not support."
+                );
+    }
+
+    private async void Cancel(string invocationId) =>
+        await nodes
+            .SendAsync(new BackplaneMessage { Cancellation = new Cancellation { InvocationId = invocationId } }, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private async Task InvokeForAsync(NodeId from, Invocation asked, ClientQueue client)
+    {
+        _remoteInvocations[asked.InvocationId] = true;
+        try
+        {
+            nodes.Tell(new BackplaneMessage { Answer = await AnswerOfAsync(asked, client) }, from);
+        }
+        finally
+        {
+            _remoteInvocations.TryRemove(asked.InvocationId, out _);
+        }
+    }
+
+    private async Task<Answer> AnswerOfAsync(Invocation asked, ClientQueue client)
+    {
+        // The result stays raw, because only the calling node knows its type.
+        var (connection, encoded) = (client.Connection, HubMessageCodec.FromWire(asked.Encoded));
+        var completion = await results.WaitAsync(
+            asked.InvocationId,
+            asked.Connection,
+            typeof(RawResult),
+            () => client.SendAsync(encoded[HubMessageCodec.IndexOf(connection.Protocol, encoded)]),
+            connection.ConnectionAborted,
+            CancellationToken.None
+        );
+        var answer = new Answer { Question = asked.Question, IsHere = true };
+        if (completion is not null)
+        {
+            var result = connection.Protocol.GetMessageBytes(completion);
+            if (result.Length > NodeChannel.MessageBytesMax - AnswerOverheadBytes)
+            {
+                result = connection.Protocol.GetMessageBytes(
+                    CompletionMessage.WithError(
+                        asked.InvocationId,
+                        $"The client's result has {result.Length} bytes, which "
+                            + $"exceeds the backplane's limit of {NodeChannel.MessageBytesMax} bytes."
+                    )
+                );
+            }
+
+            answer.Completion = HubMessageCodec.ToWire(connection.Protocol.Name, result);
+        }
+
+        return answer;
+    }
+}
