@@ -25,6 +25,7 @@ public sealed class ReportingCore : IReporterChanges
     private readonly StandbyLog _standby;
     private readonly FollowedKeys _keys;
     private readonly EventDispatch _dispatch;
+    private readonly Takeover _takeover;
     private readonly ReportingClock _clock = new();
     private readonly ResetPlan _reset = new();
     private readonly ReturningPresences _returning = new();
@@ -50,6 +51,7 @@ public sealed class ReportingCore : IReporterChanges
         _standby = new StandbyLog(options);
         _dispatch = new EventDispatch(options, directory.Self.Incarnation.ProcessId);
         _keys = new FollowedKeys(options.BytesMax, _clock, _dispatch, _topics, Evicted);
+        _takeover = new Takeover(options, _clock, _stability, _reporters, _standby, _dispatch, _keys);
     }
 
     /// <summary>The estimated memory of the queued events.</summary>
@@ -151,39 +153,8 @@ public sealed class ReportingCore : IReporterChanges
             FollowAllKeys(_options.StableWindow);
     }
 
-    bool IReporterChanges.TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
-    {
-        var copies = _standby.Take(reporter, out var discardedUpTo);
-        if (isHandedOver)
-            copies.RemoveAll(copy => copy.AssignedAt <= reporter.Stopping?.StableTime);
-        if (_dispatch.IsFull && copies.Count > 0)
-            return false;
-
-        var isBackdated = false;
-        foreach (var (copy, seenAt, _) in copies)
-        {
-            if (_reporters.WitnessOf(copy, seenAt) is { } next)
-            {
-                _standby.Add(next, copy, seenAt, Now);
-                continue;
-            }
-
-            // Older copies are repeated only as a precaution, and must not make this node look behind.
-            var since = seenAt < undeliveredSince ? undeliveredSince : seenAt;
-            if (!isBackdated)
-                _dispatch.Backdate(since);
-            isBackdated = true;
-            _dispatch.OutboxOf(copy.Presence.Topic).Add(Inherit(copy, reporter, isHandedOver), since);
-        }
-
-        copies.ForEach(copy => _keys.Verify(copy.Event.Presence));
-        return discardedUpTo is not { } discarded
-            || (
-                discarded < undeliveredSince
-                && !(discarded + _options.LagMax >= reporter.Stopping?.Since)
-                && (isHandedOver || _stability.Covers(discarded))
-            );
-    }
+    bool IReporterChanges.TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver) =>
+        _takeover.TakeOver(reporter, undeliveredSince, isHandedOver);
 
     void IReporterChanges.NeedsReset(ResetCause cause) => PlanReset(cause);
 
@@ -304,27 +275,6 @@ public sealed class ReportingCore : IReporterChanges
         seen.Change.Kind == PresenceEventKind.Joined
         && seen.Presence.Node != _directory.Self
         && seen.Presence.SinceUnixSeconds * 1000 < _reset.Latest;
-
-    /// <summary>Returns the event with which this node repeats one of a reporter that has disappeared.</summary>
-    private KeyEvent Inherit(KeyEvent copy, Reporter reporter, bool isHandedOver)
-    {
-        if (!reporter.MayHaveSeen(copy))
-        {
-            if (!copy.ChangesKey)
-                return copy;
-
-            var isFresh = copy.IsInferred || _keys.Contains(copy.Presence);
-            _keys.Report(copy, isFresh, isContested: false);
-            return isFresh ? _dispatch.WithFreshId(copy) : copy;
-        }
-
-        // If the receiver lacks this event, it is only moments old. It must be later than all that the reporter has sent.
-        if (isHandedOver && _keys.IsCurrent(copy))
-            copy = copy with { At = UnixNow };
-        if (copy.MayChangeKey)
-            _keys.Inherit(copy, isHandedOver);
-        return copy;
-    }
 
     private void Evicted(bool neededCorrection, bool wasDisputed)
     {

@@ -1,0 +1,69 @@
+namespace PresenceTracker.Protocol.Reporting;
+
+/// <summary>Sends this node's standby copies of the events that a stopped or failed reporter may not have delivered.</summary>
+internal sealed class Takeover(
+    ReportingOptions options,
+    ReportingClock clock,
+    Stability stability,
+    ReporterTable reporters,
+    StandbyLog standby,
+    EventDispatch dispatch,
+    FollowedKeys keys
+)
+{
+    /// <inheritdoc cref="IReporterChanges.TakeOver"/>
+    public bool TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
+    {
+        var copies = standby.Take(reporter, out var discardedUpTo);
+        if (isHandedOver)
+            copies.RemoveAll(copy => copy.AssignedAt <= reporter.Stopping?.StableTime);
+        if (dispatch.IsFull && copies.Count > 0)
+            return false;
+
+        var isBackdated = false;
+        foreach (var (copy, seenAt, _) in copies)
+        {
+            if (reporters.WitnessOf(copy, seenAt) is { } next)
+            {
+                standby.Add(next, copy, seenAt, clock.Now);
+                continue;
+            }
+
+            // Older copies are repeated only as a precaution, and must not make this node look behind.
+            var since = seenAt < undeliveredSince ? undeliveredSince : seenAt;
+            if (!isBackdated)
+                dispatch.Backdate(since);
+            isBackdated = true;
+            dispatch.OutboxOf(copy.Presence.Topic).Add(Inherit(copy, reporter, isHandedOver), since);
+        }
+
+        copies.ForEach(copy => keys.Verify(copy.Event.Presence));
+        return discardedUpTo is not { } discarded
+            || (
+                discarded < undeliveredSince
+                && !(discarded + options.LagMax >= reporter.Stopping?.Since)
+                && (isHandedOver || stability.Covers(discarded))
+            );
+    }
+
+    /// <summary>Returns the event with which this node repeats one of a reporter that has disappeared.</summary>
+    private KeyEvent Inherit(KeyEvent copy, Reporter reporter, bool isHandedOver)
+    {
+        if (!reporter.MayHaveSeen(copy))
+        {
+            if (!copy.ChangesKey)
+                return copy;
+
+            var isFresh = copy.IsInferred || keys.Contains(copy.Presence);
+            keys.Report(copy, isFresh, isContested: false);
+            return isFresh ? dispatch.WithFreshId(copy) : copy;
+        }
+
+        // If the receiver lacks this event, it is only moments old. It must be later than all that the reporter has sent.
+        if (isHandedOver && keys.IsCurrent(copy))
+            copy = copy with { At = clock.UnixNow };
+        if (copy.MayChangeKey)
+            keys.Inherit(copy, isHandedOver);
+        return copy;
+    }
+}
