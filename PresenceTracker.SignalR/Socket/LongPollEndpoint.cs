@@ -92,6 +92,9 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         }
         finally
         {
+            // The frames of an aborted response are lost, so the client has to start a new session.
+            if (context.RequestAborted.IsCancellationRequested)
+                socket.Drop();
             socket.Written(frames ?? []);
         }
     }

@@ -19,6 +19,9 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     // A client polls again as soon as it has its response.
     private static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
 
+    // With the gap, this is the idle timeout of a WebSocket. By default, phoenix.js gives up on a response after 20 s.
+    private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(55);
+
     private const int PostsMax = 4;
     private const int OutgoingFramesMax = 64;
 
@@ -82,7 +85,8 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         }
 
         // The client polls again when it has read all of this, which takes long on a slow line.
-        _idle.CancelAfter(GapMax + TimeSpan.FromSeconds(frames.Sum(frame => frame.Length) / SlowLineBytes));
+        var readTime = TimeSpan.FromSeconds(frames.Sum(frame => frame.Length) / SlowLineBytes);
+        _idle.CancelAfter(GapMax + (readTime < ReadTimeMax ? readTime : ReadTimeMax));
         return frames;
     }
 
