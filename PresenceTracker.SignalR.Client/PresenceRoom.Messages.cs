@@ -23,16 +23,16 @@ public sealed partial class PresenceRoom
     {
         add
         {
-            CancellationToken? life;
+            (Stay Stay, CancellationToken Life)? entered;
             lock (_gate)
             {
-                // Whoever enters asks for messages by itself.
-                life = _said is null && _entered is { } told && told.Stay == _stay ? told.Life : null;
+                // A later join subscribes by itself.
+                entered = _said is null && _entered?.Stay == _stay ? _entered : null;
                 _said += value;
             }
 
-            if (life is { } entered)
-                _ = ListenLateAsync(entered);
+            if (entered is var (stay, life))
+                PresenceHubClient.Watch(ListenLaterAsync(stay, TimeSpan.Zero, attempt: 0, life));
         }
         remove
         {
@@ -150,41 +150,47 @@ public sealed partial class PresenceRoom
         });
     }
 
-    private async Task ListenLateAsync(CancellationToken life)
+    /// <summary>Subscribes to the topic's messages. If the server is busy, retries in the background and then reports the gap.</summary>
+    private async Task ListenAsync(Stay stay, int attempt, CancellationToken life)
+    {
+        var refused = await AskForMessagesAsync(life, "ListenToTopic").ConfigureAwait(false);
+        if (refused?.GetErrorCode() is PresenceErrorCodes.RateLimited or PresenceErrorCodes.Overloaded)
+            PresenceHubClient.Watch(ListenLaterAsync(stay, RetryDelay.Of(attempt, Random.Shared.NextDouble()), attempt + 1, life));
+        else if (refused is null && attempt > 0)
+            RaiseMissed(stay);
+    }
+
+    private async Task ListenLaterAsync(Stay stay, TimeSpan delay, int attempt, CancellationToken life)
     {
         try
         {
-            await ListenAsync(life).ConfigureAwait(false);
+            await Task.Delay(delay, life).ConfigureAwait(false);
+            if (Volatile.Read(ref _stay) == stay)
+                await ListenAsync(stay, attempt, life).ConfigureAwait(false);
         }
-        catch (ConnectionLostException)
+        catch (Exception ended) when (ended is ConnectionLostException or OperationCanceledException)
         {
-            // The room is entered anew, and then asks.
+            // The rejoin on the next connection subscribes again.
         }
     }
 
+    /// <summary>Does nothing if <see cref="Said"/> has no handler.</summary>
     /// <returns>
-    /// False if there is no handler, or the server refuses: it does not let this client hear messages, or has none yet, and may let it in
-    /// all the same.
+    /// The error if the server rejects the call. It may still accept a join: only members may listen, or it is too old for messages.
     /// </returns>
-    private Task<bool> ListenAsync(CancellationToken life) => AskForMessagesAsync(life, "ListenToTopic");
-
-    /// <summary>Stops listening: a client whose join is rejected must not receive the room's messages either.</summary>
-    private Task UnlistenAsync(CancellationToken life) => AskForMessagesAsync(life, "UnlistenToTopic");
-
-    private async Task<bool> AskForMessagesAsync(CancellationToken life, string method)
+    private async Task<HubException?> AskForMessagesAsync(CancellationToken life, string method)
     {
         if (_said is null)
-            return false;
+            return null;
 
         try
         {
             await _client.InvokeAsync(life, method, Topic).ConfigureAwait(false);
-            return true;
+            return null;
         }
-        catch (HubException)
+        catch (HubException refused)
         {
-            // Who may not be there at all is told by the answer to the join.
-            return false;
+            return refused;
         }
     }
 }

@@ -290,20 +290,21 @@ public sealed partial class PresenceRoom
     private async Task EnterAsync(Call call, JsonDocument meta)
     {
         // Before the room is entered, so that nothing is missed after that.
-        var isListening = await ListenAsync(call.Life).ConfigureAwait(false);
+        var isListening = _said is not null && await AskForMessagesAsync(call.Life, "ListenToTopic").ConfigureAwait(false) is null;
         try
         {
             await call.Stay.EnterAsync(_client, call.Life, Topic, meta).ConfigureAwait(false);
         }
         catch (HubException)
         {
-            await UnlistenAsync(call.Life).ConfigureAwait(false);
+            // A client whose join is rejected must not receive the room's messages either.
+            await AskForMessagesAsync(call.Life, "UnlistenToTopic").ConfigureAwait(false);
             throw;
         }
 
         // Some rooms are heard by their members alone; or a handler has come meanwhile.
         if (!isListening)
-            await ListenAsync(call.Life).ConfigureAwait(false);
+            await ListenAsync(call.Stay, attempt: 0, call.Life).ConfigureAwait(false);
     }
 
     /// <returns>Null if there is nothing to send to the server, or no connection.</returns>

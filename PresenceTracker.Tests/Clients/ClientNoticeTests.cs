@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Tests.Access;
 using PresenceTracker.Tests.Diagnostics;
@@ -91,6 +92,30 @@ public sealed class ClientNoticeTests : IAsyncLifetime
         await _connection.StopAsync();
 
         Assert.Equal($"missed {Topic}", await NextEventAsync());
+    }
+
+    [Fact]
+    public async Task A_handler_that_is_added_while_calls_are_rate_limited_starts_to_receive_and_is_notified_of_the_gap()
+    {
+        var time = new FakeTimeProvider();
+        await using var app = await HubApp.StartAsync(
+            add: services => services.AddSingleton<TimeProvider>(time),
+            configure: options => options.CallsBurst = 1
+        );
+        using var metrics = new MeterProbe(app.Tracker.Self.Address);
+        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(app.Hub).Build());
+        var room = new PresenceRoom(client, Topic);
+        room.MessagesMissed += topic => _events.Writer.TryWrite($"missed {topic}");
+        await client.StartAsync().InTime();
+        await room.WatchAsync().InTime();
+
+        room.Said += message => _events.Writer.TryWrite(message.Name);
+        await Expect.UntilAsync(() => metrics.Read("presence.clients.refused", "code=RateLimited") > 0, "the call to be rejected");
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.Equal($"missed {Topic}", await NextEventAsync());
+        await app.Tracker.PublishAsync(Topic, "hello", 1);
+        Assert.Equal("hello", await NextEventAsync());
     }
 
     private Task<string?> NextEventAsync() => _events.Reader.ReadAsync().AsTask().InTime();

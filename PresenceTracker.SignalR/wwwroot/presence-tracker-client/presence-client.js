@@ -185,19 +185,19 @@ export class PresenceClient {
         }
     }
     /**
-     * Returns false if the server rejects the call. It may still accept a join: only members may listen, or it is too old to have messages.
+     * Returns the error if the server rejects the call. It may still accept a join: only members may listen, or it is too old for messages.
      * @internal
      */
     async askForMessages(method, topic) {
         try {
             await this.invoke(method, topic);
-            return true;
+            return undefined;
         }
         catch (error) {
             if (!(error instanceof RefusedError)) {
                 throw error;
             }
-            return false;
+            return error;
         }
     }
     /** An arrow function, so that the same listener can be removed. */

@@ -232,19 +232,19 @@ export class PresenceClient {
   }
 
   /**
-   * Returns false if the server rejects the call. It may still accept a join: only members may listen, or it is too old to have messages.
+   * Returns the error if the server rejects the call. It may still accept a join: only members may listen, or it is too old for messages.
    * @internal
    */
-  async askForMessages(method: "ListenToTopic" | "UnlistenToTopic", topic: string): Promise<boolean> {
+  async askForMessages(method: "ListenToTopic" | "UnlistenToTopic", topic: string): Promise<RefusedError | undefined> {
     try {
       await this.invoke(method, topic);
-      return true;
+      return undefined;
     } catch (error) {
       if (!(error instanceof RefusedError)) {
         throw error;
       }
 
-      return false;
+      return error;
     }
   }
 

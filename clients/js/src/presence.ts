@@ -117,7 +117,7 @@ export class Presence<TMeta extends object = AnyMeta> {
     const isFirst = this.#onMessage.size === 0;
     this.#onMessage.set(name, reported(callback));
     if (isFirst && this.#isEntered && !this.#entry) {
-      void this.#client.askForMessages("ListenToTopic", this.topic).catch(nothing);
+      void this.#listen().catch(nothing);
     }
   }
 
@@ -376,11 +376,11 @@ export class Presence<TMeta extends object = AnyMeta> {
 
     try {
       // Listens before the join, so that no later message is missed.
-      const isListening = isJoin && this.#onMessage.size > 0 && (await this.#client.askForMessages("ListenToTopic", this.topic));
+      const isListening = isJoin && this.#onMessage.size > 0 && !(await this.#client.askForMessages("ListenToTopic", this.topic));
       const ref = await (isJoin ? membership.enter(this.#client, this.topic) : this.#client.invoke<string>("Update", this.topic, meta));
       if (isJoin && !isListening && this.#onMessage.size > 0) {
         // Some topics let only members listen, or a callback was set in the meantime.
-        await this.#client.askForMessages("ListenToTopic", this.topic);
+        await this.#listen();
       }
 
       membership.accepted = meta;
@@ -410,6 +410,18 @@ export class Presence<TMeta extends object = AnyMeta> {
       }
 
       return true;
+    }
+  }
+
+  /** Subscribes to the topic's messages. If the server is busy, retries in the background and then reports the gap. */
+  async #listen(attempt = 0): Promise<void> {
+    const [entered, ended] = [this.#entered, this.#client.lifetime];
+    const refused = await this.#client.askForMessages("ListenToTopic", this.topic);
+    if (refused?.code === "RateLimited" || refused?.code === "Overloaded") {
+      const retry = () => !ended.aborted && this.#isEntered && this.#entered === entered && void this.#listen(attempt + 1).catch(nothing);
+      setTimeout(retry, retryDelay(attempt, Math.random()));
+    } else if (!refused && attempt > 0) {
+      this.takeMissed();
     }
   }
 

@@ -59,6 +59,18 @@ test("an ended subscription is reported once with its code, and rejoined on the 
   assert.deepEqual([await rejoined, missed, errors.length, hub.starts], ["room", [], 2, 1]);
 });
 
+test("a rate-limited request for messages is retried, and the gap is reported", { timeout: 10_000 }, async t => {
+  const { hub, client } = await joined(t);
+  const room = new Presence(client, "other");
+  await Promise.all([room.watch(), hub.answer()]);
+  const resumed = next(room, "onMessagesMissed");
+
+  room.on("chat", () => {});
+  (await hub.call()).refuse("too many calls", "RateLimited");
+
+  assert.deepEqual([await hub.answer(), await resumed], [["ListenToTopic", "other"], "other"]);
+});
+
 test("leaving a topic whose subscription has ended succeeds", async t => {
   const { hub, room } = await joined(t);
   hub.send("presence_ended", "room", { subscription: "presence", code: "Banned", reason: "spam" });
