@@ -24,6 +24,7 @@ internal sealed partial class BackplaneBudget : IDisposable
     private readonly Meter _meter;
     private readonly Counter<long> _disconnected;
     private readonly Counter<long> _rejected;
+    private readonly Counter<long> _unsent;
 
     public BackplaneBudget(Tracker tracker, IOptions<PresenceHubOptions> options, ILogger<BackplaneBudget> logger)
     {
@@ -47,6 +48,11 @@ internal sealed partial class BackplaneBudget : IDisposable
             "presence.backplane.rejected",
             "{change}",
             "SignalR group adds and removes that failed because the queue for unreachable servers was full."
+        );
+        _unsent = _meter.CreateCounter<long>(
+            "presence.backplane.unsent",
+            "{message}",
+            "Hub messages that did not reach other servers because this node had already left its cluster."
         );
     }
 
@@ -92,8 +98,9 @@ internal sealed partial class BackplaneBudget : IDisposable
     }
 
     /// <summary>
-    /// Slows a sender down, so that a burst does not disconnect clients that keep up. It waits while the backlog of a recipient is caused
-    /// by this node's limit on copies, or while all recipients have a backlog and read at least 1 MiB per second.
+    /// Slows a sender down, so that a burst does not disconnect clients that keep up. It waits while all recipients have a backlog and one
+    /// reads at least 1 MiB per second, or while a recipient waits for this node's limit on copies. If stalled clients hold those copies,
+    /// it waits only once the next message would overflow that recipient's queue.
     /// </summary>
     /// <param name="backlogged">The recipients whose queues are half full.</param>
     /// <param name="areAll">Whether there are no other recipients on this node.</param>
@@ -104,7 +111,9 @@ internal sealed partial class BackplaneBudget : IDisposable
 
         bool IsWorthWaitingFor(ClientQueue queue) =>
             queue.IsBacklogged
-            && (queue.IsWriting ? areAll && IsRecent(queue.ProgressAt) : IsRecent(Math.Max(queue.ProgressAt, CopyStartedAt)));
+            && (
+                queue.IsWriting ? areAll && IsRecent(queue.ProgressAt) : queue.IsFull || IsRecent(Math.Max(queue.ProgressAt, CopyStartedAt))
+            );
 
         static bool IsRecent(long timestamp) => Stopwatch.GetElapsedTime(timestamp) < StalledAfter;
     }
@@ -116,6 +125,8 @@ internal sealed partial class BackplaneBudget : IDisposable
     }
 
     public void GroupChangeRejected() => _rejected.Add(1, _node);
+
+    public void SentAfterStop() => _unsent.Add(1, _node);
 
     public void Dispose() => _meter.Dispose();
 

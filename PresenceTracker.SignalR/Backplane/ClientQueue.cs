@@ -34,6 +34,17 @@ internal sealed class ClientQueue(HubConnectionContext connection, BackplaneBudg
 
     public bool IsBacklogged => Bytes >= budget.ClientBytesMax / 2;
 
+    /// <summary>Whether one more message would close the connection.</summary>
+    public bool IsFull
+    {
+        get
+        {
+            // The first message is about to be written. It does not count, so that the limit holds several of the largest.
+            lock (_gate)
+                return _queue is { Count: > 0 } && _bytes - _queue.Peek().Message.Bytes >= budget.ClientBytesMax;
+        }
+    }
+
     /// <summary>Whether the queue waits for the client. Otherwise it waits for this node's budget for copies.</summary>
     public bool IsWriting => _isWriting;
 
@@ -116,8 +127,7 @@ internal sealed class ClientQueue(HubConnectionContext connection, BackplaneBudg
     {
         lock (_gate)
         {
-            // The first message is about to be written. It does not count, so that the limit holds several of the largest.
-            if (_isClosed || (_queue is { Count: > 0 } && _bytes - _queue.Peek().Message.Bytes >= budget.ClientBytesMax))
+            if (_isClosed || IsFull)
             {
                 // Under the lock, so that no later message is accepted.
                 Disconnect(nameof(PresenceHubOptions.ConnectionQueueBytesMax));
@@ -163,10 +173,7 @@ internal sealed class ClientQueue(HubConnectionContext connection, BackplaneBudg
             try
             {
                 // SignalR copies a message into the connection's pipe, and the write completes when the transport has sent it.
-                using var copy =
-                    bytes > SharedPayload.LargeBytes
-                        ? await budget.Copies.ReserveAsync(this, lane, bytes, connection.ConnectionAborted)
-                        : null;
+                using var copy = bytes > SharedPayload.LargeBytes ? await ReserveCopyAsync(lane, bytes) : null;
                 await WriteNextAsync();
             }
             catch (OperationCanceledException)
@@ -174,6 +181,18 @@ internal sealed class ClientQueue(HubConnectionContext connection, BackplaneBudg
                 Close();
             }
         }
+    }
+
+    private async Task<IDisposable> ReserveCopyAsync(string lane, long bytes)
+    {
+        var reserving = budget.Copies.ReserveAsync(this, lane, bytes, connection.ConnectionAborted);
+        var hasWaited = !reserving.IsCompleted;
+        var copy = await reserving;
+
+        // The wait was caused by other clients, so it must not make this one look stalled.
+        if (hasWaited)
+            Volatile.Write(ref _progressAt, Stopwatch.GetTimestamp());
+        return copy;
     }
 
     /// <summary>Describes the next message, or ends the writer. The message stays queued, so that closing frees it.</summary>

@@ -66,10 +66,12 @@ internal sealed partial class HubNodes : IDisposable
 
         // It does not throw, because hubs send from OnDisconnectedAsync during a shutdown.
         var tracker = _tracker.Value;
-        if (tracker.Stopped.IsCompleted && tracker.Nodes.Count > 1 && !Interlocked.Exchange(ref _hasWarnedOfStop, true))
-        {
+        if (!tracker.Stopped.IsCompleted || tracker.Nodes.Count <= 1)
+            return;
+
+        _budget.Value.SentAfterStop();
+        if (!Interlocked.Exchange(ref _hasWarnedOfStop, true))
             SentAfterStop(_hub);
-        }
     }
 
     /// <summary>Queries the other nodes about a connection that is not on this node.</summary>

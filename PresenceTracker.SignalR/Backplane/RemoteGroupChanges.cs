@@ -116,7 +116,12 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
         }
 
         budget.Value.GroupChangeRejected();
-        throw new LimitExceededException("group changes for unreachable servers", "one more", $"at most {PendingBytesMax} bytes", "none")
+        throw new LimitExceededException(
+            "group changes for unreachable servers",
+            "the queue is full",
+            $"at most {PendingBytesMax} bytes",
+            "none"
+        )
         {
             IsTemporary = true,
         };

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Hosting;
+using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Backplane;
 
@@ -29,5 +30,20 @@ public sealed class StoppingServerTests : EdgeTest
 
         // Not connected first and ended then: a client would be back at once, again and again.
         await Assert.ThrowsAnyAsync<Exception>(() => late.StartAsync().InTime());
+    }
+
+    [Fact]
+    public async Task A_message_that_is_sent_after_the_node_has_left_is_counted()
+    {
+        var first = Ending(await HubServer.StartAsync(null, signalR => signalR.AddPresenceBackplane()));
+        var second = Ending(await HubServer.StartAsync(first, signalR => signalR.AddPresenceBackplane()));
+        using var metrics = new MeterProbe(second.Tracker.Self.Address);
+        await second.Context.Clients.All.SendAsync("Echo", "in time").InTime();
+
+        second.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        await second.Tracker.Stopped.InTime();
+        await second.Context.Clients.All.SendAsync("Echo", "too late").InTime();
+
+        Assert.Equal(1, metrics.Read("presence.backplane.unsent"));
     }
 }
