@@ -7,11 +7,12 @@ internal sealed class WebhookRetries(TimeProvider clock)
     public static readonly TimeSpan RetryTime = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(0.5);
-    private static readonly TimeSpan BackoffMax = TimeSpan.FromMinutes(1);
+
+    // Short enough that a receiver is up to date within 30 seconds after it has recovered.
+    private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(10);
 
     // A receiver that rejects a batch will hardly accept it later, and other batches wait behind it.
     private static readonly TimeSpan RetryTimeIfRejected = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan BackoffMaxIfRejected = TimeSpan.FromSeconds(10);
 
     private readonly long _began = clock.GetTimestamp();
     private long? _rejectedSince;
@@ -25,10 +26,8 @@ internal sealed class WebhookRetries(TimeProvider clock)
     public TimeSpan? Next(bool isRejection)
     {
         _rejectedSince = isRejection ? _rejectedSince ?? clock.GetTimestamp() : null;
-        var (since, retryTime, backoffMax) = _rejectedSince is { } rejected
-            ? (rejected, RetryTimeIfRejected, BackoffMaxIfRejected)
-            : (_began, RetryTime, BackoffMax);
-        var wait = _backoff < backoffMax ? _backoff : backoffMax;
+        var (since, retryTime) = _rejectedSince is { } rejected ? (rejected, RetryTimeIfRejected) : (_began, RetryTime);
+        var wait = _backoff < BackoffMax ? _backoff : BackoffMax;
         _backoff = wait * 2;
         return clock.GetElapsedTime(since) + wait > retryTime ? null : wait;
     }

@@ -27,7 +27,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     private readonly TimeProvider _clock;
     private readonly ILogger _logger;
     private readonly HttpClient _http;
-    private readonly Meter _meter = new(PresenceMetrics.MeterName);
+    private readonly Meter _meter;
     private readonly KeyValuePair<string, object?> _node;
     private readonly Counter<long> _sent;
     private readonly Counter<long> _dropped;
@@ -64,6 +64,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         }
 
         _node = new("node", node);
+        _meter = new Meter(new MeterOptions(PresenceMetrics.MeterName) { Tags = [_node] });
         _sent = _meter.CreateCounter<long>("presence.webhooks.sent", "{event}", "Events that the webhook receiver accepted.");
         _dropped = _meter.CreateCounter<long>(
             "presence.webhooks.dropped",

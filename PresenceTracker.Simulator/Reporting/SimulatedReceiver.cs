@@ -9,7 +9,9 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan SlowLatency = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan EpisodeMax = TimeSpan.FromSeconds(25);
-    private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(2);
+
+    // The longest backoff of the standalone server's webhook sender.
+    private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(10);
 
     private readonly Prng _prng = new(cluster.Options.Seed ^ Salt);
     private readonly SortedDictionary<string, LastReport> _lastReports = new(StringComparer.Ordinal);

@@ -3,12 +3,15 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Handlers;
 using PresenceTracker.Host;
+using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>How the sender reacts to the answers of a receiver, on virtual time.</summary>
 public sealed class WebhookSenderTests : IDisposable
 {
+    private const string Node = "webhook-sender:1";
+
     private static readonly HandlerEvent[] Batch =
     [
         new(
@@ -35,7 +38,7 @@ public sealed class WebhookSenderTests : IDisposable
     {
         _receiver = new ScriptedReceiver(_clock);
         var url = new Uri("https://backend.example/hooks/secret-path?token=secret-query");
-        _sender = new WebhookSender(url, () => [new byte[32], new byte[24]], "a:1", _clock, _log.CreateLogger("webhooks"), _receiver);
+        _sender = new WebhookSender(url, () => [new byte[32], new byte[24]], Node, _clock, _log.CreateLogger("webhooks"), _receiver);
     }
 
     [Theory]
@@ -60,6 +63,7 @@ public sealed class WebhookSenderTests : IDisposable
     [Fact]
     public async Task Gone_stops_all_requests_and_is_logged_once()
     {
+        using var metrics = new MeterProbe(Node);
         _receiver.Answers.Enqueue((410, null));
 
         Assert.False(await SendAsync().InTime());
@@ -70,11 +74,13 @@ public sealed class WebhookSenderTests : IDisposable
         var entry = Assert.Single(_log.Entries);
         Assert.Equal(LogLevel.Error, entry.Level);
         Assert.Contains("410 Gone", entry.Text, StringComparison.Ordinal);
+        Assert.Equal(1, metrics.Read("presence.webhooks.stopped"));
     }
 
     [Fact]
     public async Task Rejected_batch_is_dropped_and_logged_without_the_path_and_query()
     {
+        using var metrics = new MeterProbe(Node);
         for (var n = 0; n < 100; n++)
             _receiver.Answers.Enqueue((400, null));
 
@@ -83,6 +89,7 @@ public sealed class WebhookSenderTests : IDisposable
         Assert.Equal([LogLevel.Warning, LogLevel.Error], _log.Entries.Select(entry => entry.Level));
         Assert.StartsWith("Dropped 1 webhook events for https://backend.example. ", _log.Entries.Last().Text, StringComparison.Ordinal);
         Assert.DoesNotContain(_log.Entries, entry => entry.Text.Contains("secret", StringComparison.Ordinal));
+        Assert.Equal(1, metrics.Read("presence.webhooks.dropped"));
     }
 
     [Theory]

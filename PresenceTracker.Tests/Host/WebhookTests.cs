@@ -213,6 +213,14 @@ public sealed class WebhookTests(ITestOutputHelper output)
         Assert.InRange(TimeoutFor(isRejection: true, retries), TimeSpan.FromSeconds(45), TimeSpan.FromSeconds(60));
     }
 
+    [Fact]
+    public void A_receiver_that_recovers_from_a_long_outage_is_retried_within_ten_seconds()
+    {
+        var retries = new WebhookRetries(_clock);
+
+        Assert.Equal(TimeSpan.FromSeconds(10), Enumerable.Range(0, 20).Max(_ => retries.Next(isRejection: false)));
+    }
+
     private TimeSpan TimeoutFor(bool isRejection, WebhookRetries retries)
     {
         var began = _clock.GetTimestamp();
