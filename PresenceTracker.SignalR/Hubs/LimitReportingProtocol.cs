@@ -19,7 +19,7 @@ internal sealed class LimitReportingProtocol(IHubProtocol inner, long? bytesMax)
 
     private const byte RecordSeparator = 0x1e;
 
-    private static readonly Refusal TooDeep = new(
+    public static readonly Refusal TooDeep = new(
         PresenceErrorCode.TooLarge,
         $"The call is nested too deeply. Allowed: at most {DepthMax} levels of JSON, of which SignalR's envelope uses 2."
     );

@@ -66,7 +66,9 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
             }
             catch (Exception unreadable) when (unreadable is JsonException or ArgumentException or NotSupportedException)
             {
-                message = new InvocationBindingFailureMessage(call.InvocationId, call.Target, ExceptionDispatchInfo.Capture(unreadable));
+                // The serializer reports excessive depth as a JsonException, and other values that JSON cannot hold as the other two.
+                var failure = unreadable is JsonException ? LimitReportingProtocol.TooDeep.ToHubException() : unreadable;
+                message = new InvocationBindingFailureMessage(call.InvocationId, call.Target, ExceptionDispatchInfo.Capture(failure));
             }
         }
 

@@ -80,6 +80,19 @@ public sealed class OtherProtocolTests
     }
 
     [Fact]
+    public async Task A_MessagePack_call_that_is_too_deep_gets_an_error_that_names_the_limit()
+    {
+        await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
+        await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
+        await game.StartAsync().InTime();
+        var deep = Enumerable.Range(0, 70).Aggregate((object)1, (inner, _) => new[] { inner });
+
+        var refused = await Assert.ThrowsAsync<HubException>(() => game.InvokeAsync("SendToTopic", Room, "deep", deep).InTime());
+
+        Assert.Matches("TooLargeHubException: .*at most 64 levels", refused.Message);
+    }
+
+    [Fact]
     public async Task A_client_of_MessagePack_hears_what_names_a_member_twice_or_is_as_deep_as_can_be()
     {
         await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
