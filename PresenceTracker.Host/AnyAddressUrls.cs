@@ -4,8 +4,8 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Host;
 
 /// <summary>
-/// Makes <c>0.0.0.0</c> in a URL mean all addresses on a node that is reached over IPv6, as it does for the node port. So the container
-/// image works in an IPv6 pod.
+/// Makes <c>0.0.0.0</c> in a URL mean all addresses if the machine has no IPv4 or the node advertises an IPv6 address, so that the
+/// container image works in an IPv6 pod.
 /// </summary>
 internal static class AnyAddressUrls
 {

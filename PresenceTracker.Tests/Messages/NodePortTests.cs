@@ -14,6 +14,14 @@ public sealed class NodePortTests : EdgeTest
     [LongFact]
     public Task A_link_that_drops_packets_silently_is_reported() => RunAsync(CutManner.Swallow);
 
+    [Fact]
+    public async Task A_Host_listens_on_its_HTTP_port_and_one_cluster_port()
+    {
+        await using var host = await HostProcess.StartAsync();
+
+        Assert.Equal(new[] { host.Url.Port, new Uri($"tcp://{host.NodeAddress}").Port }.Order(), host.ListeningPorts().Order());
+    }
+
     private async Task RunAsync(CutManner manner)
     {
         var network = Ending(new CutNetwork());

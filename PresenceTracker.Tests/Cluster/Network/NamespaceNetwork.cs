@@ -11,6 +11,7 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
 
     // From the range that RFC 2544 reserves for tests.
     private const string Subnet = "198.18.47.";
+    private const string Ipv6Subnet = "fd47::";
 
     private readonly string _bridge = $"pt{Environment.ProcessId}";
 
@@ -18,21 +19,26 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
 
     public IReadOnlyList<(string Name, string Address)> All { get; }
 
+    public static string Ipv6AddressOf(int index) => $"{Ipv6Subnet}{index + 1}";
+
     public static Task<NamespaceNetwork> CreateAsync(int count) =>
         new NamespaceNetwork(count).StartedAsync(network =>
             RunAsync([
                 $"ip link add {network._bridge} up type bridge",
                 $"ip address add {TestAddress}/24 dev {network._bridge}",
-                .. network.All.SelectMany(machine =>
-                    new[]
-                    {
-                        $"ip netns add {machine.Name}",
-                        $"ip link add {machine.Name} up master {network._bridge} type veth peer name eth0 netns {machine.Name}",
-                        $"ip -n {machine.Name} address add {machine.Address}/24 dev eth0",
-                        $"ip -n {machine.Name} link set eth0 up",
-                        $"ip -n {machine.Name} link set lo up",
-                        $"ip netns exec {machine.Name} nft 'add table ip faults; add chain ip faults input {{ type filter hook input priority 0; }}'",
-                    }
+                $"ip address add {Ipv6Subnet}fe/64 dev {network._bridge} nodad",
+                .. network.All.SelectMany(
+                    (machine, index) =>
+                        new[]
+                        {
+                            $"ip netns add {machine.Name}",
+                            $"ip link add {machine.Name} up master {network._bridge} type veth peer name eth0 netns {machine.Name}",
+                            $"ip -n {machine.Name} address add {machine.Address}/24 dev eth0",
+                            $"ip -n {machine.Name} link set eth0 up",
+                            $"ip -n {machine.Name} address add {Ipv6AddressOf(index)}/64 dev eth0 nodad",
+                            $"ip -n {machine.Name} link set lo up",
+                            AddChain(machine.Name, "ip faults"),
+                        }
                 ),
             ])
         );
@@ -48,11 +54,29 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
             select $"ip netns exec {link.To.Name} nft add rule ip faults input ip saddr {link.From.Address} drop"
         );
 
+    /// <summary>Gives all namespaces these lines as their hosts file, which <c>ip netns exec</c> mounts.</summary>
+    public async Task SetNamesAsync(IEnumerable<string> lines)
+    {
+        foreach (var (name, _) in All)
+            await File.WriteAllLinesAsync(Path.Combine(Directory.CreateDirectory($"/etc/netns/{name}").FullName, "hosts"), lines);
+    }
+
+    public Task RemoveIpv4Async() => RunAsync(All.Select(machine => $"ip -4 -n {machine.Name} address flush dev eth0"));
+
+    /// <summary>Drops all TCP over IPv6 silently, as a firewall does that only has rules for IPv4.</summary>
+    public Task DropIpv6Async() => RunAsync(All.Select(machine => AddChain(machine.Name, "ip6 firewall", rule: "meta l4proto tcp drop;")));
+
     public Task HealAsync() => RunAsync(All.Select(machine => $"ip netns exec {machine.Name} nft flush chain ip faults input"));
 
     // Parts may be missing if the creation failed.
     public async ValueTask DisposeAsync() =>
-        await RunAsync([.. All.Select(machine => $"ip netns delete {machine.Name} || true"), $"ip link delete {_bridge} || true"]);
+        await RunAsync([
+            .. All.Select(machine => $"rm -rf /etc/netns/{machine.Name}; ip netns delete {machine.Name} || true"),
+            $"ip link delete {_bridge} || true",
+        ]);
+
+    private static string AddChain(string name, string table, string rule = "") =>
+        $"ip netns exec {name} nft 'add table {table}; add chain {table} input {{ type filter hook input priority 0; {rule} }}'";
 
     private static async Task RunAsync(IEnumerable<string> commands)
     {

@@ -112,6 +112,18 @@ internal sealed class HostProcess : ChildProcess
         );
     }
 
+    /// <summary>The TCP ports on which the process listens, read from Linux's <c>/proc</c>.</summary>
+    public IEnumerable<int> ListeningPorts()
+    {
+        const string Listening = "0A";
+        var open = new DirectoryInfo($"/proc/{Process.Id}/fd").GetFiles().Select(file => file.LinkTarget).ToHashSet();
+        return from table in Directory.GetFiles($"/proc/{Process.Id}/net", "tcp*")
+            from line in File.ReadLines(table)
+            let fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            where fields[3] == Listening && open.Contains($"socket:[{fields[9]}]")
+            select Convert.ToInt32(fields[1][^4..], fromBase: 16);
+    }
+
     /// <summary>Has all garbage collected.</summary>
     public async Task<HostHeap> HeapAsync()
     {
@@ -213,16 +225,20 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
     /// <summary>The IP address of its machine or namespace.</summary>
     public string Address { get; init; } = "127.0.0.1";
 
+    /// <summary>The address that it listens on in a namespace; null for <see cref="Address"/>.</summary>
+    public string? ListenAddress { get; init; }
+
     public Uri Url => new($"http://{Address}:{HttpPort}/");
 
     public string NodeAddress => $"{Address}:{PublicPort ?? NodePort}";
 
     public IEnumerable<string> ToArguments()
     {
+        var listen = ListenAddress ?? Address;
         string[] seeds = Seeds.Length > 0 ? ["--seeds", string.Join(',', Seeds)] : [];
         string[] advertised = PublicPort is { } port ? ["--node-public-port", $"{port}"] : [];
-        string[] entering = Namespace is null ? [] : ["netns", "exec", Namespace, "dotnet", Program, "--node-host", Address];
-        return [.. entering, "--urls", $"http://{Address}:{HttpPort}", "--node-port", $"{NodePort}", .. advertised, .. seeds, .. Arguments];
+        string[] entering = Namespace is null ? [] : ["netns", "exec", Namespace, "dotnet", Program, "--node-host", listen];
+        return [.. entering, "--urls", $"http://{listen}:{HttpPort}", "--node-port", $"{NodePort}", .. advertised, .. seeds, .. Arguments];
     }
 }
 
