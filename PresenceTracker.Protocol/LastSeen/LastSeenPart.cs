@@ -45,6 +45,9 @@ public sealed class LastSeenPart
     /// <summary>The keys whose departures this node shares, with their times in UTC ticks.</summary>
     public IEnumerable<(string Key, long At)> Shared => _table.Rows.After(0).Select(row => (row.Key, row.Value.At));
 
+    /// <summary>The number of keys in the shared table.</summary>
+    public int KeyCount => _table.Rows.Count;
+
     /// <summary>Returns when the key last left a topic, in UTC ticks; null if that is unknown.</summary>
     public long? Find(string key)
     {

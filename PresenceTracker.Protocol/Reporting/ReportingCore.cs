@@ -70,7 +70,7 @@ public sealed class ReportingCore : IReporterChanges
     internal bool IsIdle => IsSettled && _stability.IsIdle;
 
     /// <summary>The estimated memory of the standby copies and the followed keys.</summary>
-    internal long RememberedBytes => _standby.Bytes + _keys.Bytes;
+    public long RememberedBytes => _standby.Bytes + _keys.Bytes;
 
     /// <summary>Whether another reporter may be reporting the same topics from a different view.</summary>
     private bool IsUnsettled => Now < _unsettledUntil;

@@ -40,4 +40,18 @@ public sealed class EnrichmentCacheTests
 
         Assert.True(cache.TryGet(Room, "quiet", out _));
     }
+
+    [Fact]
+    public void A_cache_of_large_results_stays_within_64_MiB()
+    {
+        var cache = new EnrichmentCache(_time);
+        var fields = Metas.From(new { filler = new string('x', 1 << 20) });
+        for (var n = 0; n < 200; n++)
+        {
+            cache.Set(Room, $"{n}", fields, TimeSpan.FromMinutes(1));
+            Assert.InRange(cache.Bytes, 1 << 20, 64 << 20);
+        }
+
+        Assert.Equal((false, true), (cache.TryGet(Room, "0", out _), cache.TryGet(Room, "199", out _)));
+    }
 }

@@ -53,6 +53,8 @@ public sealed class HandlerBacklogTests : IAsyncLifetime, IDisposable
         await Tracker.TrackAsync("room:1", "last", _owner);
         await Expect.UntilAsync(() => _metrics.Read("presence.events.coalesced") > 10_000, "the rest to be coalesced");
         Assert.InRange(_metrics.Read("presence.events.backlog"), BacklogBytesMax, BacklogBytesMax * 1.2);
+        Assert.InRange(_metrics.Read("presence.events.remembered"), 1, 2.2 * BacklogBytesMax);
+        Assert.InRange(_metrics.Read("presence.lastseen.keys"), 1, 200_000);
         Assert.Single(_log.Entries, entry => entry.Level == LogLevel.Warning && entry.Text.Contains("backlog", StringComparison.Ordinal));
 
         _gate.SetResult();

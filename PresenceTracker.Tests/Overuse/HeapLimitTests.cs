@@ -58,10 +58,11 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         foreach (var transport in Transports)
         {
             await PhaseAsync($"1 MiB over {transport}", () =>
-                LargestMessageAsync(transport, transport == Transport.Hub ? 500 * scale : others)
+                LargestMessageAsync(transport, $"crowd-{transport}", transport == Transport.Hub ? 500 * scale : others)
             );
         }
 
+        await PhaseAsync("1 MiB to Supabase clients", () => LargestMessageAsync(Transport.Socket, "realtime:crowd", others));
         await stop.CancelAsync();
         output.WriteLine($"[figure] the quiet pair exchanged {await chat} messages");
         await Eventually.HoldsAsync("empty queues", TimeSpan.FromSeconds(60), async () =>
@@ -116,10 +117,9 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         return count;
     }
 
-    private async Task LargestMessageAsync(Transport transport, int count)
+    private async Task LargestMessageAsync(Transport transport, string topic, int count)
     {
         // Each starts to read at once, as a long-polling client must.
-        var topic = $"crowd-{transport}";
         var clients = await ManyAsync(count, async _ =>
         {
             var listener = await Listener.OpenAsync(_host.Url, transport, [topic]);

@@ -43,6 +43,7 @@ internal sealed class Listener : IDisposable
     public bool IsOfHub => _transport <= Transport.HubLongPoll;
 
     /// <summary>Completes when the client is subscribed to the presences and messages of the topics.</summary>
+    /// <param name="topics">A socket joins those that start with <c>realtime:</c> as a Supabase client.</param>
     /// <param name="isNarrow">Whether the operating system buffers little for it.</param>
     /// <param name="key">The key that it joins with; null to watch.</param>
     public static async Task<Listener> OpenAsync(
@@ -66,7 +67,9 @@ internal sealed class Listener : IDisposable
             }
             else
             {
-                await listener.SendFrameAsync(["1", "1", topic, "phx_join", new { key }]);
+                var isSupabase = topic.StartsWith("realtime:", StringComparison.Ordinal);
+                object parameters = isSupabase ? new { config = new { presence = new { key, enabled = true } } } : new { key };
+                await listener.SendFrameAsync(["1", "1", topic, "phx_join", parameters]);
             }
 
             Assert.True(await listener.ReadUntilAsync("presence_state"));

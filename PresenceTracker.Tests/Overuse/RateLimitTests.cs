@@ -199,6 +199,19 @@ public sealed class RateLimitTests : EdgeTest
             $$"""{"type":1,"arguments":["{{Room}}","said",{{payload}}],"target":"SendToTopic","invocationId":"7"}""";
     }
 
+    [Fact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public async Task A_node_rejects_more_than_10_000_long_polling_sessions()
+    {
+        var app = await StartAsync(_ => { });
+        using var http = new HttpClient { BaseAddress = app.Url };
+        await Parallel.ForAsync(0, 10_000, async (_, _) => Assert.Contains("\"token\"", await OpenAsync(), StringComparison.Ordinal));
+
+        Assert.Contains("Overloaded", await OpenAsync(), StringComparison.Ordinal);
+
+        Task<string> OpenAsync() => http.GetStringAsync("/socket/longpoll?vsn=2.0.0");
+    }
+
     private async Task<HubApp> StartAsync(Action<PresenceHubOptions> configure) =>
         Ending(
             await HubApp.StartAsync(configure: configure, map: HubApp.SignInByQuery, add: services =>

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Sending;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.Tests.Clients;
 using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Overuse;
@@ -52,6 +53,18 @@ public sealed class SendBudgetTests : EdgeTest
             await app.Tracker.PublishAsync(Room, "said", "afterwards");
             Assert.True(await slow.ReadUntilAsync("afterwards"));
         }
+    }
+
+    [Fact]
+    public async Task A_Supabase_client_that_misses_messages_finds_out()
+    {
+        var app = Ending(await HubApp.StartAsync(configure: options => options.ConnectionQueueBytesMax = Budget));
+        using var metrics = new MeterProbe(app.Tracker.Self.Address);
+        using var slow = await Listener.OpenAsync(app.Url, Transport.Socket, ["realtime:room"], isNarrow: true, key: "slow");
+
+        await MessageBurst.UntilDroppedAsync(app.Tracker, "realtime:room", metrics);
+
+        Assert.True(await slow.ReadUntilAsync("SlowConsumer"));
     }
 
     [Fact]

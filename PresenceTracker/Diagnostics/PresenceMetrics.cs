@@ -127,6 +127,12 @@ internal sealed class PresenceMetrics : IDisposable
         );
         _bansRejected = _meter.CreateCounter<long>("presence.bans.rejected", "{ban}", "Bans rejected because the ban table is full.");
         _meter.CreateObservableGauge("presence.bans.size", () => Of(runtime.Bans.Bytes), "By", "Estimated memory of the ban table.");
+        _meter.CreateObservableGauge(
+            "presence.lastseen.keys",
+            () => Of(runtime.LastSeen.KeyCount),
+            "{key}",
+            "Keys in the last-seen table."
+        );
         _shardsDown = _meter.CreateCounter<long>("presence.shards.down", "{shard}", "Shards that stay down after repeated crashes.");
         _messagesDropped = _meter.CreateCounter<long>(
             "presence.delivery.dropped",

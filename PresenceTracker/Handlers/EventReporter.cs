@@ -46,7 +46,7 @@ internal sealed class EventReporter : IDisposable
         _metrics = new ReporterMetrics(tracker.Self.Address, name, () =>
         {
             lock (_gate)
-                return _core.BacklogBytes;
+                return (_core.BacklogBytes, _core.RememberedBytes);
         });
     }
 

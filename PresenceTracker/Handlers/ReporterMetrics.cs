@@ -14,15 +14,21 @@ internal sealed class ReporterMetrics : IDisposable
     private readonly Counter<long> _abandoned;
     private readonly Counter<long> _resets;
 
-    public ReporterMetrics(string node, string handler, Func<long> backlogBytes)
+    public ReporterMetrics(string node, string handler, Func<(long Backlog, long Remembered)> bytes)
     {
         (_node, _handler) = (new("node", node), new("handler", handler));
         _meter = new Meter(new MeterOptions(PresenceMetrics.MeterName) { Tags = [_node] });
         _meter.CreateObservableGauge(
             "presence.events.backlog",
-            () => new Measurement<long>(backlogBytes(), _node, _handler),
+            () => new Measurement<long>(bytes().Backlog, _node, _handler),
             "By",
             "Memory used by presence events that are not yet delivered to the webhook or event handler."
+        );
+        _meter.CreateObservableGauge(
+            "presence.events.remembered",
+            () => new Measurement<long>(bytes().Remembered, _node, _handler),
+            "By",
+            "Memory used by the events and keys that this node keeps to correct the webhook or event handler after a failure."
         );
         _coalesced = _meter.CreateCounter<long>(
             "presence.events.coalesced",
@@ -37,7 +43,7 @@ internal sealed class ReporterMetrics : IDisposable
         _resets = _meter.CreateCounter<long>(
             "presence.events.resets",
             "{reset}",
-            "Times that the webhook or event handler was told to rebuild its state because it may have missed events, by cause."
+            "Times that the webhook or event handler received a reset because it may have missed events, by cause."
         );
 
         // Prometheus sees no increase in a counter whose first sample is already above zero.

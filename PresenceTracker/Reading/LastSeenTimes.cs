@@ -16,6 +16,15 @@ internal sealed class LastSeenTimes(NodeRuntime runtime)
     /// <summary>Completes when this node has the times that other nodes knew at its start, or has stopped waiting for them.</summary>
     public TaskCompletionSource Loaded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public int KeyCount
+    {
+        get
+        {
+            lock (_gate)
+                return _part.KeyCount;
+        }
+    }
+
     /// <returns>Null if the key is unknown.</returns>
     public DateTimeOffset? Find(string key)
     {
