@@ -34,7 +34,7 @@ internal sealed record RemotingSetting(SettingScope Scope, string Key, string Va
 
     /// <summary>
     /// The Akka.NET settings that the tracker changes from their defaults. With these values, a node reconnects at most 3.2 s after a
-    /// network stops dropping all packets: 2 s for the lost connection attempt to time out, 0.2 s while Akka.Remote blocks (gates) the
+    /// total network outage ends: 2 s for the lost connection attempt to time out, 0.2 s while Akka.Remote blocks (gates) the
     /// address, and up to 1 s until the next handshake. An established connection whose packets are dropped is closed 4 to 5 s after it
     /// last received data.
     /// </summary>
@@ -119,8 +119,8 @@ internal sealed record RemotingSetting(SettingScope Scope, string Key, string Va
     ];
 
     /// <summary>
-    /// Whether this setting is recommended to users whose own actor system has a different value. The frame size is recommended because a
-    /// smaller one loses messages in any actor system. It is not applied to every system, because our value is below Akka's default.
+    /// Whether the tracker recommends this setting for an application's own actor system. The frame size is recommended as a minimum,
+    /// because smaller frames lose messages. Its scope is not <c>Every</c>, because setting that value would lower Akka's default.
     /// </summary>
     public bool IsAdvice => Scope == SettingScope.Every || Key == FrameSize;
 

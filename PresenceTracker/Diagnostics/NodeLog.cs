@@ -44,7 +44,12 @@ internal static partial class NodeLog
     [LoggerMessage(1012, LogLevel.Information, "Node {Node} is ready: joined and synced.")]
     public static partial void NodeReady(this ILogger log, string node);
 
-    [LoggerMessage(1013, LogLevel.Warning, "Peers know a later incarnation at {Address}. This node continues as {Node}.")]
+    [LoggerMessage(
+        1013,
+        LogLevel.Warning,
+        "Peers know a later incarnation at {Address}: a run of this node with a later start time, "
+            + "for example because the clock went backwards. This node continues with the new id {Node}."
+    )]
     public static partial void IncarnationRaised(this ILogger log, string address, NodeId node);
 
     [LoggerMessage(1014, LogLevel.Error, "The presence tracker is stopping: {Reason}")]
@@ -123,14 +128,15 @@ internal static partial class NodeLog
         1031,
         LogLevel.Warning,
         "This node lists only its own presences until another node uses it as a seed. "
-            + "presence.seeds is empty, and Akka.Cluster members are ignored because presence.membership.kind is own."
+            + "presence.seeds is empty, and Akka.Cluster members are ignored because presence.membership.kind is 'own'. "
+            + "Set it to 'auto', or configure seeds."
     )]
     public static partial void NoPeersConfigured(this ILogger log);
 
     [LoggerMessage(
         1032,
         LogLevel.Warning,
-        "Clients outside the cluster may be sent to members without a tracker and fail to connect. "
+        "Akka's ClusterClientReceptionist may direct clients to cluster members that run no presence tracker, where they fail to connect. "
             + "Add this line to the HOCON of the actor system: {Line}"
     )]
     public static partial void ReceptionistRoleMissing(this ILogger log, string line);
@@ -175,7 +181,11 @@ internal static partial class NodeLog
     [LoggerMessage(1041, LogLevel.Error, "Failed to remove the presences of the banned key {Key}.")]
     public static partial void BanEnforcementFailed(this ILogger log, Exception error, string key);
 
-    [LoggerMessage(1042, LogLevel.Warning, "Timed out loading last-seen times from other nodes. They are merged when they arrive.")]
+    [LoggerMessage(
+        1042,
+        LogLevel.Warning,
+        "Timed out loading last-seen times from other nodes. This node continues without the missing times and adds any that arrive later."
+    )]
     public static partial void LastSeenTimedOut(this ILogger log);
 
     [LoggerMessage(

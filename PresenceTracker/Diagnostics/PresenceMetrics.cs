@@ -118,7 +118,8 @@ internal sealed class PresenceMetrics : IDisposable
         _endsForgotten = _meter.CreateCounter<long>(
             "presence.leases.ends.forgotten",
             "{lease}",
-            "Ended leases that this node forgot early. A node that missed their end may list their presences until the leases expire."
+            "Records of ended leases that this node discarded early because there were too many. "
+                + "A node that missed the end of such a lease may list its presences until the lease expires."
         );
         _lagged = _meter.CreateCounter<long>(
             "presence.subscriptions.lagged",

@@ -16,6 +16,9 @@ public sealed class NodeStartException(string value, string option, string fault
     /// <summary>The reason why the node could not listen on its address.</summary>
     public string Fault { get; } = fault;
 
-    /// <summary>Returns the type and the message. The stack trace is omitted, because the cause is outside the code.</summary>
+    /// <summary>
+    /// Returns the exception type and message. The stack trace is omitted, because the cause is the configuration or the environment,
+    /// such as a port in use.
+    /// </summary>
     public override string ToString() => $"{GetType()}: {Message}";
 }

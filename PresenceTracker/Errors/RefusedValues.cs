@@ -9,7 +9,7 @@ public sealed class LimitExceededException(string limit, string value, string al
     /// <summary>The <see cref="Option"/> of a limit that cannot be configured.</summary>
     internal const string CallLater = "none; retry later";
 
-    /// <summary>The name of the item whose limit was exceeded, for example <c>topic</c>.</summary>
+    /// <summary>What exceeded its limit, for example <c>topic</c> if a topic name is too long.</summary>
     public string Limit { get; } = limit;
 
     /// <summary>The rejected value, or its size or count.</summary>

@@ -3,7 +3,8 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Errors;
 
 /// <summary>
-/// Thrown when this node's tracker has stopped. A call in progress may have been applied. Other nodes remove this node's presences.
+/// Thrown when this node's tracker has stopped. A call that was in progress when it stopped may still have taken effect. Other nodes
+/// remove this node's presences.
 /// </summary>
 public class TrackerStoppedException(string reason) : PresenceException($"the presence tracker has stopped: {reason}")
 {

@@ -58,7 +58,8 @@ internal static partial class HandlerLog
     [LoggerMessage(
         5007,
         LogLevel.Warning,
-        "This node stopped with {Count} events undelivered to {Handler}. Another node will repeat them or send a reset."
+        "This node stopped with {Count} events undelivered to {Handler}. "
+            + "Another node will repeat them, or send a reset that tells the receiver to rebuild its state."
     )]
     public static partial void Abandoned(ILogger logger, int count, string handler);
 

@@ -28,7 +28,7 @@ internal sealed class ReporterMetrics : IDisposable
             "presence.events.remembered",
             () => new Measurement<long>(bytes().Remembered, _node, _handler),
             "By",
-            "Memory used by the events and keys that this node keeps to correct the webhook or event handler after a failure."
+            "Memory used by recent events and keys, kept so that the webhook or event handler can be brought up to date after a failure."
         );
         _coalesced = _meter.CreateCounter<long>(
             "presence.events.coalesced",
@@ -43,7 +43,7 @@ internal sealed class ReporterMetrics : IDisposable
         _resets = _meter.CreateCounter<long>(
             "presence.events.resets",
             "{reset}",
-            "Times that the webhook or event handler received a reset because it may have missed events, by cause."
+            "Times that the webhook or event handler was told to rebuild its state (a reset) because it may have missed events, by cause."
         );
 
         // Prometheus sees no increase in a counter whose first sample is already above zero.

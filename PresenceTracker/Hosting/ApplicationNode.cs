@@ -63,8 +63,9 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
             if (system.HasExtension<PresenceTrackerExtension>())
             {
                 throw new InvalidOperationException(
-                    $"AddAkka(...) resolves {nameof(Tracker)} while it configures {system.Name}. That started a separate node, but "
-                        + $"{system.Name} also starts a tracker. Resolve {nameof(Tracker)} in WithActors(...) instead, which runs later."
+                    $"Two presence trackers were started: one by the actor system {system.Name}, and one because the AddAkka(...) "
+                        + $"callback resolved {nameof(Tracker)} before that system existed. "
+                        + $"Resolve {nameof(Tracker)} in WithActors(...) instead, which runs later."
                 );
             }
         }
