@@ -7,8 +7,8 @@ namespace PresenceTracker;
 public static class Metas
 {
     /// <summary>
-    /// Serializes a value to a meta with the System.Text.Json web defaults. If the type has no settable properties, its public fields are
-    /// included.
+    /// Serializes a value to a meta with the System.Text.Json web defaults. To support types that keep their data in fields, public fields
+    /// are also serialized if the type has no settable properties.
     /// </summary>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
     public static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options = null) =>

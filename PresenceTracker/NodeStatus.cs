@@ -23,8 +23,9 @@ public sealed record NodeStatus(
 )
 {
     /// <summary>
-    /// Whether Akka.Remote has quarantined the connection to the node. The two nodes cannot communicate until one of them restarts. Always
-    /// false in an actor system that only runs the tracker.
+    /// Whether Akka.Remote has quarantined the connection to the node, so that the two nodes cannot communicate until one of them restarts.
+    /// Always false in an actor system that only runs the tracker, because the tracker sends none of the Akka.NET system messages whose
+    /// loss causes a quarantine.
     /// </summary>
     public bool IsQuarantined { get; init; }
 

@@ -112,8 +112,8 @@ public sealed class PresenceTrackerOptions
     public TimeProvider? TimeProvider { get; set; }
 
     /// <summary>
-    /// The path of a HOCON file with additional settings, at most 524,288 characters long. All other options override it. Included files
-    /// are resolved relative to this file.
+    /// The path of a HOCON file with additional settings. All other options override these settings. The file can contain at most 524,288
+    /// characters. Included files are resolved relative to this file.
     /// </summary>
     public string? HoconFile { get; set; }
 

@@ -12,8 +12,8 @@ public sealed partial class Tracker
     public const string BansTopic = BanLease.Topic;
 
     /// <summary>
-    /// Raised on every node, with the key and the ban, when a ban begins or changes on that node. If your code serves connections of its
-    /// own, handle this event to stop sending to the banned user.
+    /// Raised with the key and the ban when this node learns of a new or changed ban, regardless of which node created it. If your code
+    /// serves connections of its own, handle this event to stop sending to the banned user.
     /// </summary>
     /// <remarks>
     /// It is raised on a thread pool thread, after <see cref="FindBan"/> returns the ban, and also for bans that the node learns of at
@@ -82,7 +82,9 @@ public sealed partial class Tracker
         IReadOnlyList<Presence> Listed() => topic is null ? GetByKey(key) : GetByKey(topic, key);
     }
 
-    /// <summary>Lifts a ban on all nodes, including an earlier ban that this node has not learned of yet.</summary>
+    /// <summary>
+    /// Lifts a ban on all nodes. This works even if the ban was created on another node and has not replicated to this one yet.
+    /// </summary>
     /// <param name="topic">The topic that was passed to <see cref="BanAsync"/>.</param>
     /// <exception cref="LimitExceededException"><paramref name="key"/> is longer than 249 bytes.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>

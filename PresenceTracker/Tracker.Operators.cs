@@ -18,7 +18,7 @@ public sealed partial class Tracker
     public string? WhyNotReady =>
         IsReady ? null
         : Stopped.IsCompletedSuccessfully ? $"The node has stopped: {Stopped.Result}."
-        : Ready.IsCompletedSuccessfully ? "A shard is down after repeated crashes; restart the node."
+        : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
         : "The node is joining its cluster, or catching up with it.";
 
     /// <summary>
@@ -127,8 +127,8 @@ public sealed partial class Tracker
     }
 
     /// <summary>
-    /// Sends subscribers on all nodes an update for each presence of a key, although its meta is unchanged, and reruns the enrichers, which
-    /// add application data to presences. Call it when that data, such as the user's name, has changed.
+    /// Call this method when data that an enricher adds to a key's presences, such as the user's name, has changed. It reruns the enrichers
+    /// and sends subscribers on all nodes an update for each of those presences. Their metas do not change.
     /// </summary>
     /// <exception cref="LimitExceededException">Too many calls are waiting for other nodes.</exception>
     public Task<HoldersResult> RefreshAsync(string key, CancellationToken cancellationToken = default) =>

@@ -83,8 +83,8 @@ public sealed partial class Tracker
     ) => TrackAsync(topic, key, owner, meta, leaveGrace, orUpdate: true, cancellationToken);
 
     /// <summary>
-    /// Tracks a batch of presences. Those in the same topic appear in one diff. If any request is invalid, nothing is tracked. If another
-    /// node already holds the lease of a requested presence, the lease is first renewed on that node.
+    /// Tracks a batch of presences. Those in the same topic appear in one diff. If any request is invalid, nothing is tracked. A presence
+    /// whose lease is held by another node is renewed there. It moves to this node only if that node is not up or does not respond.
     /// </summary>
     /// <returns>The results, in the order of the requests.</returns>
     /// <exception cref="LimitExceededException">
@@ -209,7 +209,7 @@ public sealed partial class Tracker
         }
     }
 
-    /// <summary>Removes a presence immediately, ignoring its leave grace.</summary>
+    /// <summary>Removes a presence immediately, without the delay (leave grace) that applies when a connection is lost.</summary>
     /// <remarks>A lease is removed on whichever node holds it.</remarks>
     /// <returns>
     /// <see cref="TrackStatus.Untracked"/>, <see cref="TrackStatus.NotTracked"/>, or <see cref="TrackStatus.Unanswered"/> if the node that
@@ -239,8 +239,8 @@ public sealed partial class Tracker
     }
 
     /// <summary>
-    /// Removes all of an owner's presences on this node, including those from track calls that were canceled but are still pending. Leases
-    /// with the same name on other nodes are not affected.
+    /// Removes all of an owner's presences on this node. Canceling a track call does not stop its request, so this method also removes the
+    /// presences that such requests are about to add. Leases with the same name on other nodes are not affected.
     /// </summary>
     /// <remarks>The cost depends only on the number of the owner's presences, plus one message to each shard.</remarks>
     /// <returns>The number of presences removed.</returns>
@@ -269,8 +269,9 @@ public sealed partial class Tracker
             .ConfigureAwait(false);
 
     /// <summary>
-    /// Reports that a connection was lost. Its presences are removed after their leave grace, or earlier if the same key rejoins. Returns
-    /// immediately, and the change is applied asynchronously.
+    /// Reports that a connection was lost. Its presences stay listed for their leave grace, which gives the user time to reconnect, and are
+    /// then removed. If the same key rejoins sooner, the new presence replaces the old one. Returns without waiting for the change to be
+    /// applied.
     /// </summary>
     /// <remarks>
     /// <para>Call this method after the connection's own calls have completed, failed or been canceled. A presence from a canceled call is
@@ -290,8 +291,9 @@ public sealed partial class Tracker
     }
 
     /// <summary>
-    /// Like <see cref="ConnectionLost"/>, but waits until the change is applied. When the task completes, the connection's presences that
-    /// have no leave grace are no longer listed on this node, and the leave grace of its other presences has started.
+    /// Like <see cref="ConnectionLost"/>, but waits until this node has applied the change. When the task completes, the delay before
+    /// removal (leave grace) has started for each of the connection's presences. Those with a delay of zero are no longer listed on this
+    /// node.
     /// </summary>
     /// <param name="connectionId">The id that was passed to <see cref="Owner.Connection"/>.</param>
     /// <param name="cancellationToken">Cancels only the wait.</param>

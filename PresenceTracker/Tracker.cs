@@ -41,7 +41,10 @@ public sealed partial class Tracker
     /// </remarks>
     public Task Ready => _runtime.Ready;
 
-    /// <summary>Whether <see cref="Ready"/> has completed, the node is still running, and all of its shards are available.</summary>
+    /// <summary>
+    /// Whether <see cref="Ready"/> has completed, the node is still running, and all of its shards are available. A shard is the part of a
+    /// node that handles a subset of the topics.
+    /// </summary>
     public bool IsReady => _runtime.IsReady;
 
     /// <summary>
@@ -123,7 +126,10 @@ public sealed partial class Tracker
     public IReadOnlyDictionary<string, bool> IsOnline(IEnumerable<string> keys) =>
         keys.Distinct(StringComparer.Ordinal).ToDictionary(key => key, IsOnline, StringComparer.Ordinal);
 
-    /// <summary>Returns when a key was last present in any topic: the current time if it is online, or null if that is unknown.</summary>
+    /// <summary>
+    /// Returns when a key was last present in any topic. Returns the current time if the key is online, and null if there is no record of
+    /// it.
+    /// </summary>
     /// <remarks>
     /// <para>All nodes converge on the same time, which comes from the clock of the user's node. They remember at least the last 100,000
     /// keys that left, in memory, until every node stops.</para>
@@ -140,7 +146,9 @@ public sealed partial class Tracker
         return seen > now ? now : seen;
     }
 
-    /// <summary>Returns how long ago a key was last present in any topic: zero if it is online, or null if that is unknown.</summary>
+    /// <summary>
+    /// Returns how long ago a key was last present in any topic. Returns zero if the key is online, and null if there is no record of it.
+    /// </summary>
     /// <inheritdoc cref="LastSeen"/>
     public TimeSpan? GoneFor(string key) =>
         IsOnline(key) ? TimeSpan.Zero
@@ -257,7 +265,8 @@ public sealed partial class Tracker
 
     /// <summary>
     /// Leaves the cluster gracefully and stops the tracker. Other nodes remove this node's presences with the reason
-    /// <see cref="LeaveReason.NodeLeft"/>, immediately or after each presence's leave grace.
+    /// <see cref="LeaveReason.NodeLeft"/>. A presence that has a leave grace (time for its user to reconnect) is removed after that time,
+    /// and any other is removed immediately.
     /// </summary>
     /// <remarks>First waits up to 3 seconds for the other nodes to acknowledge the messages that this node has sent.</remarks>
     public async Task LeaveAsync(CancellationToken cancellationToken = default)

@@ -23,8 +23,8 @@ public sealed class TopicMessage(string topic, string name, ReadOnlyMemory<byte>
     public string? Sender { get; } = sender;
 
     /// <summary>
-    /// Deserializes the payload as <typeparamref name="T"/> with the System.Text.Json web defaults. If the type has no settable properties,
-    /// its public fields are set.
+    /// Deserializes the payload as <typeparamref name="T"/> with the System.Text.Json web defaults. To support types that keep their data
+    /// in fields, public fields are also deserialized if the type has no settable properties.
     /// </summary>
     /// <exception cref="JsonException">The JSON cannot be deserialized as <typeparamref name="T"/>.</exception>
     public T? As<T>(JsonSerializerOptions? options = null) =>

@@ -30,8 +30,8 @@ public abstract record Owner
     }
 
     /// <summary>
-    /// Creates an owner whose presences are removed, after their leave grace, when you call <see cref="Tracker.ConnectionLost"/> for the
-    /// connection.
+    /// Creates an owner for a connection. After you call <see cref="Tracker.ConnectionLost"/>, the connection's presences stay listed for
+    /// their leave grace, which gives the user time to reconnect, and are then removed.
     /// </summary>
     /// <param name="connectionId">An id that is unique among the connections of this node.</param>
     public static Owner Connection(string connectionId)

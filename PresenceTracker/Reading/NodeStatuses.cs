@@ -57,7 +57,9 @@ internal static class NodeStatuses
             MemberState.Up => NodeState.Up,
             MemberState.Suspect => NodeState.Suspect,
             MemberState.Down => NodeState.Down,
-            _ => throw new InvalidOperationException($"The node directory must not contain a node in the state {state}."),
+            _ => throw new InvalidOperationException(
+                $"Internal error: a listed node is in the state {state}. Expected Up, Suspect or Down."
+            ),
         };
 
     private static Dictionary<NodeId, ulong[]> ContextsByNode(IReadOnlyList<ShardView> views)

@@ -47,7 +47,7 @@ internal sealed class QuietExecutor : ExecutorService
     public override void Execute(IRunnable run)
     {
         if (Volatile.Read(ref _isShutDown))
-            throw new RejectedExecutionException($"The executor {Id} has been shut down.");
+            throw new RejectedExecutionException($"Cannot schedule work, because the thread pool {Id} has been shut down.");
         if (LentThread.TryTake(this, run))
             return;
 

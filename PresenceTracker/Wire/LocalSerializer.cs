@@ -58,7 +58,8 @@ internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(s
     // Akka asks for it at once, on the same thread. A peer that names this serializer gets nothing.
     public override object FromBinary(byte[] bytes, Type type)
     {
-        var message = _message ?? throw new SerializationException("This serializer is only for local messages.");
+        var message = _message
+            ?? throw new SerializationException("The presence-local serializer does not accept messages from other processes.");
         _message = null;
         return message;
     }
