@@ -48,7 +48,7 @@ public sealed class PresenceOptions
 
     /// <summary>
     /// The nodes to contact at startup, each as <c>host:port</c> exactly as that node advertises it. Seeds and the discovery options apply
-    /// only when the tracker manages its own membership.
+    /// only when the tracker, not Akka.Cluster, decides which nodes are in the cluster (see <c>Membership</c>).
     /// </summary>
     public IList<string> Seeds { get; set; } = [];
 

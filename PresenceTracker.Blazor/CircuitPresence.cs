@@ -329,6 +329,6 @@ public sealed partial class CircuitPresence
         await call().ConfigureAwait(false);
     }
 
-    [LoggerMessage(3401, LogLevel.Warning, "Failed to list the key {Key} of a Blazor page in topic {Topic}")]
+    [LoggerMessage(3401, LogLevel.Warning, "Failed to add the user {Key} of a Blazor page to topic {Topic}")]
     private partial void NotListed(Exception fault, string key, string topic);
 }

@@ -90,7 +90,7 @@ internal sealed partial class SecretFiles(
     [LoggerMessage(4101, LogLevel.Information, "Reloaded {Option} from {File}")]
     private partial void Reloaded(string option, string file);
 
-    [LoggerMessage(4102, LogLevel.Information, "Removed {Option}, because {File} is empty or missing")]
+    [LoggerMessage(4102, LogLevel.Information, "Removed {Option} from the secrets in use, because its file {File} is now empty or missing")]
     private partial void Removed(string option, string file);
 
     [LoggerMessage(4103, LogLevel.Warning, "Failed to reload {Option} from {File}: {Error}. The node keeps the value that it has")]

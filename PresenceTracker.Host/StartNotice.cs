@@ -46,8 +46,8 @@ internal sealed partial class StartNotice(
     [LoggerMessage(
         4308,
         LogLevel.Warning,
-        "AllowedHosts is {Hosts}, and there is no API key: any client of a proxy on this machine can create or remove "
-            + "any presence. Set {Key}, or allow this with {Insecure}"
+        "AllowedHosts is {Hosts}, and there is no API key: if a reverse proxy on this machine forwards requests for those hosts, "
+            + "its clients can create or remove any presence. Set {Key}, or accept the risk with {Insecure}"
     )]
     private partial void OpenThroughProxy(string? hosts, string key, string insecure);
 

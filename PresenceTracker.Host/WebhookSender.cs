@@ -258,7 +258,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     [LoggerMessage(
         5021,
         LogLevel.Error,
-        "Dropped {Count} webhook events for {Url}. The current state of their keys will be sent later: {Error}"
+        "Dropped {Count} webhook events for {Url}. The current state of the affected users (keys) will be sent later. Last error: {Error}"
     )]
     private partial void LogDropped(int count, string url, string error);
 

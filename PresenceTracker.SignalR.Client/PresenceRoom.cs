@@ -39,8 +39,8 @@ public sealed partial class PresenceRoom
 
     /// <summary>
     /// Raised when the server ends this subscription, or rejects the rejoin after a reconnect.
-    /// <see cref="HubExceptionExtensions.GetErrorCode"/> returns the reason. <see cref="Keys"/> is not updated meanwhile. The client keeps
-    /// trying to rejoin, with backoff, until you call <see cref="LeaveAsync"/>.
+    /// <see cref="HubExceptionExtensions.GetErrorCode"/> returns the reason. The client keeps trying to rejoin, with backoff, until you
+    /// call <see cref="LeaveAsync"/>. <see cref="Keys"/> is not updated until a rejoin succeeds.
     /// </summary>
     public event Action<HubException>? Refused;
 

@@ -107,7 +107,8 @@ internal sealed partial class IssuerKeys(TokenSettings settings, TimeProvider ti
             throw new FormatException($"The discovery document names the issuer '{issuer}', but --jwt-issuer is '{settings.Issuer}'.");
         }
 
-        return TokenSettings.SecureUrlOf(TextOf("jwks_uri")) ?? throw new FormatException("The discovery document has no HTTPS jwks_uri.");
+        return TokenSettings.SecureUrlOf(TextOf("jwks_uri"))
+            ?? throw new FormatException("The issuer's OpenID Connect discovery document has no HTTPS URL in jwks_uri.");
 
         string? TextOf(string name) => document.TryGetProperty(name, out var value) ? value.GetString() : null;
     }

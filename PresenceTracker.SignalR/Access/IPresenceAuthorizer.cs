@@ -87,7 +87,7 @@ public sealed class PresenceAccess
     public static PresenceAccess Refused(string reason) => Refused(reason, PresenceErrorCode.Forbidden);
 
     /// <summary>
-    /// Denies access with a specific code, such as <see cref="PresenceErrorCode.Unauthenticated"/> if a token would help.
+    /// Denies access with a specific code, such as <see cref="PresenceErrorCode.Unauthenticated"/> if the caller must authenticate first.
     /// </summary>
     /// <param name="reason">The message that the caller receives.</param>
     /// <param name="code">The code that the caller receives. It also determines the HTTP status.</param>

@@ -47,7 +47,8 @@ internal sealed partial class BackplaneBudget : IDisposable
         _rejected = _meter.CreateCounter<long>(
             "presence.backplane.rejected",
             "{change}",
-            "SignalR group adds and removes that failed because the queue for unreachable servers was full."
+            "SignalR group adds and removes that failed because the queue for unreachable servers was full. "
+                + "That queue holds group changes for connections whose server may be unreachable, so that they can be retried."
         );
         _unsent = _meter.CreateCounter<long>(
             "presence.backplane.unsent",

@@ -58,7 +58,8 @@ internal sealed partial class EnricherCalls : IDisposable
         _fallbacks = _meter.CreateCounter<long>(
             "presence.enricher.fallbacks",
             "{message}",
-            "Presence messages sent with cached or no extra fields because IPresenceEnricher failed, timed out or was busy."
+            "Presence messages for which IPresenceEnricher failed, timed out or was busy. "
+                + "Clients received its cached fields instead, or only the metas."
         );
         _meter.CreateObservableGauge(
             "presence.enricher.cached",

@@ -20,7 +20,8 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
     public static Refusal NotReady { get; } =
         new(
             PresenceErrorCode.Unavailable,
-            "The node is not ready: it is still synchronizing with the cluster, has lost a shard, or has stopped."
+            "The node is not ready: it is still synchronizing with the cluster, it has stopped, "
+                + "or one of its shards (which each handle a subset of the topics) is down."
         );
 
     /// <summary>The HTTP status.</summary>
