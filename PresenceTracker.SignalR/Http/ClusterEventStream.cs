@@ -93,7 +93,7 @@ internal sealed class ClusterEventStream(
 
         // The client has missed the topic's changes during its ban, so it must reconnect and start from scratch.
         if (_untold.Contains(topic))
-            throw new OperationCanceledException($"The client's ban from {topic} has ended. It must reconnect.");
+            throw new OperationCanceledException($"The client missed changes while banned from {topic}, and must reconnect to catch up.");
 
         var may = await answers.MayListAsync(topic, async topic => await policy.CheckListAsync(session.Requester, topic, end) is null);
         session.CheckAgainIfChanged(epoch);

@@ -52,7 +52,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         var key = requester.Caller.UserId is { } user && tracker.GetByKey(topic, user).Any() ? user : null;
         (await policy.CheckSendAsync(requester, topic, key, name, context.RequestAborted))?.Throw();
         if (sender is not null && sender != key)
-            throw new PresenceRefusedException("Choosing a sender requires the API key.");
+            throw new PresenceRefusedException("Setting the query parameter 'sender' requires the API key.");
         return key;
     }
 

@@ -34,7 +34,7 @@ internal sealed class PathNamesMiddleware(RequestDelegate next)
         {
             // A proxy's access rules may have seen another path.
             return RawPath.Split(routed) is var normalized && RouteAtEndOf(normalized)?.Length == normalized.Length
-                ? RejectAsync(context, "The path must start with a literal /api, without escapes or dot segments.")
+                ? RejectAsync(context, "The path must start with a literal /api, without percent-encoding or '.' and '..' segments.")
                 : next(context);
         }
 

@@ -5,8 +5,8 @@ public sealed class PresenceApiOptions
 {
     /// <summary>
     /// The API key that HTTP write requests must send as <c>Authorization: Bearer KEY</c>. If null, any caller that reaches the API can
-    /// write. For reads without the key, the <see cref="IPresenceAuthorizer"/> decides. Hubs and sockets only require it with
-    /// <c>RequirePresenceApiKey</c>.
+    /// write. For reads without the key, the <see cref="IPresenceAuthorizer"/> decides. A hub or socket requires the key only if you call
+    /// <c>RequirePresenceApiKey</c> on its endpoint.
     /// </summary>
     public string? ApiKey { get; set; }
 

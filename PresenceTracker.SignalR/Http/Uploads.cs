@@ -18,7 +18,10 @@ internal sealed class Uploads(long bytesMax)
     private long _bytes;
 
     public static Refusal TooMany { get; } =
-        new(PresenceErrorCode.Overloaded, "Too many uploads are in progress, so the oldest one was rejected (option: NodeQueueBytesMax).");
+        new(
+            PresenceErrorCode.Overloaded,
+            "The node reached its memory limit for incoming request bodies and dropped this one, the oldest (option: NodeQueueBytesMax)."
+        );
 
     public long Bytes => Interlocked.Read(ref _bytes);
 

@@ -17,9 +17,9 @@ public sealed partial class HubPresence
         _tracker.DisconnectAsync(key, reason ?? "", cancellationToken);
 
     /// <summary>
-    /// Bans a key on all nodes and closes the connections that are present under it. The user whose id is that key also loses their
-    /// subscriptions to the banned topics, and cannot read or send in them. A SignalR client with automatic reconnect comes back after a
-    /// ban from one topic, and stays closed after a ban from all topics.
+    /// Bans a key from one topic or all topics, on every node, and closes the connections that are present under it. The user whose id is
+    /// that key also loses their subscriptions to the banned topics, and cannot read or send in them. A SignalR client with automatic
+    /// reconnect reconnects if the ban covers one topic, but not if it covers all topics.
     /// </summary>
     /// <remarks>
     /// Bans are held in memory and are lost if every node stops. Store long bans in your database and reapply them at startup. A ban

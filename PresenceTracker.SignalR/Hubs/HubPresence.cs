@@ -138,9 +138,9 @@ public sealed partial class HubPresence
         CallAsync(connection, () => Of(connection).UnlistenAsync(topic));
 
     /// <summary>
-    /// Declares that the client handles <c>presence_ended(topic, {subscription, reason, code})</c>, <c>presence_missed(topic)</c> and
-    /// <c>presence_closing({reason, code})</c>. Without this call, the connection is closed when it loses a subscription or misses
-    /// messages.
+    /// Enables three events for this client: <c>presence_ended(topic, {subscription, reason, code})</c>, <c>presence_missed(topic)</c> and
+    /// <c>presence_closing({reason, code})</c>. Without this call, the server closes the whole connection when it ends one of the client's
+    /// subscriptions or drops messages for the client.
     /// </summary>
     public Task EnableNoticesAsync(HubCallerContext connection) =>
         CallAsync(connection, () => Task.FromResult(_connections.Of(connection).WantsNotices = true));

@@ -20,8 +20,8 @@ public sealed class PresenceHubOptions
 
     /// <summary>
     /// The most connections (tabs and devices) that can be present under one key, over all topics. At least 1. Default: null, for no limit.
-    /// A page reload does not count as a second connection, even if it reaches another node. A join over the limit is rejected after one
-    /// second.
+    /// A page reload does not count as a second connection, even if it reaches another node. A join over the limit waits one second for an
+    /// old connection to close, and is then rejected.
     /// </summary>
     public int? ConnectionsPerKeyMax { get; set; }
 
@@ -29,8 +29,9 @@ public sealed class PresenceHubOptions
     public int? TopicsPerKeyMax { get; set; }
 
     /// <summary>
-    /// The most keys in one topic. At least 1. Default: null, for no limit. A disconnected user keeps their place for the leave grace. For
-    /// limits that differ by topic, use <see cref="Tracker.Count"/> in your <see cref="Access.IPresenceAuthorizer"/>.
+    /// The most keys in one topic. At least 1. Default: null, for no limit. A disconnected user counts for as long as they stay listed
+    /// (<c>LeaveGrace</c>, 3 seconds by default). For limits that differ by topic, use <see cref="Tracker.Count"/> in your
+    /// <see cref="Access.IPresenceAuthorizer"/>.
     /// </summary>
     public int? KeysPerTopicMax { get; set; }
 
@@ -88,8 +89,8 @@ public sealed class PresenceHubOptions
     public double MessagesPerSecond { get; set; } = 500;
 
     /// <summary>
-    /// How many payload bytes a connection, or a user over HTTP, can send in a burst. A single larger message passes if the sender has been
-    /// idle. At least 1. Default: 4 MiB.
+    /// How many payload bytes a connection, or a user over HTTP, can send in a burst. One message can exceed this size if the sender has
+    /// been idle long enough to regain its full burst allowance. At least 1. Default: 4 MiB.
     /// </summary>
     public int MessageBytesBurst { get; set; } = 4 * 1024 * 1024;
 
@@ -108,8 +109,8 @@ public sealed class PresenceHubOptions
 
     /// <summary>
     /// The size limit in bytes of the send queues of all clients of this node together. A payload that is queued for many clients counts
-    /// once. Half of the limit is for messages, a quarter for presence lists and their changes, and a quarter for SignalR's copies of large
-    /// payloads. At least 64 KiB. Default: 128 MiB.
+    /// once. Half of the limit is for messages, a quarter for presence lists and their changes, and a quarter for payloads over 64 KiB,
+    /// which SignalR copies for each connection that receives them. At least 64 KiB. Default: 128 MiB.
     /// </summary>
     /// <remarks>The SignalR backplane has a second budget of this size: half for messages, and half for copies.</remarks>
     public int NodeQueueBytesMax { get; set; } = 128 * 1024 * 1024;

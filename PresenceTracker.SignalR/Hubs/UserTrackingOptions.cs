@@ -29,7 +29,8 @@ public sealed class UserTrackingOptions
 
     /// <summary>
     /// Called once for each connected client when a user goes offline. Receives the client and that user's id. A user goes offline when
-    /// their last connection has ended or their server has failed, and they have not reconnected within the leave grace.
+    /// their last connection has ended or their server has failed, and they have not reconnected within <c>LeaveGrace</c> (3 seconds by
+    /// default).
     /// </summary>
     public Func<HubRecipient, string, Task>? OnUserOffline { get; set; }
 

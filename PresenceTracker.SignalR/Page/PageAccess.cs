@@ -60,6 +60,10 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
                 .Any(requirement => requirement is not DenyAnonymousAuthorizationRequirement)
         );
 
-    [LoggerMessage(3301, LogLevel.Warning, "The admin page rejected a request because it does not define who is an operator. {HowToFix}")]
+    [LoggerMessage(
+        3301,
+        LogLevel.Warning,
+        "The admin page rejected a request because no role or policy defines who may use the page. {HowToFix}"
+    )]
     private partial void LogNoOperators(string howToFix);
 }

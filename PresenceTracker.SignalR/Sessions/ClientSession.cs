@@ -257,7 +257,12 @@ internal sealed partial class ClientSession : IDisposable
 
         if (_userIds.Length > UsersMax)
         {
-            Close(new(PresenceErrorCode.LimitExceeded, $"One connection can authenticate as at most {UsersMax} users. Connect again."));
+            Close(
+                new(
+                    PresenceErrorCode.LimitExceeded,
+                    $"This connection has sent tokens for more than {UsersMax} different users. Connect again."
+                )
+            );
         }
 
         if (expiresAt is not null)

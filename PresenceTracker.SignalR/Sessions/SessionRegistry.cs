@@ -124,7 +124,11 @@ internal sealed partial class SessionRegistry : IDisposable
     [LoggerMessage(3003, LogLevel.Error, "Failed to send a message to a client. Its connection was closed")]
     public partial void LogSendFailed(Exception exception);
 
-    [LoggerMessage(3020, LogLevel.Error, "Failed to update a client's meta in '{Topic}' for its new token. Its connection was closed")]
+    [LoggerMessage(
+        3020,
+        LogLevel.Error,
+        "A client sent a new token, but updating the trusted fields of its meta in '{Topic}' failed. The connection was closed"
+    )]
     public partial void LogStampFailed(Exception exception, string topic);
 
     private ClientSession[] Of(string userId)

@@ -8,7 +8,7 @@ internal sealed class UnauthenticatedSessions(int bytesMax)
 
     private static readonly Refusal TooMany = new(
         PresenceErrorCode.Overloaded,
-        "Too many connections have not sent a token yet (option: NodeQueueBytesMax)."
+        "Unauthenticated connections reached their memory limit, so the oldest was closed (option: NodeQueueBytesMax)."
     );
 
     private readonly OrderedDictionary<ClientSession, bool> _oldestFirst = [];

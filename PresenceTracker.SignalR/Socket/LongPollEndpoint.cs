@@ -144,7 +144,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             if (frames == FramesMax)
                 return new(PresenceErrorCode.TooLarge, $"The body exceeds the limit of {FramesMax} frames.");
             if (FrameOf(line.Span) is not var (frame, type))
-                return Refusal.Invalid("Each line of the body must be JSON or Base64.");
+                return Refusal.Invalid("Each line of the body must be one frame: JSON text, or Base64 for a binary frame.");
             if (!await socket.PostAsync(frame, type, givenUp.Token))
                 return NoSession;
         }

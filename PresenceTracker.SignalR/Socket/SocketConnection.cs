@@ -86,7 +86,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
             await CloseAsync(
                 WebSocketCloseStatus.InvalidPayloadData,
-                Version == SocketVersion.V2 ? "Expected [join_ref, ref, topic, event, payload]." : "Expected {topic, event, payload, ref}."
+                Version == SocketVersion.V2
+                    ? "Invalid frame. Expected [join_ref, ref, topic, event, payload]."
+                    : "Invalid frame. Expected {topic, event, payload, ref}."
             );
         }
 

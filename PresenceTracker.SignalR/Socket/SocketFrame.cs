@@ -27,7 +27,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     private static Refusal TooLong =>
         new(PresenceErrorCode.TooLarge, $"The frame exceeds the limit of {SocketConnection.FrameBytesMax} bytes.");
 
-    private static Refusal Unreadable => Refusal.Invalid("The payload has a duplicate member, or a meta with more than 32 levels.");
+    private static Refusal Unreadable =>
+        Refusal.Invalid("The payload has a duplicate JSON property, or a meta nested more than 32 levels deep.");
 
     /// <summary>It cannot be read, and is left without an answer.</summary>
     public bool IsUnread { get; private init; }

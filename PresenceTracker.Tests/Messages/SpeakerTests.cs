@@ -29,7 +29,7 @@ public sealed class SpeakerTests
 
         using var http = new HttpClient { BaseAddress = app.Url };
         Assert.Equal("nobody may only ring", await RefusedAsync("new_msg"));
-        Assert.Equal("Choosing a sender requires the API key.", await RefusedAsync("bell&sender=host"));
+        Assert.Equal("Setting the query parameter 'sender' requires the API key.", await RefusedAsync("bell&sender=host"));
         using var sent = await PostAsync("bell");
         Assert.Equal(HttpStatusCode.NoContent, sent.StatusCode);
 

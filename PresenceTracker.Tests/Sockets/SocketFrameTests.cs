@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Sockets;
 [Collection(SharedHostCollection.Name)]
 public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
 {
-    private const string NoFrame = "Expected [join_ref, ref, topic, event, payload].";
+    private const string NoFrame = "Invalid frame. Expected [join_ref, ref, topic, event, payload].";
 
     [Theory]
     [InlineData("nonsense", WebSocketCloseStatus.InvalidPayloadData, NoFrame)]
@@ -85,7 +85,8 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
     public async Task A_frame_that_names_noTopic_or_has_no_meta_leaves_the_connection_open(string query, string frame, string? answer)
     {
         const string Refused =
-            """{"status":"error","response":{"reason":"The payload has a duplicate member, or a meta with more than 32 levels.","code":"InvalidRequest"}}""";
+            """{"status":"error","response":{"reason":"The payload has a duplicate JSON property, """
+            + """or a meta nested more than 32 levels deep.","code":"InvalidRequest"}}""";
         using var client = await SocketClient.ConnectAsync(Node.Url, query);
         await client.SendAsync(
             frame.Replace("DEEP", string.Concat(Enumerable.Repeat("{\"a\":", 50)) + "1" + new string('}', 50), StringComparison.Ordinal)

@@ -18,8 +18,9 @@ public sealed record PresenceNews(string Topic, ImmutableArray<PresenceEvent> Ev
     public static string NameOf(string topic) => $"presence:{topic}";
 
     /// <summary>
-    /// Subscribes an actor to the changes in a topic. The mediator replies with <see cref="SubscribeAck"/>. Use this method instead of
-    /// subscribing directly, because it also registers the serializer that a member without a tracker needs.
+    /// Subscribes an actor to the changes in a topic. Akka.NET's <c>DistributedPubSub</c> confirms with <see cref="SubscribeAck"/>. Use
+    /// this method instead of calling <c>DistributedPubSub</c> yourself: it also registers the serializer for these messages, which a
+    /// cluster member without a tracker lacks.
     /// </summary>
     /// <param name="system">The subscriber's actor system, which must be a member of the Akka.Cluster.</param>
     public static void Subscribe(ActorSystem system, string topic, IActorRef subscriber)

@@ -160,8 +160,8 @@ public sealed partial class PresenceSettings
     public int ShardCount { get; }
 
     /// <summary>
-    /// How long a burst of presence changes is batched before it is sent to other nodes. 0 to 1 second. With the default, <c>auto</c>, this
-    /// is 5 ms, and the node batches for up to 400 ms while many nodes are busy.
+    /// How long a burst of presence changes is batched before it is sent to other nodes. 0 to 1 second. Default: <c>auto</c>, which batches
+    /// for 5 ms, rising to at most 400 ms while many nodes are busy. With <c>auto</c>, this property always returns 5 ms.
     /// </summary>
     public TimeSpan FlushWindow => FixedFlushWindow ?? AutoFlushWindowMin;
 
@@ -242,8 +242,8 @@ public sealed partial class PresenceSettings
 
     /// <summary>
     /// How long an unresponsive node is suspected before it is marked down, if other nodes cannot reach it either. The time is this value
-    /// times <see cref="ProtocolPeriod"/>, and grows logarithmically above ten nodes. 1 to 100. Default: 4 with the default
-    /// <see cref="MembershipPreset"/>, <c>lan</c>; 3 with <c>local</c>, and 6 with <c>wan</c>.
+    /// times <see cref="ProtocolPeriod"/>, and grows logarithmically above ten nodes. 1 to 100. Default: 4, or 3 if
+    /// <see cref="MembershipPreset"/> is <c>local</c> and 6 if it is <c>wan</c>.
     /// </summary>
     public int SuspicionAlpha { get; }
 
