@@ -48,7 +48,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         NodeSection.PublicHost,
         "NAME",
         "as `--node-host`",
-        "Host name or IP address that other nodes use to reach this node. Required with `0.0.0.0` and behind NAT. "
+        "Host name or IP address that other nodes use to reach this node. Required if it listens on `0.0.0.0` or is behind NAT. "
             + "`auto` uses this machine's address"
     );
 
@@ -99,7 +99,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "jwt-issuer",
         "URL",
         None,
-        "Expected issuer of user tokens. Without a secret or keys URL, the keys come from OpenID Connect discovery"
+        "Expected issuer of user tokens. Without `--jwt-secret` or `--jwt-keys-url`, OpenID Connect supplies the signing keys"
     );
 
     public static readonly HostOption JwtKeysUrl = new(
@@ -141,7 +141,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "path-base",
         "PATH",
         None,
-        "Path prefix, such as `/presence`, for a reverse proxy that forwards it. Paths without it work too"
+        "Path prefix, such as `/presence`, if your reverse proxy does not strip it. URLs without the prefix also work"
     );
 
     public static readonly HostOption OtlpEndpoint = new(
@@ -181,12 +181,22 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.topics-per-key-max", "NUMBER", None, "Maximum number of topics that one key can be in"),
         new("hub.keys-per-topic-max", "NUMBER", None, "Maximum number of keys (users) per topic"),
         new("hub.keys-max", "NUMBER", "1000", "Maximum number of keys that a connection can watch or query at once"),
-        new("hub.diff-window-per-connection", "TIME", "100 us", "Time to batch a topic's changes, multiplied by its number of connections"),
+        new(
+            "hub.diff-window-per-connection",
+            "TIME",
+            "100 us",
+            "Each connection in a topic adds this much to the time for which the topic's changes are batched"
+        ),
         new("hub.diff-window-max", "TIME", "500 ms", "Maximum time to batch a topic's changes"),
         new("hub.count-interval", "TIME", "1 s", "Minimum time between two counts sent to a count-only client"),
         new("hub.update-interval", "TIME", "100 ms", "Minimum time between two published updates of a presence"),
-        new("hub.calls-burst", "NUMBER", "200", "Burst size of the rate limit for a connection's joins, lists and lookups"),
-        new("hub.calls-per-second", "NUMBER", "20", "Sustained rate limit for a connection's joins, lists and lookups"),
+        new("hub.calls-burst", "NUMBER", "200", "Number of joins, list requests and key lookups that a connection can make in a burst"),
+        new(
+            "hub.calls-per-second",
+            "NUMBER",
+            "20",
+            "Number of joins, list requests and key lookups that a connection can make per second after a burst"
+        ),
         new("hub.messages-burst", "NUMBER", "2000", "Maximum number of messages that a client can send in a burst"),
         new("hub.messages-per-second", "NUMBER", "500", "Sustained rate of messages for each client"),
         new("hub.message-bytes-burst", "NUMBER", "4194304", "Maximum payload bytes that a client can send in a burst"),
