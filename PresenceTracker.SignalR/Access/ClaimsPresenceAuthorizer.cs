@@ -31,7 +31,7 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
     public ClaimsPresenceAuthorizer(params IEnumerable<string> defaultTopics) => _default = PresenceClaim.OfTopics(defaultTopics);
 
     /// <summary>
-    /// Checks the format of the user's <c>presence</c> claim, so that you can reject a malformed token during authentication.
+    /// Returns an error message if the user's <c>presence</c> claim is malformed, so that you can reject the token during authentication.
     /// </summary>
     /// <returns>What is wrong with the claim; null if it is valid or absent.</returns>
     public string? Validate(ClaimsPrincipal user) => ClaimOf(user).Error;

@@ -58,7 +58,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
     // Clients of 0.2 would take the exception's own message for a stopping node, and reconnect with all their topics.
     public static Refusal Of(PresenceException failure) =>
         failure is ShardUnavailableException { IsForGood: true } down
-            ? new(down.Code, $"Shard {down.Shard}{LegacyFragments.ShardDown} after repeated crashes, so this topic is unavailable here.")
+            ? new(down.Code, $"Shard {down.Shard}{LegacyFragments.ShardDown} after repeated crashes, so use another node for this topic.")
             : new(failure.Code, failure.Message);
 
     public PresenceRefusedException ToException() => new(Message, Code);

@@ -93,7 +93,7 @@ internal sealed class PresenceMetrics : IDisposable
         _dots = _meter.CreateCounter<long>(
             "presence.dots.messages",
             "{message}",
-            "Replication messages from other nodes, by whether they could be applied."
+            "Number of replication messages received from other nodes, by outcome (such as Applied or Stale)."
         );
         _entries = _meter.CreateCounter<long>(
             "presence.dots.entries",
