@@ -43,7 +43,7 @@ internal sealed class ReporterMetrics : IDisposable
         _resets = _meter.CreateCounter<long>(
             "presence.events.resets",
             "{reset}",
-            "Times that the webhook or event handler was told to rebuild its state (a reset) because it may have missed events, by cause."
+            "Number of resets sent to the webhook or event handler, by cause. A reset makes the receiver rebuild its state."
         );
 
         // Prometheus sees no increase in a counter whose first sample is already above zero.
