@@ -153,6 +153,6 @@ public sealed class LostConnectionTests : VirtualTimeTest
 
         (await Node.ResolveOne(Expect.WaitTimeout)).Tell(new MembershipInput.LeaveRequested());
 
-        Assert.Equal("shutdown was requested", (await Assert.ThrowsAsync<TrackerStoppedException>(() => tracked.InTime())).Reason);
+        Assert.Equal("it was asked to", (await Assert.ThrowsAsync<TrackerStoppedException>(() => tracked.InTime())).Reason);
     }
 }

@@ -149,7 +149,7 @@ public sealed class WithPresenceTrackerTests
         await tracker.LeaveAsync().InTime();
 
         var check = await CheckAsync(host);
-        Assert.Equal((HealthStatus.Unhealthy, "The node has stopped: shutdown was requested."), (check.Status, check.Description));
+        Assert.Equal((HealthStatus.Unhealthy, "The node has stopped: it was asked to."), (check.Status, check.Description));
         Assert.Equal(["akka", "presence", "ready"], check.Tags.Order(StringComparer.Ordinal));
         await host.StopAsync().InTime();
     }

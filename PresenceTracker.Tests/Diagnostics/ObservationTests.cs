@@ -16,7 +16,7 @@ public sealed class ObservationTests
 
         var (name, entry) = Assert.Single((await health.CheckHealthAsync()).Entries);
         Assert.Equal(
-            ("presence", HealthStatus.Unhealthy, "The node has stopped: shutdown was requested."),
+            ("presence", HealthStatus.Unhealthy, "The node has stopped: it was asked to."),
             (name, entry.Status, entry.Description)
         );
     }

@@ -19,7 +19,7 @@ public sealed class LeaveTests
         await tracker.LeaveAsync().InTime();
 
         Assert.False(tracker.IsReady);
-        Assert.Equal("shutdown was requested", await tracker.Stopped.InTime());
+        Assert.Equal("it was asked to", await tracker.Stopped.InTime());
         await Assert.ThrowsAsync<TrackerStoppedException>(() => reading.InTime());
         await Fails(() => tracker.TrackAsync(Room, "bob", _owner));
         await Fails(() => tracker.TrackManyAsync([new TrackRequest(Room, "bob", _owner, Meta.Empty)]));

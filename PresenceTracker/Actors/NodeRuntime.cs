@@ -199,7 +199,8 @@ internal sealed class NodeRuntime
             return;
 
         HasFailed = newFault is not null;
-        _fault = newFault ?? (() => new TrackerStoppedException("shutdown was requested") { HostClock = HostClock });
+        // Tracker.Stopped returns this reason, so programs may compare it. Do not reword it.
+        _fault = newFault ?? (() => new TrackerStoppedException("it was asked to") { HostClock = HostClock });
         var fault = _fault();
         _started.TrySetException(fault);
         _synced.TrySetException(fault);

@@ -7,7 +7,7 @@ namespace PresenceTracker.Errors;
 public sealed class LimitExceededException(string limit, string value, string allowed, string option) : PresenceException(limit)
 {
     /// <summary>The <see cref="Option"/> of a limit that cannot be configured.</summary>
-    internal const string CallLater = "none; retry later";
+    internal const string CallLater = "none, call again later";
 
     /// <summary>What exceeded its limit, for example <c>topic</c> if a topic name is too long.</summary>
     public string Limit { get; } = limit;

@@ -124,7 +124,7 @@ internal sealed class MessageExchange
     /// <summary>That more waits than may.</summary>
     public static LimitExceededException TooMuchWaits() =>
         new(
-            "queued messages",
+            "messages that wait",
             "the queue is full",
             $"at most {DeliveryActor.Options.WaitingBytesMax} bytes per destination node",
             LimitExceededException.CallLater
