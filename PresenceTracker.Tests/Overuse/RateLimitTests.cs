@@ -199,7 +199,7 @@ public sealed class RateLimitTests : EdgeTest
             $$"""{"type":1,"arguments":["{{Room}}","said",{{payload}}],"target":"SendToTopic","invocationId":"7"}""";
     }
 
-    [Fact]
+    [LongFact]
     [Trait(Suite.Name, Suite.Integration)]
     public async Task A_node_rejects_more_than_10_000_long_polling_sessions()
     {
