@@ -15,6 +15,9 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     // The reason with which this class ends a lease. Any other explicit end of a lease is an unban.
     private const string Superseded = "superseded by a later decision";
 
+    // A holder dates an end too early by up to a round trip and the clock drift, and then spares a lease that was written just before it.
+    private static readonly TimeSpan EndMargin = TimeSpan.FromMilliseconds(250);
+
     // The registers that differ from their leases, each with the time at which either last changed.
     private readonly SortedDictionary<BanKey, MonotonicTime> _differing = [];
     private readonly List<WriteOperation> _writes = [];
@@ -122,13 +125,17 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     // end on to the lease of the next ban.
     private void SendRemoteEnds(IPartContext context)
     {
-        foreach (var ends in _remoteEnds.GroupBy(entry => entry.Holder, entry => entry.End))
+        foreach (var ends in _remoteEnds.GroupBy(entry => entry.Holder, entry => WithMargin(entry.End, context.Now)))
         {
             context.Tell(Part.Leases, new LeaseInput.RepeatEnds(ends.Key, [.. ends]));
         }
 
         _remoteEnds.Clear();
     }
+
+    // Only once a ban that was renewed within the margin has had time to arrive here.
+    private static LeaseEnd WithMargin(LeaseEnd end, MonotonicTime now) =>
+        now - end.At < 2 * EndMargin ? end : end with { At = end.At + EndMargin };
 
     private bool IsOwn(Presence lease) => lease.Node.Incarnation.ProcessId == self.Incarnation.ProcessId;
 }

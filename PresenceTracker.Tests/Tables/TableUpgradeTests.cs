@@ -55,7 +55,18 @@ public sealed class TableUpgradeTests
 
     private static Task UntilAsync(string? reason, dynamic one, dynamic other)
     {
-        return Expect.UntilAsync(() => Shows(one.Tracker) && Shows(other.Tracker), $"bob's ban to be {reason ?? "lifted"}");
+        return Expect.UntilAsync(
+            () => Shows(one.Tracker) && Shows(other.Tracker),
+            $"bob's ban to be {reason ?? "lifted"}",
+            () => $"{Describe(one.Tracker)}\n{Describe(other.Tracker)}"
+        );
+
+        static string Describe(dynamic tracker) =>
+            $"{tracker.Self}: {tracker.FindBan(Room, "bob")}; leases: "
+            + string.Join(
+                ", ",
+                ((IEnumerable<dynamic>)tracker.GetByKey(PresenceBan.KeyPrefix + "bob")).Select(lease => $"{lease.Node} {lease.Meta}")
+            );
 
         bool Shows(dynamic tracker) =>
             tracker.FindBan(Room, "bob")?.Reason == reason
