@@ -1,5 +1,4 @@
 using PresenceTracker.Protocol.Bans;
-using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Tables;
