@@ -23,7 +23,10 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
     // The protocol's limit for a meta.
     private const int MetaBytesMax = 4 * 1024;
 
-    /// <summary>Returns the register's value as the listed leases would make it, for readers that must not wait for the part.</summary>
+    /// <summary>
+    /// Returns the known ban value, updated with the listed leases. Readers use this to see a ban before <see cref="BansPart"/> has
+    /// processed its lease.
+    /// </summary>
     /// <param name="listed">The presences of the register's key in the bans topic.</param>
     public static BanValue Resolve(BanKey key, BanValue known, KeyPresences listed) =>
         listed.Count == 0
@@ -78,7 +81,7 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
         return new WriteOperation.Track(IdOf(key), @ref, Meta.Of(json), LeaveGrace: TimeSpan.Zero, OrUpdate: true, lease, since);
     }
 
-    /// <summary>Whether the lease lists this decision.</summary>
+    /// <summary>Whether the lease has the same expiry and reason as this value.</summary>
     internal bool Shows(BanValue value) => Value.Until == value.Until && Value.Reason == value.Reason;
 
     /// <summary>

@@ -6,8 +6,9 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// Keeps the leases in the bans topic equal to the ban table. A node corrects its own leases at once. One node per register lists a ban
-/// whose lease is missing, and ends the stale leases that nodes of release 0.2 hold.
+/// Keeps the leases in the bans topic equal to the ban table. A node corrects its own leases immediately. One node per register lists a
+/// ban whose lease is missing, and ends the stale leases that nodes of release 0.2 hold. A register is the table's entry for one key and
+/// topic.
 /// </summary>
 /// <param name="nextRef">Returns a ref that no presence has yet.</param>
 internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, BanValue> sync, Func<string> nextRef)
@@ -15,7 +16,8 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     // The reason with which this class ends a lease. Any other explicit end of a lease is an unban.
     private const string Superseded = "superseded by a later decision";
 
-    // A holder dates an end too early by up to a round trip and the clock drift, and then spares a lease that was written just before it.
+    // A lease's holder estimates the time of a lease end too early, by up to a round trip plus clock drift. Without this margin, it would
+    // keep a lease that was written just before the end.
     private static readonly TimeSpan EndMargin = TimeSpan.FromMilliseconds(250);
 
     // The registers that differ from their leases, each with the time at which either last changed.
@@ -65,7 +67,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         SendRemoteEnds(context);
     }
 
-    /// <summary>Returns the operations that the shard of the bans topic must carry out, in their order.</summary>
+    /// <summary>Returns the operations that the shard of the bans topic must execute, in their order.</summary>
     public ImmutableArray<WriteOperation> TakeWrites()
     {
         ImmutableArray<WriteOperation> writes = [.. _writes];
@@ -121,8 +123,8 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         }
     }
 
-    // A repeated end spares a lease that was banned again since. The holder also does not remember it, whereas it would pass an ordinary
-    // end on to the lease of the next ban.
+    // Uses RepeatEnds, which keeps a lease that a newer ban has renewed. An ordinary end would also be remembered by the holder, and
+    // applied to the lease of the next ban.
     private void SendRemoteEnds(IPartContext context)
     {
         foreach (var ends in _remoteEnds.GroupBy(entry => entry.Holder, entry => WithMargin(entry.End, context.Now)))
@@ -133,7 +135,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         _remoteEnds.Clear();
     }
 
-    // Only once a ban that was renewed within the margin has had time to arrive here.
+    // Add the margin only after a delay, so that a new ban that was written within the margin has had time to arrive here.
     private static LeaseEnd WithMargin(LeaseEnd end, MonotonicTime now) =>
         now - end.At < 2 * EndMargin ? end : end with { At = end.At + EndMargin };
 

@@ -1,8 +1,10 @@
 namespace PresenceTracker.Protocol.Bans;
 
-/// <summary>A moderator's decision on this node. The part completes or rejects it once, while it handles a message.</summary>
+/// <summary>
+/// A request to ban or unban a key. <see cref="BansPart"/> completes or rejects it exactly once, while it handles a message.
+/// </summary>
 /// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
-/// <param name="listed">The presences that readers see for the key in the bans topic. The part may not have heard of them yet.</param>
+/// <param name="listed">The presences that readers see for the key in the bans topic. The part may not have learned of them yet.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class BanRequest(BanKey key, long until, string reason, KeyPresences listed)
 {
@@ -14,7 +16,7 @@ public abstract class BanRequest(BanKey key, long until, string reason, KeyPrese
 
     public KeyPresences Listed { get; } = listed;
 
-    /// <summary>The decision is in force on this node, and its neighbours have it too or have not answered in time.</summary>
+    /// <summary>Called when the change is in force on this node, and the neighbors have acknowledged it or timed out.</summary>
     public abstract void Complete();
 
     /// <summary>The ban table is full. Nothing has changed.</summary>

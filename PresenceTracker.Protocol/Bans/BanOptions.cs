@@ -10,8 +10,8 @@ public sealed record BanOptions
     public int BytesMax { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// The shortest time for which a decision is kept. It may have to cancel a ban on the other side of a network partition, which this
-    /// node has not seen yet. Default 1 day. Our choice.
+    /// The shortest time for which a ban or unban is kept. It may have to cancel a ban on the other side of a network partition, which
+    /// this node has not seen yet. Default 1 day. Our choice.
     /// </summary>
     public TimeSpan KeptFor { get; init; } = TimeSpan.FromDays(1);
 

@@ -45,7 +45,7 @@ internal sealed class BanTable(BanOptions options)
         var bytes = inactive.Sum(row => SizeOf(row.Key, row.Value));
         if (bytes > options.BytesMax)
         {
-            // Evicts half, so that the next sweep is far away.
+            // Evict down to half of the limit, so that sweeps stay rare.
             foreach (var row in inactive.OrderBy(row => row.Value.Stamp).TakeWhile(_ => bytes > options.BytesMax / 2))
             {
                 bytes -= SizeOf(row.Key, row.Value);

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Protocol.Bans;
 
-/// <summary>Identifies the register that holds the latest decision about a key in a topic.</summary>
+/// <summary>Identifies the register that holds the latest ban or unban of a key in a topic.</summary>
 /// <param name="Topic">Null for all topics.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct BanKey(string Key, string? Topic) : IComparable<BanKey>
@@ -11,13 +11,13 @@ public readonly record struct BanKey(string Key, string? Topic) : IComparable<Ba
         string.CompareOrdinal(Key, other.Key) is var byKey and not 0 ? byKey : string.CompareOrdinal(Topic, other.Topic);
 }
 
-/// <summary>A moderator's decision: the value of a last-writer-wins register. All times are UTC ticks.</summary>
+/// <summary>A decision to ban or unban: the value of a last-writer-wins register. All times are UTC ticks.</summary>
 /// <param name="Stamp">Orders the decisions of one register. See <see cref="Next"/>.</param>
 /// <param name="Until">When the ban ends; 0 for an unban.</param>
 /// <param name="KeepUntil">When the longest ban that this decision has replaced would have ended. Until then that ban could return.</param>
 /// <param name="UnstampedUntil">
-/// The <paramref name="Until"/> of the last ban without a stamp that this decision is or has replaced; 0 if there was none. It tells a
-/// stale copy of that ban from a new one. See <see cref="BanLease"/>.
+/// Nodes of release 0.2 write bans without a stamp. This is the expiry of the last such ban in the register, or 0 if there was none. It
+/// distinguishes a stale copy of that ban from a new one. See <see cref="BanLease"/>.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanValue(long Stamp, long Until, string Reason, long KeepUntil, long UnstampedUntil)

@@ -13,10 +13,10 @@ namespace PresenceTracker.Protocol.Bans;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BansPart
 {
-    // Field tags, lengths and four times on the wire, rounded up.
+    // Field tags, lengths and four timestamps on the wire, rounded up.
     private const int RowOverheadBytes = 56;
 
-    // As many as callers put into one turn of a shard.
+    // The same limit as for the batches of other callers.
     private const int WritesPerRequestMax = 1_000;
 
     // Long enough for the lease of a new ban to arrive, so that no second node lists it.
@@ -60,7 +60,7 @@ public sealed class BansPart
             _unacknowledged.Dequeue().Request.Complete();
         }
 
-        // Until the node is synced, leases only seem to be missing.
+        // Until the node is synced, a missing lease may simply not have arrived yet.
         if (_isSynced && _listing.Differs)
             Schedule(ref _isRepairScheduled, new RepairDue(), RepairAfter, context);
         if (_table.Bytes > 0)
@@ -155,7 +155,8 @@ public sealed class BansPart
             if (change.Kind == PresenceEventKind.Left && !isUnban)
                 continue;
 
-            // Such an unban has no time of its own. It cancels only the ban that it ended, so every node derives the same stamp.
+            // An unban that was made by ending the lease has no timestamp. It cancels only the ban that it ended, so every node derives
+            // the same stamp.
             var value = lease.ApplyTo(_table[lease.Key]);
             _table.Merge(lease.Key, isUnban && lease.Shows(value) ? value.Next(now: 0, until: 0, reason: "") : value, 0, now, context);
         }
@@ -164,7 +165,9 @@ public sealed class BansPart
             _listing.Review(key, now, context);
     }
 
-    /// <summary>The decision is in force even if the shard fails. The next repair then lists it.</summary>
+    /// <summary>
+    /// Writes the lease of a ban or unban. The decision is in force even if the shard fails, and the next repair then lists it.
+    /// </summary>
     private sealed class DecisionWrite(ImmutableArray<WriteOperation> operations, Decided decided) : ShardRequest(operations)
     {
         public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Tell(Part.Bans, decided);

@@ -1,11 +1,11 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// Spreads broadcasts to every node over the links of the overlay: Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007). Payloads travel along
-/// a self-organising tree. The other links carry announcements, so that each node notices missing payloads and requests them.
+/// Spreads broadcasts to every node over the links of the overlay: Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007). Payloads travel
+/// along a self-organizing tree. The other links carry announcements, so that each node notices missing payloads and requests them.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. It can repair only broadcasts that the neighbours still store. The digests repair the rest,
+/// Not thread-safe: one actor owns it. It can repair only broadcasts that the neighbors still store. The digests repair the rest,
 /// including everything that nodes missed during a partition.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -26,7 +26,7 @@ public sealed class BroadcastCore
     private readonly NodeId _self;
     private readonly TokenSource _tokens = new();
 
-    // The neighbours in the overlay, by address.
+    // The neighbors in the overlay, by address.
     private readonly SortedList<NodeId, BroadcastPeer> _peers = [];
     private readonly KnownBroadcasts _known;
     private readonly PayloadStore _store;
@@ -48,14 +48,12 @@ public sealed class BroadcastCore
         _announcer = new Announcer(options, _peers, _tokens);
     }
 
-    /// <summary>The neighbours that get payloads at once, in address order. Costs O(neighbours).</summary>
+    /// <summary>The neighbors that get payloads immediately, in address order. Costs O(neighbors).</summary>
     public IEnumerable<NodeId> EagerPeers => _peers.Values.Where(peer => peer.IsEager).Select(peer => peer.Id);
 
-    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
-    /// <exception cref="ArgumentException">
-    /// What is to be published is larger than <see cref="BroadcastOptions.PayloadBytesMax"/>.
-    /// </exception>
+    /// <exception cref="ArgumentException">The payload to publish exceeds <see cref="BroadcastOptions.PayloadBytesMax"/>.</exception>
     public void Handle(BroadcastInput input, MonotonicTime now, List<BroadcastEffect> effects)
     {
         switch (input)
@@ -82,8 +80,8 @@ public sealed class BroadcastCore
     }
 
     /// <summary>
-    /// Deviation from Plumtree: this node announces to a new neighbour the broadcasts of the last second that began here or came from a
-    /// former neighbour. If the new neighbour replaces dead ones, this node may be the only one that has these broadcasts.
+    /// Deviation from Plumtree: this node announces to a new neighbor the broadcasts of the last second that began here or came from a
+    /// former neighbor. If the new neighbor replaces dead ones, this node may be the only one that has these broadcasts.
     /// </summary>
     private void Welcome(NodeId id, MonotonicTime now, List<BroadcastEffect> effects)
     {
@@ -195,8 +193,8 @@ public sealed class BroadcastCore
 
     /// <summary>
     /// Deviation from Plumtree, which treats every missing payload as a broken tree. Links keep their order, so if a neighbor skips a
-    /// sequence of an origin, that payload was lost and the tree still works. This node requests it from the same neighbor at once. Waiting
-    /// for the announcers would make a lazy link eager at every node downstream, and under load that turns the tree into a flood.
+    /// sequence of an origin, that payload was lost and the tree still works. This node requests it from the same neighbor immediately.
+    /// Waiting for the announcers would make a lazy link eager at every node downstream, and under load that turns the tree into a flood.
     /// </summary>
     private void RequestSkipped(BroadcastPeer peer, BroadcastId arrived, List<BroadcastEffect> effects)
     {
@@ -233,7 +231,7 @@ public sealed class BroadcastCore
     }
 
     /// <summary>
-    /// Plumtree, optimisation: a lazy link replaces the eager link if its path is shorter by a threshold. Deviation from the paper, which
+    /// Plumtree, optimization: a lazy link replaces the eager link if its path is shorter by a threshold. Deviation from the paper, which
     /// compares an announcement with a payload that arrives later: here announcements are batched, so the payload arrives first. Only the
     /// broadcasts of the <see cref="TreeRoot"/> count. Otherwise nodes swap links for different origins at the same time, which keeps
     /// breaking the tree.

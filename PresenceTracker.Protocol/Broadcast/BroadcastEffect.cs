@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
-/// <summary>An action that the broadcast core asks its shell to carry out. The set of cases is closed.</summary>
+/// <summary>An action that the broadcast core asks its caller to execute.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BroadcastEffect
 {
@@ -16,15 +16,15 @@ public abstract record BroadcastEffect
     /// Delivers another node's broadcast, in no particular order. Each broadcast is delivered once, within the limits of
     /// <see cref="BroadcastOptions.OriginsMax"/> and the sequence window.
     /// </summary>
-    /// <param name="From">The neighbour that passed it on to this node.</param>
+    /// <param name="From">The neighbor that passed it on to this node.</param>
     /// <param name="Hops">How many nodes it has passed on its way here, its origin included.</param>
     public sealed record Deliver(BroadcastId Id, NodeId From, int Hops, ImmutableArray<byte> Payload) : BroadcastEffect;
 
-    /// <summary>A peer sent an invalid message, or the sender is not (or no longer) a neighbour. The shell counts it.</summary>
+    /// <summary>A peer sent an invalid message, or the sender is not (or no longer) a neighbor. The caller counts it.</summary>
     public sealed record ReportViolation(BroadcastViolation Violation, NodeId From) : BroadcastEffect;
 }
 
-/// <summary>The timers of the broadcast core. Each carries a token, so that the core recognises a stale timer.</summary>
+/// <summary>The timers of the broadcast core. Each carries a token, so that the core recognizes a stale timer.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BroadcastTimer(ulong Token)
 {
@@ -43,7 +43,7 @@ public abstract record BroadcastTimer(ulong Token)
 public enum BroadcastViolation
 {
     /// <summary>
-    /// The sender is not a neighbour. The core still accepts a payload, because it is valid data, but ignores other messages.
+    /// The sender is not a neighbor. The core still accepts a payload, because it is valid data, but ignores other messages.
     /// </summary>
     NotANeighbor = 0,
 

@@ -1,18 +1,18 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
-/// <summary>An input of the broadcast core. The set of cases is closed.</summary>
+/// <summary>An input of the broadcast core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BroadcastInput
 {
     private BroadcastInput() { }
 
-    /// <summary>The overlay has a new neighbour.</summary>
+    /// <summary>The overlay has a new neighbor.</summary>
     public sealed record NeighborUp(NodeId Peer) : BroadcastInput;
 
-    /// <summary>The overlay has lost a neighbour.</summary>
+    /// <summary>The overlay has lost a neighbor.</summary>
     public sealed record NeighborDown(NodeId Peer) : BroadcastInput;
 
-    /// <summary>The membership starts or stops suspecting a node. The core ignores this if the node is not a neighbour.</summary>
+    /// <summary>The membership starts or stops suspecting a node. The core ignores this if the node is not a neighbor.</summary>
     public sealed record Doubted(NodeId Peer, bool IsSuspect) : BroadcastInput;
 
     /// <summary>Broadcasts the payload to every other node. The core does not deliver it locally.</summary>

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
-/// <summary>A message between the broadcast cores of two nodes. The set of cases is closed: the wire format has exactly these.</summary>
+/// <summary>A message between the broadcast cores of two nodes. Each subtype is part of the wire format.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BroadcastMessage
 {

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
-/// <summary>The options of the broadcast, Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007). Each default names its source.</summary>
+/// <summary>The options of the broadcast, Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BroadcastOptions
 {
@@ -19,7 +19,7 @@ public sealed record BroadcastOptions
     public TimeSpan AnnounceInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The minimum time that a node waits for an announced payload before it requests it, and for the answer before it asks the next
+    /// The minimum time that a node waits for an announced payload before it requests it, and for the response before it asks the next
     /// announcer. Default 100 ms (our choice; iroh 80 and 40 ms). It must exceed a round trip on a LAN, or two announcers answer. If
     /// payloads take longer, the node waits longer, up to <see cref="GraftTimeoutMax"/>.
     /// </summary>
@@ -40,8 +40,8 @@ public sealed record BroadcastOptions
 
     /// <summary>
     /// The memory for the payloads that are kept for neighbors that request them, in bytes. The latest payload is kept even if it is
-    /// larger. Default 16 MiB (our choice): more than <see cref="GraftTimeoutMax"/> at 50,000 changes a second. The digests repair payloads
-    /// that are no longer kept.
+    /// larger. Default 16 MiB (our choice): enough to cover <see cref="GraftTimeoutMax"/> at 50,000 changes a second. The digests repair
+    /// payloads that are no longer kept.
     /// </summary>
     public int StoredBytesMax { get; init; } = 16 * 1024 * 1024;
 
@@ -51,9 +51,9 @@ public sealed record BroadcastOptions
     public TimeSpan StoredFor { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How many origins a node tracks, at 200 bytes each. For each origin it remembers which of the last <see cref="SequenceWindow.Width"/>
-    /// broadcasts have arrived. Default 10,000. Beyond that it forgets the least recently heard origin, and would deliver a late duplicate
-    /// from that origin again.
+    /// How many origins a node tracks, at 200 bytes each. For each origin it remembers which of the last
+    /// <see cref="SequenceWindow.Width"/> broadcasts have arrived. Default 10,000. Beyond that it forgets the least recently seen origin,
+    /// and would deliver a late duplicate from that origin again.
     /// </summary>
     public int OriginsMax { get; init; } = 10_000;
 

@@ -38,7 +38,8 @@ internal sealed class TreeRoot
 /// </remarks>
 internal sealed class TreeDelay(BroadcastOptions options)
 {
-    // Our choice: long enough for clusters in which something changes now and then, and short enough that one bad moment is soon forgotten.
+    // The length of a measurement window. Our choice: long enough to have samples in a cluster with few changes, and short enough that
+    // one latency spike is soon forgotten.
     private static readonly TimeSpan Span = TimeSpan.FromMinutes(1);
 
     private MonotonicTime _since;
@@ -71,15 +72,15 @@ internal sealed class TreeDelay(BroadcastOptions options)
     }
 }
 
-/// <summary>A neighbour in the overlay.</summary>
+/// <summary>A neighbor in the overlay.</summary>
 internal sealed class BroadcastPeer(NodeId id)
 {
     public NodeId Id { get; } = id;
 
-    /// <summary>Whether the neighbour gets payloads at once, instead of announcements. Every link starts eager.</summary>
+    /// <summary>Whether the neighbor gets payloads immediately, instead of announcements. Every link starts eager.</summary>
     public bool IsEager { get; set; } = true;
 
-    /// <summary>Whether the neighbour may be dead, or too slow for its messages.</summary>
+    /// <summary>Whether the neighbor may be dead, or too slow for its messages.</summary>
     public bool IsSuspect { get; set; }
 
     /// <summary>

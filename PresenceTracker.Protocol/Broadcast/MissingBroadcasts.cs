@@ -75,17 +75,17 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
 internal sealed class MissingBroadcast
 {
     /// <summary>
-    /// The neighbours that announced the broadcast and have not been asked yet, in order of announcement and without duplicates.
+    /// The neighbors that announced the broadcast and have not been asked yet, in order of announcement and without duplicates.
     /// </summary>
     public List<NodeId> Announcers { get; } = [];
 
     /// <summary>When it was announced first.</summary>
     public required MonotonicTime Since { get; init; }
 
-    /// <summary>The neighbour that was asked for it last; null if none was.</summary>
+    /// <summary>The neighbor that was asked for it last; null if none was.</summary>
     public NodeId? Asked { get; set; }
 
-    /// <summary>When <see cref="Asked"/> was asked.</summary>
+    /// <summary>When the last request was sent.</summary>
     public MonotonicTime AskedAt { get; set; }
 
     /// <summary>The token of the timer at which the next announcer is asked.</summary>

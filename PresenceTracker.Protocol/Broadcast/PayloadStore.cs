@@ -51,7 +51,7 @@ internal sealed class PayloadStore(BroadcastOptions options)
     }
 }
 
-/// <summary>A broadcast that this node keeps for neighbours that lack it.</summary>
+/// <summary>A broadcast that this node keeps for neighbors that lack it.</summary>
 /// <param name="Hops">How many hops it made on its way here; zero if it began here.</param>
-/// <param name="From">The neighbour that sent it; null if it began here.</param>
+/// <param name="From">The neighbor that sent it; null if it began here.</param>
 internal sealed record StoredBroadcast(BroadcastId Id, int Hops, NodeId? From, ImmutableArray<byte> Payload, MonotonicTime StoredAt);

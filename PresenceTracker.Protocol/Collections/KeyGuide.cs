@@ -12,7 +12,7 @@ internal sealed class KeyGuide
     private readonly string _prefix;
     private readonly ulong[] _marks;
 
-    /// <param name="keys">At least one key, in ascending order. The guide keeps the array.</param>
+    /// <param name="keys">At least one key, in ascending order. The array is not copied.</param>
     public KeyGuide(string[] keys)
     {
         _keys = keys;
@@ -45,7 +45,7 @@ internal sealed class KeyGuide
     }
 
     /// <summary>
-    /// Packs the first characters after the prefix into a number. If two keys have different marks, the key with the lower mark sorts
+    /// Packs the first characters after the prefix into a number. If two keys give different numbers, the key with the lower number sorts
     /// first.
     /// </summary>
     private ulong MarkOf(string key)

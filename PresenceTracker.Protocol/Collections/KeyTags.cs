@@ -16,7 +16,7 @@ internal struct KeyTags
     private byte _first;
 
     /// <summary>
-    /// Returns the tag of the whole key. If somebody chooses keys with the same tag, a leaf is only as slow as a list of 32.
+    /// Returns the one-byte hash of a key. Even if an attacker chooses colliding keys, a lookup compares at most 32 strings.
     /// </summary>
     public static byte Of(string key)
     {

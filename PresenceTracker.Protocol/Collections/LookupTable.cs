@@ -1,4 +1,4 @@
-#pragma warning disable RS0030 // The one place where hash tables are wrapped: none shows its own order, so that cannot leak.
+#pragma warning disable RS0030 // Hash tables are allowed here, because these wrappers never expose their order.
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 
@@ -58,7 +58,9 @@ internal sealed class LookupSet<TItem>(IEqualityComparer<TItem> comparer)
     public bool TryGet<TAlternate>(TAlternate name, [MaybeNullWhen(false)] out TItem item)
         where TAlternate : allows ref struct => _items.GetAlternateLookup<TAlternate>().TryGetValue(name, out item);
 
-    /// <summary>Returns the parts of all items, sorted by key. No two keys may be equal. Visits every item.</summary>
+    /// <summary>
+    /// Projects each item to any number of results, and returns them sorted by key. Keys must be unique, or the hash order would show.
+    /// </summary>
     public List<TPart> Sorted<TPart, TKey>(Func<TItem, IEnumerable<TPart>> parts, Func<TPart, TKey> key) =>
         [.. _items.SelectMany(parts).OrderBy(key)];
 }

@@ -5,7 +5,8 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
 {
     private SortedTreeNode<TValue>[] _children;
 
-    // Reset to null when children are added or removed. Several readers may build the guide at once, and they all build the same one.
+    // Reset to null when children are added or removed. Several readers may build the index concurrently, and they all build the same
+    // one.
     private KeyGuide? _guide;
 
     public SortedTreeBranch(object editor, SortedTreeNode<TValue> left, SortedTreeNode<TValue> right)
@@ -24,7 +25,7 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
     public SortedTreeNode<TValue> this[int index]
     {
         get => _children[index];
-        // A node that replaces a child has its keys in the same range, so the guide stays valid.
+        // A node that replaces a child has its keys in the same range, so the index stays valid.
         set => _children[index] = value;
     }
 

@@ -10,7 +10,7 @@ internal sealed class SortedTreeEditor<TValue>
 {
     private const int MergedMax = SortedTreeNode<TValue>.CountMax * 3 / 4;
 
-    // Marks the nodes that this editor has made since it handed out the last tree.
+    // Identifies the nodes that were created since the last Complete call. Only those may be changed in place.
     private object? _self;
     private SortedTreeNode<TValue>? _root;
 
@@ -21,7 +21,9 @@ internal sealed class SortedTreeEditor<TValue>
     public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value) => SortedTreeNode<TValue>.TryGet(_root, key, out value);
 
     /// <summary>Starts editing another tree.</summary>
-    /// <param name="mark">Marks the new nodes. Editors of different trees may share a mark until they hand out their trees.</param>
+    /// <param name="mark">
+    /// Identifies the nodes that this edit creates. Editors of different trees may share a token until they complete.
+    /// </param>
     public void Begin(SortedTree<TValue> tree, object? mark = null)
     {
         _self = mark;

@@ -3,12 +3,12 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>A node of a <see cref="SortedTree{TValue}"/>: a leaf with entries, or a branch with the nodes below it.</summary>
-/// <param name="editor">The mark of the editor that may change the node in place. Any other editor copies it.</param>
+/// <param name="editor">The token of the edit that created the node and may change it in place. Any other edit copies it.</param>
 internal abstract class SortedTreeNode<TValue>(object editor)
 {
     public const int CountMax = KeyTags.CountMax;
 
-    // A small tree is one leaf, and most topics are small.
+    // Arrays grow in small steps, because most topics are small and fit into one partly filled leaf.
     private const int CapacityStep = 4;
 
     private readonly object _editor = editor;

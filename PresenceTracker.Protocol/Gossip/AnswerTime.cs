@@ -2,8 +2,8 @@ namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>Estimates a peer's response time, and from that the timeout after which a request is retried.</summary>
 /// <remarks>
-/// Follows the retransmission timer of TCP (RFC 6298). Deviation: each request and each retry has its own token. So an answer that arrives
-/// after its timeout is still a valid sample, and the timeout for a slow peer grows with its first late answer.
+/// Follows the retransmission timer of TCP (RFC 6298). Deviation: each request and each retry has its own token. So a response that
+/// arrives after its timeout is still a valid sample, and the timeout for a slow peer grows with its first late response.
 /// </remarks>
 internal sealed class AnswerTime(GossipOptions options)
 {
@@ -14,17 +14,17 @@ internal sealed class AnswerTime(GossipOptions options)
     // enough for several tries per round. It comes from our simulations of lost messages.
     private const double RoundPart = 0.1;
 
-    // Half the answers take longer than the average, but few take twice as long as the slowest recent answer.
+    // Half the responses take longer than the average, but few take twice as long as the slowest recent response.
     private const int Margin = 2;
 
-    // A faster answer has a weight of 1/8, as in TCP. A slower answer replaces the estimate, because retrying too early costs more than
-    // retrying too late.
+    // A faster response has a weight of 1/8, as in TCP. A slower response replaces the estimate, because retrying too early costs more
+    // than retrying too late.
     private const int Smoothing = 8;
 
     private readonly List<(ulong Token, MonotonicTime At)> _asked = [];
     private TimeSpan _expected;
 
-    /// <summary>Returns the timeout for the next answer, after the given number of timeouts in a row.</summary>
+    /// <summary>Returns the timeout for the next response, after the given number of timeouts in a row.</summary>
     public TimeSpan Wait(int silences)
     {
         var least = options.RoundInterval * RoundPart;
@@ -42,7 +42,7 @@ internal sealed class AnswerTime(GossipOptions options)
         _asked.Add((token, now));
     }
 
-    /// <summary>Records that the first part of an answer has arrived.</summary>
+    /// <summary>Records that the first part of a response has arrived.</summary>
     public void Answered(ulong token, MonotonicTime now)
     {
         var index = _asked.FindIndex(asked => asked.Token == token);

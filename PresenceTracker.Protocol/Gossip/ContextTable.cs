@@ -6,8 +6,8 @@ namespace PresenceTracker.Protocol.Gossip;
 /// The causal context of this node: its position on each live replica, and the hashes that compare it with a peer's context.
 /// </summary>
 /// <remarks>
-/// The hash of a set is the XOR of its members' hashes, so an update costs two hashes whatever the number of replicas. A context of zero is
-/// not a member, so a node that has just heard of an empty replica has the same hash as a node that has not.
+/// The hash of a set is the XOR of its members' hashes, so an update costs two hashes whatever the number of replicas. A context of zero
+/// is not a member, so a node that has just learned of an empty replica has the same hash as a node that has not.
 /// </remarks>
 internal sealed class ContextTable(int shardCount)
 {

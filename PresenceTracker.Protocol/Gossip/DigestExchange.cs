@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Handles the messages of a digest round: one root hash, then a hash per shard and bucket, then the contexts of the unequal buckets. Equal
-/// states cost one hash and its answer, whatever their size.
+/// Handles the messages of a digest round: one root hash, then a hash per shard and bucket, then the contexts of the unequal buckets.
+/// Equal states cost one hash and its response, whatever their size.
 /// </summary>
 /// <remarks>
 /// Follows the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts.
@@ -13,8 +13,8 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     // Three tries fit into a round, even when messages are lost. The next round finds what they missed.
     private const int RepeatsMax = 2;
 
-    // A request is retried only if it has at most this many hashes or contexts (15 KB, our guess), since its answer has about as many.
-    // Larger requests wait for the next round.
+    // A request is retried only if it has at most this many hashes or contexts (an estimated 15 KB), since its response has about as
+    // many. Larger requests wait for the next round.
     private const int SmallMax = 256;
 
     public void Root(Peer peer, GossipMessage.DigestRoot message, MonotonicTime now, List<GossipEffect> effects)
@@ -61,7 +61,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         var (grid, unequal) = CompareHashes(message, theirs);
         if (unequal.Count == 0)
         {
-            // The difference is gone, and the asking peer does not know it.
+            // The states have become equal since the peer sent its hashes. Notify it, so that it stops retrying.
             peer.Question = null;
             SendEqual(peer, toSynced: message.Synced, effects);
         }
@@ -140,7 +140,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         return unequal.Count > 0 && AskByContexts(peer, buckets, grid, unequal, now, effects) > 0;
     }
 
-    /// <summary>Schedules retries for a request with a small answer, so that a lost message does not hide a known difference.</summary>
+    /// <summary>Schedules retries for a request with a small response, so that a lost message does not hide a known difference.</summary>
     private void AwaitContexts(Peer peer, GossipMessage difference, int size, MonotonicTime now, List<GossipEffect> effects)
     {
         if (size > SmallMax || !KeepsUp(peer, now))
@@ -256,7 +256,8 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         Finish(peer, reading, now, effects);
         if (!message.Reply && reading.Unread.Count > 0)
         {
-            // One message did not hold all contexts of the peer. This node asks for the rest at once, and does not wait for the next round.
+            // One message did not hold all contexts of the peer. This node asks for the rest immediately, and does not wait for the next
+            // round.
             SendContexts(peer, grid, [.. reading.Unread], first: 0, NewQuestion(peer, now), answerTo: 0, effects);
         }
     }

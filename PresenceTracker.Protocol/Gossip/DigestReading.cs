@@ -16,7 +16,7 @@ internal sealed class DigestReading
 
     public bool IsComplete => _unread is { Count: 0 };
 
-    /// <summary>Whether the peer has called itself synced in every message of the reading.</summary>
+    /// <summary>Whether the peer has reported itself as synced in every message so far.</summary>
     public bool WasSynced { get; private set; } = true;
 
     /// <summary>The contexts in the buckets that differed. In the other buckets, the peer's contexts equal ours.</summary>

@@ -5,12 +5,12 @@ namespace PresenceTracker.Protocol.Gossip;
 /// nodes faster and faster, while push alone slows down (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", 1987).
 /// </summary>
 /// <remarks>
-/// Deviation: rounds stop when nothing has changed for a while, so that the traffic of an idle cluster does not depend on the fan-out. The
-/// probes of the failure detector then carry the root, and a difference starts a round at once.
+/// Deviation: rounds stop when nothing has changed for a while, so that the traffic of an idle cluster does not depend on the fan-out.
+/// The probes of the failure detector then carry the root, and a difference starts a round immediately.
 /// </remarks>
 internal sealed class DigestRounds(GossipState state, SyncRule sync)
 {
-    // Nodes that start together must not stay in step. A fifth is our guess.
+    // Keeps nodes that start together from sending their digests at the same time. The value is an estimate.
     private const double Jitter = 0.2;
 
     /// <summary>
@@ -19,7 +19,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     /// </summary>
     public const int LinkedFactor = 5;
 
-    // Every tenth round (every 10 s, our choice) also includes a peer that is not a neighbour. This reaches groups of nodes that get no
+    // Every tenth round (every 10 s, our choice) also includes a peer that is not a neighbor. This reaches groups of nodes that get no
     // broadcasts because they are linked only to each other.
     private const int FarRounds = 10;
 
@@ -46,7 +46,10 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         Wake(now, effects);
     }
 
-    /// <summary>This node differs from a peer, or may differ. Keeps the rounds running, or restarts them.</summary>
+    /// <summary>
+    /// Records a sign that a change may have been lost. Keeps the rounds running, or restarts them, with a digest exchange in every
+    /// round.
+    /// </summary>
     public void Wake(MonotonicTime now, List<GossipEffect> effects)
     {
         _lastLossSignal = now;
@@ -64,7 +67,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         {
             effects.Add(new GossipEffect.RootRests(null));
 
-            // Delay the round, because the push of the change that woke us is still in flight.
+            // Delay the round, because the push of the change that restarted the rounds is still in flight.
             ScheduleRound(Interval * state.Prng.NextDouble(), effects);
         }
     }
@@ -139,7 +142,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         if (mayBeBehind)
         {
             // Skip blocked peers: they get a root on each beat, and more would only fill the send buffers. A node that is not synced yet
-            // chooses among all peers, not only its neighbours.
+            // chooses among all peers, not only its neighbors.
             return state.Peers.Choose(state.Options.FanOut, peer => peer.IsOpen(now) && (state.Peers.IsNeighbor(peer) || !sync.IsSynced));
         }
 

@@ -44,7 +44,7 @@ public sealed class GossipCore
     /// <summary>The number of digest rounds so far.</summary>
     public long Rounds => _rounds.Count;
 
-    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(GossipInput input, MonotonicTime now, List<GossipEffect> effects)
     {
@@ -247,7 +247,7 @@ public sealed class GossipCore
     }
 
     /// <summary>
-    /// Sends a local change to every peer that keeps up. In a full mesh receivers do not forward it. If the overlay has neighbours, it
+    /// Sends a local change to every peer that keeps up. In a full mesh receivers do not forward it. If the overlay has neighbors, it
     /// broadcasts the change to all nodes instead.
     /// </summary>
     private void Push(ImmutableArray<Dots> deltas, MonotonicTime now, List<GossipEffect> effects)
@@ -360,7 +360,10 @@ public sealed class GossipCore
         return null;
     }
 
-    /// <summary>This node drops the dots of a replica that the membership has not reported. The next digest round repairs that.</summary>
+    /// <summary>
+    /// Whether dots of this replica can be applied. Dots of a replica that the membership has not reported yet are dropped, and the next
+    /// digest round recovers them.
+    /// </summary>
     private bool CanTake(ReplicaId replica) => !_state.Self.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
 }
 

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>An action that the gossip core asks its shell to carry out. The set of cases is closed.</summary>
+/// <summary>An action that the gossip core asks its caller to execute.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipEffect
 {
@@ -24,7 +24,7 @@ public abstract record GossipEffect
     /// </param>
     public sealed record DeliverDots(Dots Dots, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect;
 
-    /// <summary>Broadcasts this local change over the overlay. Occurs only while the overlay has neighbours.</summary>
+    /// <summary>Broadcasts this local change over the overlay. Occurs only while the overlay has neighbors.</summary>
     public sealed record Publish(Dots Dots) : GossipEffect;
 
     /// <summary>
@@ -33,8 +33,8 @@ public abstract record GossipEffect
     public sealed record ServePull(NodeId To, ulong Token, ReplicaId Replica, PullPosition Position) : GossipEffect;
 
     /// <summary>
-    /// Reports the peer's own contexts from its first digest after <see cref="GossipInput.PeerUp"/>. Each shard shows a returned node again
-    /// once the shard has reached its context.
+    /// Reports the contexts of a peer's own replicas, from its first digest after <see cref="GossipInput.PeerUp"/>. If the peer has
+    /// returned from down, each shard shows its presences again once it has caught up to these contexts.
     /// </summary>
     /// <param name="Contexts">
     /// The contexts of the peer's replicas that have written anything, including those that this node has already reached.
@@ -54,15 +54,15 @@ public abstract record GossipEffect
     public sealed record RootRests(ulong? Root) : GossipEffect;
 
     /// <summary>
-    /// A digest named an unknown replica of a known peer. A shard of that peer may have begun an epoch that this node has not heard of.
+    /// A digest named an unknown replica of a known peer. A shard of that peer may have begun an epoch that this node has not learned of.
     /// </summary>
     public sealed record ReplicaHeardOf(ReplicaId Replica) : GossipEffect;
 
-    /// <summary>A peer sent an invalid message, or the sender is not a peer (yet). The shell counts it. Nothing else changed.</summary>
+    /// <summary>A peer sent an invalid message, or the sender is not a peer (yet). The caller counts it. Nothing else changed.</summary>
     public sealed record ReportViolation(GossipViolation Violation, NodeId From) : GossipEffect;
 }
 
-/// <summary>The timers of the gossip core. Each carries a token, so that the core recognises a stale timer.</summary>
+/// <summary>The timers of the gossip core. Each carries a token, so that the core recognizes a stale timer.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipTimer(ulong Token)
 {
@@ -83,7 +83,7 @@ public abstract record GossipTimer(ulong Token)
     /// <summary>The pull of that replica may have timed out.</summary>
     public sealed record PullOverdue(ReplicaId Replica, ulong Token) : GossipTimer(Token);
 
-    /// <summary>A timeout of the synced rule has expired.</summary>
+    /// <summary>A wait of the initial synchronization has timed out. See <see cref="SyncRule"/>.</summary>
     public sealed record SyncDue(ulong Token) : GossipTimer(Token);
 }
 

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>An input of the gossip core. The set of cases is closed.</summary>
+/// <summary>An input of the gossip core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipInput
 {
@@ -14,7 +14,7 @@ public abstract record GossipInput
 
     /// <summary>
     /// The number of seeds that have not answered the handshake yet. It is sent at the start and on each change, after the
-    /// <see cref="PeerUp"/> that an answer causes. Zero before any peer is known means that there is nobody to wait for: there are no
+    /// <see cref="PeerUp"/> that a response causes. Zero before any peer is known means that there is no node to wait for: there are no
     /// seeds, or this node is the only one.
     /// </summary>
     public sealed record SeedsPending(int Unanswered) : GossipInput;
@@ -41,8 +41,8 @@ public abstract record GossipInput
     public sealed record ReplicaRemoved(ReplicaId Replica) : GossipInput;
 
     /// <summary>
-    /// A shard has applied dots, or has written to its own replica. The shard reports every change of the position, including the covered
-    /// part, because the core detects from the position that the reply to a pull is fully applied.
+    /// A shard has applied dots, or has written to its own replica. The shard reports every change of the position, including the
+    /// progress of chunks, because the core detects from the position that the reply to a pull is fully applied.
     /// </summary>
     public sealed record ContextMoved(ReplicaId Replica, PullPosition Position) : GossipInput;
 
@@ -52,25 +52,25 @@ public abstract record GossipInput
     /// <summary>A shard has finished with a push: it applied the push, knew it already, dropped it or found a gap.</summary>
     public sealed record PushHandled(NodeId From, ulong Number) : GossipInput;
 
-    /// <summary>A shard's answer to <see cref="GossipEffect.ServePull"/>.</summary>
+    /// <summary>A shard's response to <see cref="GossipEffect.ServePull"/>.</summary>
     /// <param name="Parts">Empty when the shard has nothing newer.</param>
     public sealed record PullServed(NodeId To, ulong Token, ReplicaId Replica, ImmutableArray<Dots> Parts) : GossipInput;
 
     /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier dots are missing.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 
-    /// <summary>A peer's probe, or its answer to a probe, carried a root that differs from this node's idle root.</summary>
+    /// <summary>A peer's probe, or its response to a probe, carried a root that differs from this node's idle root.</summary>
     public sealed record RootDiffers(NodeId Peer) : GossipInput;
 
     /// <summary>
-    /// Tells the core to gossip with these neighbours and to broadcast its changes, or to gossip with all peers again, as it does at the
+    /// Tells the core to gossip with these neighbors and to broadcast its changes, or to gossip with all peers again, as it does at the
     /// start.
     /// </summary>
     /// <param name="Neighbors">Null means all peers.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : GossipInput;
 
     /// <summary>A broadcast has brought a change of another node.</summary>
-    /// <param name="Via">The neighbour that forwarded the broadcast.</param>
+    /// <param name="Via">The neighbor that forwarded the broadcast.</param>
     public sealed record BroadcastReceived(NodeId Via, Dots Dots) : GossipInput;
 
     /// <summary>A message from another node.</summary>

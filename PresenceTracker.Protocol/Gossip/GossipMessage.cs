@@ -2,13 +2,13 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A message between the gossip cores of two nodes. The set of cases is closed: the wire format has exactly these.</summary>
+/// <summary>A message between the gossip cores of two nodes. Each subtype is part of the wire format.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipMessage
 {
     private GossipMessage() { }
 
-    /// <summary>A change, sent at once to every peer.</summary>
+    /// <summary>A change, sent immediately to every peer.</summary>
     /// <param name="Number">Counts the pushes from this node to that peer, from 1; acknowledged cumulatively.</param>
     /// <param name="Dots">The delta.</param>
     public sealed record Push(ulong Number, Dots Dots) : GossipMessage;
@@ -19,7 +19,6 @@ public abstract record GossipMessage
     public sealed record PushAck(ulong Number) : GossipMessage;
 
     /// <summary>Opens a digest round: one hash over all contexts that the sender holds as live.</summary>
-    /// <param name="Root">The hash.</param>
     /// <param name="LastPush">
     /// The number of the last push to this peer if an acknowledgement is overdue, else 0. Messages between two nodes stay in order, so the
     /// receiver knows that any missing push up to this number is lost, and acknowledges it. This also repeats a lost acknowledgement.
@@ -27,19 +26,19 @@ public abstract record GossipMessage
     /// <param name="Synced">Whether the sender is synced.</param>
     public sealed record DigestRoot(ulong Root, ulong LastPush, bool Synced) : GossipMessage;
 
-    /// <summary>The answer to an equal root: nothing to do.</summary>
+    /// <summary>The response to an equal root: nothing to do.</summary>
     /// <param name="ToSynced">
-    /// Whether the node that asked was synced. If this is true and the receiver is not synced yet, the answer was meant for an earlier
+    /// Whether the node that asked was synced. If this is true and the receiver is not synced yet, the response was meant for an earlier
     /// process at its address. Nodes of the previous release do not set it.
     /// </param>
     /// <param name="Root">
-    /// The root that was equal, if the node that asked was not synced; otherwise 0. It identifies an answer that was meant for an earlier
-    /// process that was not synced either. Release 0.2 does not set it.
+    /// The root that was equal, if the node that asked was not synced; otherwise 0. It identifies a response that was meant for an
+    /// earlier process that was not synced either. Release 0.2 does not set it.
     /// </param>
     public sealed record DigestEqual(bool Synced, bool ToSynced = false, ulong Root = 0) : GossipMessage;
 
     /// <summary>
-    /// The answer to an unequal root: a hash per shard and bucket; the bucket of a replica is a stable hash of its address.
+    /// The response to an unequal root: a hash per shard and bucket; the bucket of a replica is a stable hash of its address.
     /// </summary>
     /// <param name="BucketsPerShard">How many buckets each shard has; a power of two.</param>
     /// <param name="Hashes">By shard, then bucket.</param>
@@ -69,7 +68,7 @@ public abstract record GossipMessage
     /// </param>
     public sealed record Pull(ulong Token, ReplicaId Replica, PullPosition Position) : GossipMessage;
 
-    /// <summary>One part of the answer to a <see cref="Pull"/>.</summary>
+    /// <summary>One part of the response to a <see cref="Pull"/>.</summary>
     /// <param name="Dots">Null when the sender has nothing newer.</param>
     /// <param name="Last">Whether this is the last part of the reply. If dots are still missing, the receiver pulls again.</param>
     public sealed record PullReply(ulong Token, ReplicaId Replica, Dots? Dots, bool Last) : GossipMessage;

@@ -1,13 +1,15 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>The options of the gossip core. Each default names its source.</summary>
+/// <summary>The options of the gossip core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GossipOptions
 {
     /// <summary>Shards of the cluster, 1 to 256. Default 8: one per core of a common server, so that merging spreads over all.</summary>
     public int ShardCount { get; init; } = 8;
 
-    /// <summary>Whether local changes are pushed at once. Only tests switch it off, to show what the digests repair on their own.</summary>
+    /// <summary>
+    /// Whether local changes are pushed immediately. Only tests switch it off, to show what the digests repair on their own.
+    /// </summary>
     public bool PushEnabled { get; init; } = true;
 
     /// <summary>
@@ -21,8 +23,8 @@ public sealed record GossipOptions
     public int FanOut { get; init; } = 2;
 
     /// <summary>
-    /// Rounds stop after this time without a change. In a large cluster it grows by the same factor as the round interval. Default 2 s (our
-    /// guess): ten rounds, which is more than 1,000 nodes need to converge.
+    /// Rounds stop after this time without a change. In a large cluster it grows by the same factor as the round interval. Default 2 s
+    /// (an estimate): ten rounds, which is more than 1,000 nodes need to converge.
     /// </summary>
     public TimeSpan IdleAfter { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -30,8 +32,8 @@ public sealed record GossipOptions
     public TimeSpan BeatInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The limit on unacknowledged pushes to one peer, in estimated bytes. Default 256 KB (our guess): it allows 20 MB/s at a round trip of
-    /// 12 ms, and a stalled peer costs no more memory than that.
+    /// The limit on unacknowledged pushes to one peer, in estimated bytes. Default 256 KB (an estimate): it allows 20 MB/s at a round
+    /// trip of 12 ms, and a stalled peer costs no more memory than that.
     /// </summary>
     public int PushBytesMax { get; init; } = 256 * 1024;
 
@@ -47,7 +49,7 @@ public sealed record GossipOptions
     public TimeSpan AckDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// The receiver acknowledges at once when it has handled this many bytes. Default 64 KB: a quarter of <see cref="PushBytesMax"/>.
+    /// The receiver acknowledges immediately when it has handled this many bytes. Default 64 KB: a quarter of <see cref="PushBytesMax"/>.
     /// </summary>
     public int AckBytesMax { get; init; } = 64 * 1024;
 
@@ -58,7 +60,7 @@ public sealed record GossipOptions
     public TimeSpan PullTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Limit on concurrent pulls, one per replica. Default 16 (our guess): with four parts of 64 KB each, at most 4 MB are in flight.
+    /// Limit on concurrent pulls, one per replica. Default 16 (an estimate): with four parts of 64 KB each, at most 4 MB are in flight.
     /// </summary>
     public int PullsMax { get; init; } = 16;
 

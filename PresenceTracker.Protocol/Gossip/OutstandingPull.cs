@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A pull that was sent and whose answer is not fully applied yet.</summary>
+/// <summary>A pull that was sent and whose response is not fully applied yet.</summary>
 internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan wait, MonotonicTime now)
 {
     private Dots? _lastPart;
@@ -12,20 +12,20 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
 
     public NodeId Peer { get; } = peer;
 
-    /// <summary>How long the answer may take to begin.</summary>
+    /// <summary>How long the response may take to begin.</summary>
     public TimeSpan Wait { get; } = wait;
 
-    /// <summary>Whether any part of the answer has arrived.</summary>
+    /// <summary>Whether any part of the response has arrived.</summary>
     public bool HasBegun { get; private set; }
 
     public MonotonicTime LastProgress { get; private set; } = now;
 
     /// <summary>
-    /// Whether the answer has anything that this node lacked when it asked. Checks only the last part, which reaches furthest.
+    /// Whether the response has anything that this node lacked when it asked. Checks only the last part, which reaches furthest.
     /// </summary>
     public bool IsUseful => _lastPart is { } part && from.Context < part.AsOf && (part.IsDelta || from.CoveredTo < part.To);
 
-    /// <summary>Records that a part of the answer was passed to the shard, or that the answer has ended.</summary>
+    /// <summary>Records that a part of the response was passed to the shard, or that the response has ended.</summary>
     public void Take(Dots? part, bool isLast, MonotonicTime now)
     {
         LastProgress = now;
@@ -35,7 +35,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     }
 
     /// <summary>
-    /// Whether the answer is complete and the shard has applied all of it. Pulling again before that would fetch the same dots twice.
+    /// Whether the response is complete and the shard has applied all of it. Pulling again before that would fetch the same dots twice.
     /// </summary>
     public bool IsAppliedAt(PullPosition position)
     {

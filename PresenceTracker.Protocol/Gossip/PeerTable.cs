@@ -8,7 +8,7 @@ internal sealed class PeerTable(Prng prng)
 
     public int Count => _peers.Count;
 
-    /// <summary>The neighbours in the overlay, or null in a full mesh.</summary>
+    /// <summary>The neighbors in the overlay, or null in a full mesh.</summary>
     public ImmutableArray<NodeId>? Neighbors { get; set; }
 
     public IEnumerable<Peer> All => _peers.Values;
@@ -21,7 +21,7 @@ internal sealed class PeerTable(Prng prng)
 
     public void Remove(NodeId id) => _peers.Remove(id);
 
-    /// <summary>Distinct random peers that fulfil the condition, at most <paramref name="count"/>.</summary>
+    /// <summary>Distinct random peers that meet the condition, at most <paramref name="count"/>.</summary>
     public Peer[] Choose(int count, Func<Peer, bool> condition) => prng.Sample(_peers.Values.Where(condition), count);
 }
 
@@ -35,7 +35,7 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// <summary>Whether the peer's last digest message said that it is synced. Null if it has sent none yet.</summary>
     public bool? IsSynced { get; set; }
 
-    /// <summary>When it last sent its root; null if it never has.</summary>
+    /// <summary>When the peer last sent its root hash; null if it never has.</summary>
     public MonotonicTime? AskedAt { get; set; }
 
     public PushWindow Window { get; } = new(options);
@@ -45,7 +45,7 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// <summary>How long the peer takes to send the contexts of the unequal buckets.</summary>
     public AnswerTime DigestAnswers { get; } = new(options);
 
-    /// <summary>How long the peer takes to begin its answer to a pull.</summary>
+    /// <summary>How long the peer takes to begin its response to a pull.</summary>
     public AnswerTime PullAnswers { get; } = new(options);
 
     /// <summary>The open request for the peer's differing contexts, or null if there is none.</summary>
@@ -68,7 +68,7 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
 }
 
 /// <summary>How well this node and a peer keep up with each other, for monitoring.</summary>
-/// <param name="Lag">The number of the peer's operations that this node has heard of, from any node, but has not applied yet.</param>
+/// <param name="Lag">The number of the peer's operations that this node has learned of, from any node, but has not applied yet.</param>
 /// <param name="Behind">A lower bound on how long the oldest of those operations has been missing. Zero if none is missing.</param>
 /// <param name="UnacknowledgedPushes">Pushes to the peer that it has not acknowledged.</param>
 /// <param name="UnacknowledgedBytes">The estimated size of those pushes, in bytes.</param>

@@ -7,13 +7,13 @@ namespace PresenceTracker.Protocol.Gossip;
 /// The receiver drives the transfer, so it never gets more than it asked for.
 /// </summary>
 /// <remarks>
-/// If a small answer does not arrive, the node retries soon, with another source if there is one: fetching a few changes twice costs less
-/// than waiting. It waits longer for a large answer, or for the rest of an answer that has begun: the link may just be slow, and a retry
-/// would fetch the same data again.
+/// If a small response does not arrive, the node retries soon, with another source if there is one: fetching a few changes twice costs
+/// less than waiting. It waits longer for a large response, or for the rest of a response that has begun: the link may just be slow, and
+/// a retry would fetch the same data again.
 /// </remarks>
 internal sealed class PullTable(GossipState state)
 {
-    // An answer counts as small up to this many missing operations (our guess). With typical metas they take less than 20 KB.
+    // A response counts as small up to this many missing operations (an estimate). With typical metas they take less than 20 KB.
     private const ulong SmallMax = 64;
 
     private readonly SortedDictionary<ReplicaId, WantedReplica> _wanted = [];
@@ -40,7 +40,7 @@ internal sealed class PullTable(GossipState state)
     }
 
     /// <summary>A shard found a gap before a push. The sender of the push must have the missing dots.</summary>
-    /// <param name="heard">The highest context of the replica that was heard of.</param>
+    /// <param name="heard">The highest context of the replica that any peer has reported.</param>
     public void OfferGap(ReplicaId replica, NodeId via, ulong heard, MonotonicTime now, List<GossipEffect> effects)
     {
         if (state.Contexts.PositionOf(replica) is { } position)
@@ -59,7 +59,7 @@ internal sealed class PullTable(GossipState state)
     }
 
     /// <summary>
-    /// Handles a part of an answer. The shard applies its dots whatever the token, but only the awaited token advances the pull.
+    /// Handles a part of a response. The shard applies its dots whatever the token, but only the awaited token advances the pull.
     /// </summary>
     public void Answered(Peer from, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
     {
@@ -108,7 +108,7 @@ internal sealed class PullTable(GossipState state)
         effects.Add(new GossipEffect.ScheduleTimer(timer, wait - quiet));
     }
 
-    /// <summary>The peer will not answer any more. Moves its pulls to other sources at once.</summary>
+    /// <summary>The peer will not answer any more. Moves its pulls to other sources immediately.</summary>
     public void Forget(NodeId peer, MonotonicTime now, List<GossipEffect> effects)
     {
         foreach (var (replica, wanted) in _wanted.ToList())
@@ -145,7 +145,7 @@ internal sealed class PullTable(GossipState state)
 
         if (!pull.HasBegun && wanted.Best is null)
         {
-            // A push, or a late answer from another peer, has already delivered the requested dots.
+            // A push, or a late response from another peer, has already delivered the requested dots.
             End(replica, wanted, now, effects);
             return;
         }

@@ -1,6 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>Tracks the replicas on which this node has heard of more than it has applied: how much is missing, and since when.</summary>
+/// <summary>
+/// Tracks the replicas for which peers have reported more operations than this node has applied: how many are missing, and since when.
+/// </summary>
 internal sealed class ReplicationLag(ContextTable contexts)
 {
     private readonly SortedDictionary<ReplicaId, Missing> _missing = [];
@@ -21,7 +23,7 @@ internal sealed class ReplicationLag(ContextTable contexts)
             : new Missing(context, context, now);
     }
 
-    /// <summary>The highest context heard of, or 0 if nothing is known to be missing.</summary>
+    /// <summary>The highest context that a peer has reported, or 0 if nothing is known to be missing.</summary>
     public ulong HeardOf(ReplicaId replica) => _missing.TryGetValue(replica, out var missing) ? missing.Heard : 0;
 
     /// <summary>Records that a shard has applied dots of the replica.</summary>
@@ -45,7 +47,7 @@ internal sealed class ReplicationLag(ContextTable contexts)
 
     public void Removed(ReplicaId replica) => _missing.Remove(replica);
 
-    /// <summary>Returns the lag for each node of which something is missing. Costs O(lagging replicas).</summary>
+    /// <summary>Returns the lag for each node that has unapplied operations. Costs O(lagging replicas).</summary>
     public SortedDictionary<NodeId, (ulong Operations, TimeSpan Behind)> ByNode(MonotonicTime now)
     {
         var lags = new SortedDictionary<NodeId, (ulong Operations, TimeSpan Behind)>();
@@ -59,7 +61,7 @@ internal sealed class ReplicationLag(ContextTable contexts)
         return lags;
     }
 
-    /// <param name="Heard">The highest context heard of.</param>
-    /// <param name="Awaited">The highest context heard of when the clock was last started.</param>
+    /// <param name="Heard">The highest context that a peer has reported.</param>
+    /// <param name="Awaited">The highest reported context at the time <paramref name="Since"/>.</param>
     private readonly record struct Missing(ulong Heard, ulong Awaited, MonotonicTime Since);
 }

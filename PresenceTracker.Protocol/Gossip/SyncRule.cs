@@ -8,10 +8,10 @@ namespace PresenceTracker.Protocol.Gossip;
 /// </summary>
 internal sealed class SyncRule(GossipState state)
 {
-    // One peer may lag behind the cluster; three that all lag are unlikely. Our guess.
+    // One peer may lag behind the cluster, but we assume that three rarely do at the same time.
     private const int PeersRequired = 3;
 
-    // An answer to an older question is ignored, and the next round asks again.
+    // How many sent root hashes to remember. A response to an older one is ignored, and the next round retries.
     private const int AskedRootsMax = 256;
 
     private readonly SyncTarget _target = new(state);
@@ -35,7 +35,9 @@ internal sealed class SyncRule(GossipState state)
 
     public void SeedsPending(int unanswered) => _unansweredSeeds = unanswered;
 
-    /// <summary>Records the state that a digest describes, to recognize the answers that are meant for this process.</summary>
+    /// <summary>
+    /// Remembers the root hash of an outgoing digest, to distinguish its response from responses to an earlier process at this address.
+    /// </summary>
     public void AskingWith(ulong root)
     {
         if (IsSynced || _askedRoots.Contains(root))
@@ -95,7 +97,9 @@ internal sealed class SyncRule(GossipState state)
         }
     }
 
-    /// <summary>Adds the differing contexts of a synced peer to the target, after all its contexts were read.</summary>
+    /// <summary>
+    /// Adds a synced peer's contexts to the sync target, after its whole digest was read. Only contexts that differ from ours are needed.
+    /// </summary>
     public void PeerRead(Peer peer, ImmutableArray<ReplicaContext> read, MonotonicTime now)
     {
         peer.IsInTarget = true;
@@ -151,8 +155,8 @@ internal sealed class SyncRule(GossipState state)
 
     private MonotonicTime? EvaluateAmongPeers(NodeId self, MonotonicTime now, List<GossipEffect> effects)
     {
-        // Deviation: unsynced peers do not count towards the peers that must be read. Otherwise two nodes that join at the same time would
-        // wait for each other.
+        // Unsynced peers do not count towards the peers that must be read. Otherwise two nodes that join at the same time would wait for
+        // each other.
         var required = Math.Max(1, state.Peers.All.Where(peer => peer.IsSynced != false).Take(PeersRequired).Count());
         var peersRead = state.Peers.All.Count(peer => peer.IsInTarget);
         MonotonicTime? due = null;
@@ -173,7 +177,7 @@ internal sealed class SyncRule(GossipState state)
         return due;
     }
 
-    /// <summary>Nodes that see each other agree on the one that has lived longest.</summary>
+    /// <summary>Orders nodes by age, so that unsynced nodes agree on which of them declares itself synced first: the oldest.</summary>
     private static bool Precedes(NodeId self, NodeId other)
     {
         var byIncarnation = self.Incarnation.CompareTo(other.Incarnation);

@@ -52,8 +52,8 @@ internal sealed class SyncTarget(GossipState state)
             }
             else if (state.Contexts.PositionOf(replica) is not null)
             {
-                // One lagging replica decides the result. This method runs on every move, so it stops here instead of scanning the whole
-                // target.
+                // One lagging replica decides the result. This method runs after every context change, so it stops here instead of
+                // scanning the whole target.
                 due = null;
                 break;
             }

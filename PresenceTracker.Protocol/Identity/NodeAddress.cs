@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace PresenceTracker.Protocol.Identity;
 
-/// <summary>The form of a node's address: <c>host:port</c>. Settings, messages and the core all use this rule.</summary>
+/// <summary>Validates a node's address: <c>host:port</c>. Settings, messages and the core all use this rule.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeAddress
 {

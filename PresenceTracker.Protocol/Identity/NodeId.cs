@@ -51,7 +51,10 @@ public readonly record struct Incarnation(ulong Counter, ulong ProcessId) : ICom
     public override string ToString() => $"{Counter}.{ProcessId:x16}";
 }
 
-/// <summary>The unit that writes dots: one shard of one node, in one epoch. Each replica is the only writer of its own dots.</summary>
+/// <summary>
+/// Identifies a replica: one shard of one node, in one epoch. Each replica numbers its own operations, and is the only writer of its
+/// entries.
+/// </summary>
 /// <param name="Node">The node whose shard it is.</param>
 /// <param name="Shard">The shard, from 0.</param>
 /// <param name="Epoch">How often the shard has been restarted after a crash in this incarnation, from 0.</param>

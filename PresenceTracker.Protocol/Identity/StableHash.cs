@@ -13,7 +13,7 @@ public static class StableHash
     /// <summary>XxHash3 of the UTF-8 bytes.</summary>
     public static ulong Of(string text)
     {
-        // Every read hashes its topic, so short text is not counted first. A character takes at most three bytes.
+        // Every read hashes its topic, so skip the byte count for short text. A character takes at most three bytes.
         var bytes = text.Length <= StackBytesMax / 3 ? stackalloc byte[text.Length * 3] : new byte[Encoding.UTF8.GetByteCount(text)];
         return XxHash3.HashToUInt64(bytes[..Encoding.UTF8.GetBytes(text, bytes)]);
     }

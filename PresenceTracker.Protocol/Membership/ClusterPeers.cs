@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Follows the members of a surrounding cluster, which decides which nodes may be peers. The membership core gets these inputs instead of
-/// seeds, and still decides itself which peers are alive. This class is pure, so that tests can drive it and the cores together on virtual
-/// time.
+/// Follows the members of a surrounding Akka.Cluster, which decides which nodes may be peers. The membership core gets these inputs
+/// instead of seeds, and still decides itself which peers are alive. This class is pure, so that tests can drive it and the cores
+/// together on virtual time.
 /// </summary>
 /// <param name="self">The advertised address of this node.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -25,7 +25,7 @@ public sealed class ClusterPeers(string self)
 
                 return [Changed()];
             case ClusterChange.Changed(var member):
-                // The cluster admits the next life at an address only after it has removed the previous one.
+                // The cluster admits the next incarnation at an address only after it has removed the previous one.
                 _members[member.Address] = member;
                 return [Changed()];
             case ClusterChange.Unreachable(var address):
@@ -46,7 +46,7 @@ public sealed class ClusterPeers(string self)
     private MembershipInput Changed() => new MembershipInput.PeersChanged([.. _members.Values], AwaitsMore: !_members.ContainsKey(self));
 }
 
-/// <summary>A membership change that the surrounding cluster reports. The set of subtypes is closed.</summary>
+/// <summary>A membership change that the surrounding Akka.Cluster reports.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ClusterChange
 {
@@ -61,16 +61,16 @@ public abstract record ClusterChange
     /// <summary>Some node of the cluster gets no heartbeats from the member. This proves no failure, but prompts a probe.</summary>
     public sealed record Unreachable(string Address) : ClusterChange;
 
-    /// <summary>The member is permanently removed. This life is never admitted again.</summary>
+    /// <summary>The member is permanently removed. This incarnation is never admitted again.</summary>
     /// <param name="HasLeft">True if the member was asked to leave; false if the cluster declared it down.</param>
     public sealed record Removed(ClusterMember Member, bool HasLeft) : ClusterChange;
 }
 
-/// <summary>One life of a process, as the surrounding cluster sees it.</summary>
-/// <param name="Address">The address as <c>host:port</c>, spelt as the member's tracker advertises it.</param>
+/// <summary>One incarnation of a process, as the surrounding Akka.Cluster sees it.</summary>
+/// <param name="Address">The address as <c>host:port</c>, spelled as the member's tracker advertises it.</param>
 /// <param name="Uid">
-/// The number by which the cluster distinguishes the lives at an address. It is the lower half of the process id in the incarnation of the
-/// member's tracker.
+/// The number by which the cluster distinguishes the incarnations at an address. It is the lower half of the process id in the
+/// incarnation of the member's tracker.
 /// </param>
 /// <param name="IsLeaving">
 /// Whether the member is leaving. It serves until it announces its leave or is removed, but no node needs to contact it.

@@ -2,8 +2,9 @@ namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
 /// SWIM §4.1: updates about members are piggybacked on messages that are sent anyway. Lifeguard §IV-C, the buddy system: the next message
-/// to a suspected member tells it of the suspicion, however often others were told, because only that member can refute it. Deviation: this
-/// holds for every message, not only for probes. It also holds for a member that is down, which gets no messages in the paper.
+/// to a suspected member notifies it of the suspicion, however often the update has been sent, because only that member can refute it.
+/// Deviation: this holds for every message, not only for probes. It also holds for a member that is down, which gets no messages in the
+/// paper.
 /// </summary>
 /// <remarks>
 /// Updates do not wait for the next probe. Lifeguard §III measured its suspicion timeouts on memberlist, which gossips to 3 random members
@@ -32,9 +33,9 @@ internal sealed class Dissemination(MembershipState state)
     public ImmutableArray<MemberUpdate> UpdatesWith(MemberUpdate news) => state.Updates.Take(news, state.Members.LiveNodes);
 
     /// <summary>
-    /// Returns an update for a node that may have missed a member's death. The update says that this node suspects the member, not that the
-    /// member is down. Deviation: SWIM spreads a death only for a while, so a node that was cut off then never hears of it. If the update
-    /// said "down", nodes that return together from the other side of a partition would hide each other.
+    /// Returns an update for a node that may have missed a member's failure. The update says that this node suspects the member, not that
+    /// the member is down. Deviation: SWIM spreads a failure only for a while, so a node that was partitioned then never learns of it. If
+    /// the update said "down", nodes that return together from the other side of a partition would hide each other.
     /// </summary>
     public MemberUpdate Accusation(Member down) => new(down.Node, down.Record.Refutation, UpdateKind.Suspect, state.Self.Address);
 

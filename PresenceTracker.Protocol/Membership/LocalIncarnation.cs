@@ -14,7 +14,7 @@ internal sealed class LocalIncarnation
 
     public LocalIncarnation(NodeId self)
     {
-        // Refutations start at 1, so that a removal notice at 0 can say "superseded by that life" without saying "that life is removed".
+        // Refutations start at 1. That reserves 0 for a removal notice that names a newer, live incarnation instead of a removed one.
         Record = new NodeRecord(self, 1, []) { TakesMessages = true, ReplicatesTables = true };
     }
 
@@ -24,7 +24,7 @@ internal sealed class LocalIncarnation
 
     public string Address => Record.Node.Address;
 
-    /// <summary>Whether the shards may already have used the identity.</summary>
+    /// <summary>Whether the initial contact with the seeds is over, so that the shards may use this identity.</summary>
     public bool IsAnnounceable { get; private set; }
 
     public void BecomeAnnounceable() => IsAnnounceable = true;

@@ -21,11 +21,12 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
     /// <summary>The current suspicion; null unless the member is suspect.</summary>
     public Suspicion? Suspicion { get; private set; }
 
-    /// <summary>The addresses of the member's neighbours in the overlay, as it last reported them.</summary>
+    /// <summary>The addresses of the member's neighbors in the overlay, as it last reported them.</summary>
     public ImmutableArray<string> Neighbors { get; set; } = [];
 
     /// <summary>
-    /// Whether the member has refuted a suspicion since it was last told of the dead. If so, it may have been cut off and missed a death.
+    /// Whether the member has refuted a suspicion since this node last sent it the recent failures. If so, it may have been partitioned
+    /// and missed some.
     /// </summary>
     public bool MayHaveMissedDeaths { get; set; }
 

@@ -47,20 +47,20 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
 
     public bool Contains(string address) => _members.Contains(address);
 
-    /// <summary>Returns the update that tells others of a member that is up.</summary>
+    /// <summary>Returns the update that notifies others of a member that is up.</summary>
     public static MemberUpdate AliveUpdate(Member member) => new(member.Node, member.Record.Refutation, UpdateKind.Alive);
 
     /// <summary>Whether the address has a member that is up or suspect.</summary>
     public bool IsLive(string address) => _members.TryGet(address, out var member) && member.State != MemberState.Down;
 
-    /// <summary>Whether the last life known at the address has left gracefully.</summary>
+    /// <summary>Whether the last incarnation known at the address has left gracefully.</summary>
     public bool HasLeft(string address) =>
         !Contains(address) && _removed.TryGet(address, out var record) && record.Reason == LeaveReason.NodeLeft;
 
     /// <summary>
     /// SWIM §4.2 orders updates about a member by (incarnation number, state). Deviation: our precedence is (incarnation of the process,
     /// refutation, state). SWIM's number starts again with each process, so a restarted node could lose against updates about its earlier
-    /// life.
+    /// incarnation.
     /// </summary>
     public Precedence Judge(NodeRecord record)
     {
@@ -114,7 +114,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         }
     }
 
-    /// <summary>Returns the answer for a removed node, or for an earlier life of a known one.</summary>
+    /// <summary>Returns the response for a removed node, or for an earlier incarnation of a known one.</summary>
     public MembershipMessage.RemovalNotice NoticeFor(string address)
     {
         if (_members.TryGet(address, out var member))
@@ -125,7 +125,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     }
 
     /// <summary>
-    /// Returns the counter that the node must exceed to be the latest life at its address; 0 if it already is the latest.
+    /// Returns the counter that the node must exceed to be the latest incarnation at its address; 0 if it already is the latest.
     /// </summary>
     public ulong CounterAbove(NodeId node)
     {
@@ -137,8 +137,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     }
 
     /// <summary>
-    /// Whether to contact a node that others name. Members and lives that have left are not contacted. A life earlier than the removed one
-    /// is contacted, because its clock may have gone back.
+    /// Whether to contact a node that a peer has reported. Members and incarnations that left gracefully are skipped. An incarnation
+    /// below the removed one is contacted, because it may be a new process whose clock was set back.
     /// </summary>
     public bool IsNews(NodeId node) =>
         !Contains(node.Address)
@@ -203,10 +203,10 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         step.Emit(new MembershipEffect.NodeRemoved(member.Node, LeaveReason.NodeDown));
     }
 
-    /// <summary>Removes a node that announces its leave, and any earlier life at its address.</summary>
+    /// <summary>Removes a node that announces its leave, and any earlier incarnation at its address.</summary>
     public void Leave(NodeId node, MembershipStep step)
     {
-        // An unknown node may announce its leave, but gets no removal record. Otherwise anybody could fill up the records.
+        // An unknown node may announce its leave, but gets no removal record. Otherwise any sender could fill up the records.
         if (HighestKnown(node.Address) is not { } known || known > node.Incarnation)
             return;
 
@@ -220,7 +220,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         }
     }
 
-    /// <summary>Permanently removes a life that the surrounding cluster has removed, whatever its counter is.</summary>
+    /// <summary>Permanently removes an incarnation that the surrounding Akka.Cluster has removed, whatever its counter is.</summary>
     public void Expel(ClusterMember expelled, LeaveReason reason, MembershipStep step)
     {
         if (!_members.TryGet(expelled.Address, out var member) || Admission.UidOf(member.Node) != expelled.Uid)
@@ -231,7 +231,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         step.Emit(new MembershipEffect.NodeRemoved(member.Node, reason));
     }
 
-    /// <summary>Returns the update for a node that has not heard of a leave; null if no node has left at that address.</summary>
+    /// <summary>Returns the update for a node that has not learned of a leave; null if no node has left at that address.</summary>
     public MemberUpdate? LeaveAt(string address) =>
         HasLeft(address) && _removed.TryGet(address, out var record) ? new MemberUpdate(record.Node, 0, UpdateKind.Left) : null;
 
@@ -255,8 +255,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         return [.. members.Concat(removed).OrderBy(view => view.Node.Address, StringComparer.Ordinal)];
     }
 
-    // Deviation: SWIM §4.2 makes no exception for a member's own messages, and neither does this node. If a suspect or down member sends a
-    // message at the suspected refutation, this node tells it of the suspicion. The member is up again once it has raised its refutation.
+    // As in SWIM §4.2, a message from a suspect or down member does not clear the suspicion. This node notifies the member, which is up
+    // again only once it has raised its refutation.
     private void Confirm(Member member, NodeRecord record, MembershipStep step)
     {
         RaiseEpochs(member, record, step);
@@ -329,7 +329,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
 /// <summary>How a node's own record compares with what this node knows about its address.</summary>
 internal enum Precedence
 {
-    /// <summary>The node is not a member, and no known life or removal record overrides its record.</summary>
+    /// <summary>The node is not a member, and no known incarnation or removal record overrides its record.</summary>
     Newcomer,
 
     /// <summary>The member we know.</summary>
@@ -341,12 +341,12 @@ internal enum Precedence
     /// <summary>Another process that supersedes the one we know.</summary>
     LaterLife,
 
-    /// <summary>A process that a later life at its address supersedes.</summary>
+    /// <summary>A process that a later incarnation at its address supersedes.</summary>
     EarlierLife,
 
     /// <summary>A late message of the process we know, from before it raised its counter.</summary>
     Outdated,
 
-    /// <summary>A life that was removed and has not refuted its removal.</summary>
+    /// <summary>An incarnation that was removed and has not refuted its removal.</summary>
     Removed,
 }

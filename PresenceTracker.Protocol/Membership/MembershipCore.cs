@@ -4,14 +4,14 @@ using PresenceTracker.Protocol.Membership.Join;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Decides who is in the cluster. It is a step function: an input goes in, effects come out. One actor owns it; it is not safe for
-/// concurrent use.
+/// The state machine that tracks the members of the cluster: handshakes, failure detection and removals. Not thread-safe: one actor owns
+/// it.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipCore
 {
-    // A supplanted node that hears from no member for this many periods assumes it has been replaced. Our choice: twice the shortest
-    // suspicion on a LAN.
+    // A node stops if the transport has reported another process at its address, and no member has sent anything for this many periods.
+    // Our choice: twice the shortest suspicion on a LAN.
     private const int SilentPeriodsMax = 8;
 
     private readonly MembershipState _state;
@@ -247,7 +247,7 @@ public sealed class MembershipCore
         }
     }
 
-    // SWIM §3.1: a node answers a probe at once.
+    // SWIM §3.1: a node answers a probe immediately.
     private void OnPing(MembershipMessage.Ping ping, MembershipStep step)
     {
         var prober = ping.Self.Node.Address;
@@ -267,7 +267,7 @@ public sealed class MembershipCore
         }
     }
 
-    /// <summary>Applies the surrounding cluster's list of nodes that may be peers.</summary>
+    /// <summary>Applies the surrounding Akka.Cluster's list of nodes that may be peers.</summary>
     private void ChangePeers(MembershipInput.PeersChanged changed, MembershipStep step)
     {
         ImmutableArray<string> contacted = [.. changed.Members.Where(member => !member.IsLeaving).Select(member => member.Address)];
@@ -282,7 +282,7 @@ public sealed class MembershipCore
         _contacts.SetSeeds(contacted, changed.AwaitsMore, step);
     }
 
-    /// <summary>Handles a node's removal from the surrounding cluster.</summary>
+    /// <summary>Handles a node's removal from the surrounding Akka.Cluster.</summary>
     private void Expel(ClusterMember member, LeaveReason reason, MembershipStep step)
     {
         if (member.Address != _state.Self.Address)
@@ -350,8 +350,9 @@ public sealed class MembershipCore
         return false;
     }
 
-    // A node tells all members at once when one of its shards begins an epoch. A member that misses the message would learn the epoch only
-    // from the next probe. In a large cluster that may take minutes, and until then the member would list presences of the previous epoch.
+    // A node tells all members immediately when one of its shards begins an epoch. A member that misses the message would learn the epoch
+    // only from the next probe. In a large cluster that may take minutes, and until then the member would list presences of the previous
+    // epoch.
     private void AskForEpoch(ReplicaId replica, MembershipStep step)
     {
         if (

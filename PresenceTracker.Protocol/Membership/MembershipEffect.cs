@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// An effect that the shell must carry out. The set of subtypes is closed. The shell carries out the effects of one input in order. The
-/// effects about one node begin with <see cref="NodeUp"/> and end with <see cref="NodeRemoved"/>.
+/// An action that the membership core asks its caller to execute, in order. The effects about one node begin with <see cref="NodeUp"/>
+/// and end with <see cref="NodeRemoved"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipEffect
@@ -14,11 +14,11 @@ public abstract record MembershipEffect
 
     /// <summary>
     /// Broadcasts the announcement over the overlay. Every node treats it as sent by this node. Emitted only while the overlay has
-    /// neighbours.
+    /// neighbors.
     /// </summary>
     public sealed record Broadcast(MembershipMessage.Announcement Announcement) : MembershipEffect;
 
-    /// <summary>Schedules the timer. The shell hands it back after the delay.</summary>
+    /// <summary>Schedules the timer. The caller hands it back after the delay.</summary>
     public sealed record ScheduleTimer(MembershipTimer Timer, TimeSpan After) : MembershipEffect;
 
     /// <summary>A node is seen for the first time, or again after its removal. Its state starts empty.</summary>
@@ -36,13 +36,13 @@ public abstract record MembershipEffect
     public sealed record NodeDown(NodeId Node) : MembershipEffect;
 
     /// <summary>
-    /// A down node has refuted its death, so its presences must be shown again. An <see cref="EpochRaised"/> has already reported each new
-    /// epoch.
+    /// A down node has refuted its failure, so its presences must be shown again. An <see cref="EpochRaised"/> has already reported each
+    /// new epoch.
     /// </summary>
     public sealed record NodeReturned(NodeRecord Node) : MembershipEffect;
 
     /// <summary>The node is removed. Its presences must be purged, and leave with the given reason.</summary>
-    /// <param name="Node">The life that is over.</param>
+    /// <param name="Node">The incarnation that was removed.</param>
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>
     public sealed record NodeRemoved(NodeId Node, LeaveReason Reason) : MembershipEffect;
 
@@ -72,7 +72,7 @@ public abstract record MembershipEffect
     public sealed record RootDiffers(NodeId Node) : MembershipEffect;
 
     /// <summary>
-    /// The node cannot be part of this cluster. The shell must stop it and show the cause to the operator. This is a core's last effect.
+    /// The node cannot be part of this cluster. The caller must stop it and show the cause to the operator. This is a core's last effect.
     /// </summary>
     public sealed record StopNode(StopCause Cause) : MembershipEffect;
 
@@ -80,7 +80,7 @@ public abstract record MembershipEffect
     public sealed record ReportViolation(MembershipViolation Violation) : MembershipEffect;
 }
 
-/// <summary>A timer as a value: the shell hands it back unchanged.</summary>
+/// <summary>A timer of the core. The caller passes it back unchanged when it is due.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipTimer
 {
@@ -110,7 +110,9 @@ public abstract record MembershipTimer
     /// <summary>Time to contact the addresses that have not answered or are lost.</summary>
     public sealed record GreetingDue(ulong Token) : MembershipTimer(Token);
 
-    /// <summary>The seeds' time to report an earlier life at this node's address is over.</summary>
+    /// <summary>
+    /// The initial wait for the seeds has timed out. Until then, they could report an earlier incarnation at this node's address.
+    /// </summary>
     public sealed record FirstContactOver(ulong Token) : MembershipTimer(Token);
 }
 
@@ -133,7 +135,7 @@ public enum MembershipViolationKind
     /// <summary>A hello from a node with another number of shards.</summary>
     OtherShardCount = 2,
 
-    /// <summary>Another node refused this node, which is already running.</summary>
+    /// <summary>Another node rejected this node, which is already running.</summary>
     RefusedWhileRunning = 3,
 
     /// <summary>An address, counter, refutation, epoch or update outside its limits.</summary>
@@ -155,8 +157,8 @@ public enum MembershipViolationKind
     OtherToken = 9,
 
     /// <summary>
-    /// A message from a node that the surrounding cluster does not know. A few are normal while a node joins, because the members do not
-    /// all learn of the join at the same moment.
+    /// A message from a node that the surrounding Akka.Cluster does not know. A few are normal while a node joins, because the members do
+    /// not all learn of the join at the same moment.
     /// </summary>
     OutsideCluster = 10,
 }

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>An input of the membership core. The set of subtypes is closed, and the core handles them all.</summary>
+/// <summary>An input of the membership core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipInput
 {
     private MembershipInput() { }
 
     /// <summary>
-    /// Sets the stable root hash of all that this node knows about others' presences. Probes and acknowledgements carry the hash until the
-    /// next such input. Null means that the state is changing, and they carry no hash.
+    /// Sets the root hash of the replicated state while the gossip is idle. Probes and acknowledgements carry it until the next such
+    /// input. Null means that the state is changing, and they carry no hash.
     /// </summary>
     public sealed record RootRests(ulong? Root) : MembershipInput;
 
@@ -20,10 +20,9 @@ public abstract record MembershipInput
 
     /// <summary>The monitor of another node has sent a message.</summary>
     /// <param name="From">The advertised address of the sender. It is used only to answer messages that do not name their sender.</param>
-    /// <param name="Message">The message.</param>
     public sealed record MessageReceived(string From, MembershipMessage Message) : MembershipInput;
 
-    /// <summary>A scheduled timer is due. The core recognises an outdated timer by its token and ignores it.</summary>
+    /// <summary>A scheduled timer is due. The core recognizes an outdated timer by its token and ignores it.</summary>
     public sealed record TimerFired(MembershipTimer Timer) : MembershipInput;
 
     /// <summary>
@@ -37,9 +36,9 @@ public abstract record MembershipInput
     public sealed record Supplanted : MembershipInput;
 
     /// <summary>
-    /// Sets the overlay neighbours that this node probes and gossips to. A node starts by probing and gossiping to all members.
+    /// Sets the overlay neighbors that this node probes and gossips to. A node starts by probing and gossiping to all members.
     /// </summary>
-    /// <param name="Neighbors">The neighbours; null for all members.</param>
+    /// <param name="Neighbors">The neighbors; null for all members.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : MembershipInput;
 
     /// <summary>A shard of this node has crashed, and has restored all local presences in its new epoch.</summary>
@@ -53,13 +52,16 @@ public abstract record MembershipInput
     public sealed record SeedsChanged(ImmutableArray<string> Addresses, bool AwaitsMore = false) : MembershipInput;
 
     /// <summary>
-    /// The surrounding cluster lists the nodes that may be peers. This input comes only with <see cref="MembershipOptions.PeersAreGiven"/>,
-    /// and then replaces <see cref="SeedsChanged"/>. The core contacts the members that are not leaving.
+    /// The surrounding Akka.Cluster lists the nodes that may be peers. This input comes only with
+    /// <see cref="MembershipOptions.PeersAreGiven"/>, and then replaces <see cref="SeedsChanged"/>. The core contacts the members that
+    /// are not leaving.
     /// </summary>
     /// <param name="AwaitsMore">Whether the list is still incomplete.</param>
     public sealed record PeersChanged(ImmutableArray<ClusterMember> Members, bool AwaitsMore) : MembershipInput;
 
-    /// <summary>The surrounding cluster has permanently removed this life. If the life is this node's own, the node stops.</summary>
+    /// <summary>
+    /// The surrounding Akka.Cluster has permanently removed this incarnation. If the incarnation is this node's own, the node stops.
+    /// </summary>
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>
     public sealed record Expelled(ClusterMember Member, LeaveReason Reason) : MembershipInput;
 }

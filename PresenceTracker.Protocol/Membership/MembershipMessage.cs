@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>A message between the monitors of two nodes. The set of subtypes is closed, and the wire format covers exactly these.</summary>
+/// <summary>A message between the monitors of two nodes. Each subtype is part of the wire format.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipMessage
 {
     private MembershipMessage() { }
 
     /// <summary>The first message between two nodes. It carries the sender's identity and the settings that must match.</summary>
-    /// <param name="Target">The address that was dialled, so that the answer can be matched to it.</param>
+    /// <param name="Target">The address that was dialed, so that the response can be matched to it.</param>
     /// <param name="Proof">Proves that the sender has the cluster's token; empty if it has no token.</param>
     public sealed record Hello(
         NodeRecord Self,
@@ -18,14 +18,14 @@ public abstract record MembershipMessage
         ImmutableArray<byte> Proof = default
     ) : MembershipMessage;
 
-    /// <summary>The answer to a <see cref="Hello"/> whose settings match.</summary>
+    /// <summary>The response to a <see cref="Hello"/> whose settings match.</summary>
     /// <param name="Self">The node that answers.</param>
     /// <param name="Target">The target of the hello; the sender may advertise another spelling of its address.</param>
     /// <param name="Members">
     /// The other nodes that the sender has not removed, as many as fit in the message, so that the joiner can contact them.
     /// </param>
     /// <param name="KnownCounter">
-    /// The counter that the joiner must exceed, because the sender knows a later life at the joiner's address; 0 if it knows none.
+    /// The counter that the joiner must exceed, because the sender knows a later incarnation at the joiner's address; 0 if it knows none.
     /// </param>
     /// <param name="Proof">As in <see cref="Hello"/>.</param>
     public sealed record Welcome(
@@ -36,14 +36,14 @@ public abstract record MembershipMessage
         ImmutableArray<byte> Proof = default
     ) : MembershipMessage;
 
-    /// <summary>The answer to a <see cref="Hello"/> whose settings do not match. The joiner stops and reports both values.</summary>
+    /// <summary>The response to a <see cref="Hello"/> whose settings do not match. The joiner stops and reports both values.</summary>
     /// <param name="Setting">Which setting differs, by its <see cref="SettingName"/>.</param>
-    /// <param name="Expected">The value of the node that refuses.</param>
+    /// <param name="Expected">The value of the node that rejects.</param>
     /// <param name="Received">The value of the joiner.</param>
     public sealed record Refused(string Setting, string Expected, string Received) : MembershipMessage;
 
-    /// <summary>A probe, sent in a protocol period or on behalf of another node. The receiver answers at once.</summary>
-    /// <param name="Token">Repeated in the answer.</param>
+    /// <summary>A probe, sent in a protocol period or on behalf of another node. The receiver answers immediately.</summary>
+    /// <param name="Token">Repeated in the response.</param>
     /// <param name="Self">The node that probes.</param>
     /// <param name="Updates">
     /// The sender's updates about other nodes, as in the messages below. A suspicion of the receiver comes first.
@@ -56,11 +56,11 @@ public abstract record MembershipMessage
     public sealed record PingRequest(ulong Token, NodeRecord Self, NodeId Target, ImmutableArray<MemberUpdate> Updates) : MembershipMessage;
 
     /// <summary>
-    /// The answer to a <see cref="Ping"/>, or a helper's report that the target of a <see cref="PingRequest"/> has answered.
+    /// The response to a <see cref="Ping"/>, or a helper's report that the target of a <see cref="PingRequest"/> has answered.
     /// </summary>
-    /// <param name="Root">As in <see cref="Ping"/>; null if a helper passes an answer on.</param>
+    /// <param name="Root">As in <see cref="Ping"/>; null if a helper passes a response on.</param>
     /// <param name="Neighbors">
-    /// The addresses of the sender's neighbours in the overlay, at most <see cref="MembershipOptions.NeighborsMax"/>. The receiver asks
+    /// The addresses of the sender's neighbors in the overlay, at most <see cref="MembershipOptions.NeighborsMax"/>. The receiver asks
     /// them to probe the sender when the sender does not answer. Empty if every node probes all members.
     /// </param>
     public sealed record Ack(
@@ -74,16 +74,16 @@ public abstract record MembershipMessage
     /// <summary>The target of a <see cref="PingRequest"/> has not answered yet, but the sender is alive.</summary>
     public sealed record Nack(ulong Token, NodeRecord Self, ImmutableArray<MemberUpdate> Updates) : MembershipMessage;
 
-    /// <summary>Carries news that cannot wait for a probe: a changed record, a refutation, or a suspicion of the receiver.</summary>
+    /// <summary>Carries updates that cannot wait for a probe: a changed record, a refutation, or a suspicion of the receiver.</summary>
     public sealed record Announcement(NodeRecord Self, ImmutableArray<MemberUpdate> Updates) : MembershipMessage;
 
-    /// <summary>The node stops gracefully. The receiver removes it at once.</summary>
+    /// <summary>The node stops gracefully. The receiver removes it immediately.</summary>
     public sealed record Leaving(NodeId Node) : MembershipMessage;
 
     /// <summary>
-    /// Answers any message from a removed node or an old incarnation, and names the life that the sender has removed or prefers. If the
-    /// notice names the receiver's own incarnation, the receiver raises its refutation. If it names a higher incarnation at the receiver's
-    /// address, the receiver raises its incarnation above that one.
+    /// Answers any message from a removed node or an old incarnation, and names the incarnation that the sender has removed or prefers.
+    /// If the notice names the receiver's own incarnation, the receiver raises its refutation. If it names a higher incarnation at the
+    /// receiver's address, the receiver raises its incarnation above that one.
     /// </summary>
     /// <param name="Node">The incarnation that was removed, or that superseded the receiver's.</param>
     /// <param name="Refutation">

@@ -10,7 +10,7 @@ public sealed record MembershipOptions
     /// </summary>
     public const int UpdatesPerMessageMax = 16;
 
-    /// <summary>The most overlay neighbours that an acknowledgement lists. Our choice: far more than a node ever asks to probe.</summary>
+    /// <summary>The most overlay neighbors that an acknowledgement lists. Our choice: far more than a node ever asks to probe.</summary>
     public const int NeighborsMax = 16;
 
     /// <summary>Separates clusters that can reach each other. 1 to 255 characters.</summary>
@@ -29,8 +29,8 @@ public sealed record MembershipOptions
     public bool AwaitsMoreSeeds { get; init; }
 
     /// <summary>
-    /// Whether a surrounding cluster decides which nodes may be peers. If so, this node admits and contacts no other nodes, and has no
-    /// seeds.
+    /// Whether a surrounding Akka.Cluster decides which nodes may be peers. If so, this node admits and contacts no other nodes, and has
+    /// no seeds.
     /// </summary>
     public bool PeersAreGiven { get; init; }
 
@@ -49,7 +49,7 @@ public sealed record MembershipOptions
     public TimeSpan RemovedAfter { get; init; } = TimeSpan.FromMinutes(20);
 
     /// <summary>
-    /// How long this node waits for the seeds before it announces presences without their answers. Default 2 s (our choice), enough for
+    /// How long this node waits for the seeds before it announces presences without their responses. Default 2 s (our choice), enough for
     /// three contact attempts.
     /// </summary>
     public TimeSpan FirstContact { get; init; } = TimeSpan.FromSeconds(2);
@@ -57,8 +57,8 @@ public sealed record MembershipOptions
     /// <summary>
     /// How often this node contacts an address that has not answered or was lost less than <see cref="SlowGreetingAfter"/> ago, and how
     /// often an accuser reminds a suspect of the suspicion. Default 800 ms (our choice), so that a partition heals within 2 s after the
-    /// network does. This holds even if the answer to the first contact attempt falls into the 200 ms in which Akka.Remote drops messages
-    /// after a failed connection.
+    /// network does. This holds even if the response to the first contact attempt falls into the 200 ms in which Akka.Remote drops
+    /// messages after a failed connection.
     /// </summary>
     public TimeSpan GreetingInterval { get; init; } = TimeSpan.FromMilliseconds(800);
 
@@ -74,11 +74,14 @@ public sealed record MembershipOptions
     /// </summary>
     public TimeSpan SlowGreetingInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long this node remembers that a life was removed. Default 24 h, as long as foca remembers down members.</summary>
+    /// <summary>
+    /// How long this node remembers that an incarnation was removed. Default 24 h, as long as foca remembers down members.
+    /// </summary>
     public TimeSpan RemovalRecordLifetime { get; init; } = TimeSpan.FromHours(24);
 
     /// <summary>
-    /// How many removed lives this node remembers. It forgets the oldest first. Default 10,000 (our choice), which takes about 2 MB.
+    /// How many removed incarnations this node remembers. It forgets the oldest first. Default 10,000 (our choice), which takes about 2
+    /// MB.
     /// </summary>
     public int RemovalRecordsMax { get; init; } = 10_000;
 

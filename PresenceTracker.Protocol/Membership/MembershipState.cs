@@ -39,7 +39,7 @@ internal sealed class MembershipState
     public Prng Prng { get; }
 
     /// <summary>
-    /// In a large cluster, the addresses of the overlay neighbours that this node probes and gossips to. Null if every node talks to all
+    /// In a large cluster, the addresses of the overlay neighbors that this node probes and gossips to. Null if every node talks to all
     /// others.
     /// </summary>
     public ImmutableArray<string>? Neighbors { get; set; }
@@ -50,7 +50,7 @@ internal sealed class MembershipState
     /// </summary>
     public ulong? Root { get; set; }
 
-    /// <summary>Whether this node sends to that member without being asked.</summary>
+    /// <summary>Whether this node gossips to that member: any member in a full mesh, or a neighbor in the overlay.</summary>
     public bool SpeaksTo(string address) => Neighbors?.Contains(address) != false;
 }
 

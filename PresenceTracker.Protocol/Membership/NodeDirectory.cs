@@ -23,7 +23,8 @@ public sealed class NodeDirectory(NodeId self)
         Nodes.Where(node => node.State != MemberState.Down).Select(node => new MembershipEffect.NodeUp(node.Record));
 
     /// <summary>
-    /// The last nodes that were removed without having left, numbered from 1. A reader that polls would miss the short-lived.
+    /// The most recent nodes that were removed after a failure, numbered from 1. Polling <see cref="Nodes"/> would miss a node that joins
+    /// and fails between two polls.
     /// </summary>
     internal IReadOnlyList<(long Number, NodeId Node)> RecentFailures => Volatile.Read(ref _failures);
 

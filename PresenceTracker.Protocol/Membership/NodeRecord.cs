@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// <param name="Node">Address and incarnation.</param>
 /// <param name="Refutation">
 /// The incarnation number of the SWIM paper. It starts at 1. Only the node itself raises it, to show that it is alive after it was
-/// suspected or removed. Precedence is (incarnation, refutation, state). Only a new incarnation supersedes a life.
+/// suspected or removed. Precedence is (incarnation, refutation, state). Only a new incarnation supersedes an incarnation.
 /// </param>
 /// <param name="Epochs">The shards that are past epoch 0, in shard order.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

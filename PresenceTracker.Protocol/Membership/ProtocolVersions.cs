@@ -12,6 +12,6 @@ public readonly record struct ProtocolVersions(uint Oldest, uint Newest)
 
     public bool Overlap(ProtocolVersions other) => Oldest <= other.Newest && other.Oldest <= Newest;
 
-    /// <summary>Formats the versions as a refusal shows them: <c>4</c>, or <c>4 to 5</c>.</summary>
+    /// <summary>Formats the versions as a rejection shows them: <c>4</c>, or <c>4 to 5</c>.</summary>
     public override string ToString() => Oldest == Newest ? $"{Newest}" : $"{Oldest} to {Newest}";
 }

@@ -3,9 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Remembers removed nodes, one record for each address. Deviation: the SWIM paper forgets a failed member at once, so a message that is
-/// still in flight brings the member back. These records keep it out for as long as a late message, or a node that was cut off, can bring
-/// stale updates.
+/// Remembers removed nodes, one record for each address. Deviation: the SWIM paper forgets a failed member immediately, so a message that
+/// is still in flight brings the member back. These records keep it out for as long as a late message, or a node that was partitioned,
+/// can bring stale updates.
 /// </summary>
 internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
 {
@@ -64,12 +64,12 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
     }
 }
 
-/// <summary>Records that a life was removed, so that this node does not mistake its old messages for new ones.</summary>
+/// <summary>Records that an incarnation was removed, so that this node does not mistake its old messages for new ones.</summary>
 /// <param name="Refutation">
-/// The highest refutation at which the life counts as removed; <see cref="NeverAgain"/> after a graceful leave.
+/// The highest refutation at which the incarnation counts as removed; <see cref="NeverAgain"/> after a graceful leave.
 /// </param>
 internal sealed record RemovalRecord(NodeId Node, ulong Refutation, LeaveReason Reason, MonotonicTime At)
 {
-    /// <summary>A life that has announced its own leave cannot refute its removal.</summary>
+    /// <summary>An incarnation that has announced its own leave cannot refute its removal.</summary>
     public const ulong NeverAgain = ulong.MaxValue;
 }

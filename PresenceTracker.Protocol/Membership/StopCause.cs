@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>Why a node cannot be part of its cluster. The set of subtypes is closed.</summary>
+/// <summary>Why a node cannot be part of its cluster.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record StopCause
 {
@@ -10,17 +10,17 @@ public abstract record StopCause
     /// <param name="Setting">One of <see cref="SettingName"/>, unless the peer is of a later version.</param>
     /// <param name="Expected">The peer's value. It comes from the wire, so do not trust it.</param>
     /// <param name="Actual">This node's value, as the peer has read it.</param>
-    /// <param name="Peer">The node that refused this one.</param>
+    /// <param name="Peer">The node that rejected this one.</param>
     public sealed record SettingDiffers(string Setting, string Expected, string Actual, string Peer) : StopCause;
 
     /// <summary>Another live process advertises this node's address, and this node gives way to it.</summary>
     public sealed record AddressTaken(string Address) : StopCause;
 
-    /// <summary>The surrounding cluster has removed this node.</summary>
+    /// <summary>The surrounding Akka.Cluster has removed this node.</summary>
     public sealed record Expelled(string Address) : StopCause;
 }
 
-/// <summary>The settings that must match on all nodes of a cluster, named as in a refusal on the wire.</summary>
+/// <summary>The settings that must match on all nodes of a cluster, named as in a rejection on the wire.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SettingName
 {
@@ -28,7 +28,7 @@ public static class SettingName
 
     public const string ClusterName = "cluster name";
 
-    /// <summary>A refusal says only whether a token is set, and never shows the token.</summary>
+    /// <summary>A rejection says only whether a token is set, and never shows the token.</summary>
     public const string Token = "token";
 
     public const string ShardCount = "shard count";

@@ -36,12 +36,13 @@ public sealed record SwimOptions
         };
 
     /// <summary>
-    /// The length of a protocol period. In each period a node probes one member, or its neighbours in a large cluster. Default 1 s.
+    /// The length of a protocol period. In each period a node probes one member, or its neighbors in a large cluster. Default 1 s.
     /// </summary>
     public TimeSpan ProtocolPeriod { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long a node waits for the answer to a direct probe before it asks others to probe. Default 500 ms; must be less than the period.
+    /// How long a node waits for the response to a direct probe before it asks others to probe. Default 500 ms; must be less than the
+    /// period.
     /// </summary>
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
@@ -61,13 +62,13 @@ public sealed record SwimOptions
     public int TransmitMultiplier { get; init; } = 4;
 
     /// <summary>
-    /// The largest factor by which a node slows down when it distrusts itself: the highest score of the Lifeguard paper plus one. Default
-    /// 8. With 1 a node never slows down, as in SWIM without Lifeguard.
+    /// The largest factor by which a node slows down when its local health is poor: the highest score of the Lifeguard paper plus one.
+    /// Default 8. With 1 a node never slows down, as in SWIM without Lifeguard.
     /// </summary>
     public int LocalHealthMax { get; init; } = 8;
 
     /// <summary>
-    /// Lifeguard §IV-A: a helper that has no answer sends a nack after 80 % of the available time, so that the nack arrives before the
+    /// Lifeguard §IV-A: a helper that has no response sends a nack after 80 % of the available time, so that the nack arrives before the
     /// period ends. The available time is the probe timeout, or the rest of the period after that timeout if the rest is shorter, as with
     /// <see cref="Wan"/>.
     /// </summary>

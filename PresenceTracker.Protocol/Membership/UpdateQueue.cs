@@ -28,12 +28,13 @@ internal sealed class UpdateQueue(MembershipOptions options)
     }
 
     /// <summary>
-    /// Marks an update as urgent because this node is its source, or one of few. In a large cluster it is broadcast as well as piggybacked.
+    /// Marks an update as urgent, because it originates on this node. In a large cluster, it is broadcast as well as piggybacked.
     /// </summary>
     public void Urge(MemberUpdate update) => _urgent.Add(update);
 
     /// <summary>
-    /// Takes the updates that have become urgent since the last call, as many as fit in one message. The rest are only piggybacked.
+    /// Removes and returns the updates that have become urgent since the last call, as many as fit in one message. The rest are only
+    /// piggybacked.
     /// </summary>
     public ImmutableArray<MemberUpdate> TakeUrgent()
     {
@@ -45,7 +46,7 @@ internal sealed class UpdateQueue(MembershipOptions options)
         return taken;
     }
 
-    /// <summary>Takes the updates for one message, and counts each as sent once more.</summary>
+    /// <summary>Removes and returns the updates for one message, and counts each as sent once more.</summary>
     /// <param name="first">The update that goes before all others; null if there is none.</param>
     /// <param name="nodes">The number of members that are up or suspect, plus this node.</param>
     public ImmutableArray<MemberUpdate> Take(MemberUpdate? first, int nodes)
@@ -96,15 +97,16 @@ internal sealed class UpdateQueue(MembershipOptions options)
     private sealed record Entry(MemberUpdate Update, int Sent, ulong Order);
 }
 
-/// <summary>News about a third node, piggybacked on the messages between two others (SWIM §4.1).</summary>
-/// <param name="Node">The life that the update is about. It says nothing of another life at the same address.</param>
+/// <summary>A change in the state of a node, piggybacked on messages between other nodes (SWIM §4.1).</summary>
+/// <param name="Node">The incarnation that the update is about. It says nothing of another incarnation at the same address.</param>
 /// <param name="Refutation">The refutation at which the node was suspected or declared down, or that a live node has reached.</param>
-/// <param name="Kind">The news itself.</param>
 /// <param name="Accuser">The address of the node whose own probe failed; null unless it is a suspicion.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberUpdate(NodeId Node, ulong Refutation, UpdateKind Kind, string? Accuser = null);
 
-/// <summary>The news in an update. If two updates are about the same life at the same refutation, the higher kind wins.</summary>
+/// <summary>
+/// The state that an update reports. If two updates are about the same incarnation at the same refutation, the higher kind wins.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum UpdateKind
 {

@@ -17,7 +17,7 @@ internal sealed class UpdateReceiver(
 {
     /// <summary>Applies the sender's record and its updates.</summary>
     /// <param name="isAnswered">
-    /// Whether the caller sends an answer anyway. That answer then carries everything that the sender must know.
+    /// Whether the caller sends a response anyway. That response then carries everything that the sender must know.
     /// </param>
     /// <returns>Whether the sender is a member. If not, the rest of its message is ignored.</returns>
     public bool Hear(NodeRecord record, ImmutableArray<MemberUpdate> updates, bool isAnswered, MembershipStep step)
@@ -46,8 +46,8 @@ internal sealed class UpdateReceiver(
     }
 
     /// <summary>
-    /// SWIM §4.2: only the member itself can refute a suspicion, with a higher incarnation number. A member that sends us a message and is
-    /// still suspected has not heard of the suspicion, so this node tells it.
+    /// SWIM §4.2: only the member itself can refute a suspicion, with a higher incarnation number. A member that sends us a message and
+    /// is still suspected has not learned of the suspicion, so this node tells it.
     /// </summary>
     public void SendSuspicion(string address, MembershipStep step)
     {
@@ -66,7 +66,7 @@ internal sealed class UpdateReceiver(
                 return true;
             case Precedence.Newcomer or Precedence.LaterLife:
                 // The handshake comes first, because only the handshake shows that both nodes belong to the same cluster and have its
-                // token. Without it, anybody who knows a member's address could take that member's place.
+                // token. Without it, any sender that knows a member's address could take that member's place.
                 contacts.ContactUnlessRecent(address, step);
                 return false;
             case Precedence.EarlierLife or Precedence.Removed:
@@ -100,9 +100,9 @@ internal sealed class UpdateReceiver(
     }
 
     /// <summary>
-    /// Deviation: SWIM §4.2 ignores a suspicion with an old incarnation number. This node sends the refutation to the accuser. The accuser
-    /// has missed it and may not get it again, because others forward it only briefly and the link from the member may be broken. In a
-    /// large cluster only neighbours answer.
+    /// Deviation: SWIM §4.2 ignores a suspicion with an old incarnation number. This node sends the refutation to the accuser. The
+    /// accuser has missed it and may not get it again, because others forward it only briefly and the link from the member may be broken.
+    /// In a large cluster only neighbors answer.
     /// </summary>
     private void TellRefutations(ImmutableArray<MemberUpdate> told, string from, MembershipStep step)
     {
@@ -142,8 +142,8 @@ internal sealed class UpdateReceiver(
                 break;
 
             // Deviation: in SWIM §3.2 a node becomes a member when others name it. This node only contacts it then. Only the node's own
-            // message makes it a member, so late gossip cannot revive a dead node. The next life of a known process counts as a newcomer
-            // here.
+            // message makes it a member, so late gossip cannot revive a dead node. The next incarnation of a known process counts as a
+            // newcomer here.
             case Precedence.Newcomer
             or Precedence.LaterLife
             or Precedence.Renamed when update.Kind != UpdateKind.Down:

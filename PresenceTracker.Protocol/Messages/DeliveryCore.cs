@@ -326,7 +326,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             if (_groups.IsWaiting && _groups.Lacks(peer.KnownGroups))
                 peer.Outbox.Add(_groups.Nothing);
 
-            // If the peer has been silent for too long, nobody waits for it any more.
+            // If the peer has been silent for too long, senders stop waiting for it.
             peer.Outbox.AskIfSilent(now, effects);
             Pump(peer, now, effects);
         }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>An action that the delivery core asks its shell to carry out. Closed.</summary>
+/// <summary>An action that the delivery core asks its caller to execute.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record DeliveryEffect
 {

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>An input to the delivery core. Closed.</summary>
+/// <summary>An input to the delivery core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record DeliveryInput
 {
@@ -21,7 +21,7 @@ public abstract record DeliveryInput
     /// </param>
     public sealed record PeerGone(NodeId Peer, bool MayReturn) : DeliveryInput;
 
-    /// <summary>This node has taken a new incarnation. Its peers know none of its streams under the new name.</summary>
+    /// <summary>This node has raised its incarnation. Its peers have no streams for the new node id, so all streams restart.</summary>
     public sealed record SelfRenamed : DeliveryInput;
 
     /// <summary>
@@ -63,7 +63,7 @@ public abstract record DeliveryInput
     /// <summary>All messages of the batch are queued, so the core can send them together.</summary>
     public sealed record Flush : DeliveryInput;
 
-    /// <summary>The shell has handled this many bytes of delivered messages.</summary>
+    /// <summary>The caller has handled this many bytes of delivered messages.</summary>
     public sealed record Handled(int Bytes) : DeliveryInput;
 
     /// <summary>A message from another node.</summary>

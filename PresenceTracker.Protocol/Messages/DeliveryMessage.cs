@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>A message between the delivery cores of two nodes. Closed: the wire format has exactly these messages.</summary>
+/// <summary>A message between the delivery cores of two nodes. Each subtype is part of the wire format.</summary>
 /// <remarks>
 /// A node numbers the frames that it sends to a peer within a stream. It begins a new stream when it gives up on the frames in flight. The
 /// peer accepts the frames of the latest stream in order, without gaps or duplicates.
@@ -19,7 +19,7 @@ public abstract record DeliveryMessage
     /// Acknowledges all frames up to this number, and allows one more window of frames. A receiver that has no room repeats its previous
     /// acknowledgement.
     /// </summary>
-    /// <param name="Stream">0 if the acknowledging node has just learnt of its peer and knows no stream yet.</param>
+    /// <param name="Stream">0 if the acknowledging node has just learned of its peer and knows no stream yet.</param>
     /// <param name="IsMissing">Whether a later frame is missing and must be resent.</param>
     public sealed record Received(ulong Stream, ulong Sequence, bool IsMissing) : DeliveryMessage;
 
@@ -31,10 +31,10 @@ public abstract record DeliveryMessage
     /// </summary>
     public sealed record Ask(ulong Stream, ulong Sequence) : DeliveryMessage;
 
-    /// <summary>Release 0.2 asks for a separate connection for frames. It gets no answer, and so keeps using Akka.Remote.</summary>
+    /// <summary>Release 0.2 asks for a separate connection for frames. It gets no response, and so keeps using Akka.Remote.</summary>
     public sealed record LinkRequest(ulong Token) : DeliveryMessage;
 
-    /// <summary>The answer of release 0.2 to a <see cref="LinkRequest"/>. It is part of wire version 4, and is ignored.</summary>
+    /// <summary>The response of release 0.2 to a <see cref="LinkRequest"/>. It is part of wire version 4, and is ignored.</summary>
     public sealed record LinkOffer(ulong Token, int Port, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Certificate) : DeliveryMessage;
 }
 

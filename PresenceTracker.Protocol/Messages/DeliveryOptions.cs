@@ -4,7 +4,9 @@ namespace PresenceTracker.Protocol.Messages;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeliveryOptions
 {
-    /// <summary>The most bytes in one message. Default 40 MiB plus room for its names. Release 0.2 drops a message above 16 MiB.</summary>
+    /// <summary>
+    /// The most bytes in one message. Default 40 MiB plus room for its header. Release 0.2 drops a message above 16 MiB.
+    /// </summary>
     public int MessageBytesMax { get; init; } = (40 * 1024 * 1024) + (64 * 1024);
 
     /// <summary>
@@ -24,7 +26,7 @@ public sealed record DeliveryOptions
     public int QueueBytesMax { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Sends are refused once this many bytes are queued for a peer, including those of waiting senders. Default 64 MiB. Our choice.
+    /// Sends are rejected once this many bytes are queued for a peer, including those of waiting senders. Default 64 MiB. Our choice.
     /// </summary>
     public int WaitingBytesMax { get; init; } = 64 * 1024 * 1024;
 
@@ -64,8 +66,8 @@ public sealed record DeliveryOptions
     public TimeSpan DrainWaitMax { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// How long a peer may stay silent before the core asks what it has received. Default 1 s: longer than any answer takes when nothing is
-    /// lost.
+    /// How long a peer may stay silent before the core asks what it has received. Default 1 s: longer than any response takes when
+    /// nothing is lost.
     /// </summary>
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(1);
 }

@@ -43,7 +43,7 @@ internal readonly record struct GroupNews(GroupNewsKind Kind, ulong Version, IRe
     }
 }
 
-/// <summary>Says what the listed groups mean.</summary>
+/// <summary>How a group update changes the receiver's list of groups.</summary>
 internal enum GroupNewsKind : byte
 {
     /// <summary>The list contains all groups of the node.</summary>

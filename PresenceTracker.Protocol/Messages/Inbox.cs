@@ -21,7 +21,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     /// <summary>Whether the inbox owes the peer an acknowledgement.</summary>
     public bool HasNews { get; private set; }
 
-    /// <summary>Whether enough bytes have arrived to acknowledge them at once.</summary>
+    /// <summary>Whether enough bytes have arrived to acknowledge them immediately.</summary>
     public bool IsDue => _unreportedBytes >= options.WindowBytesMax / 4;
 
     /// <returns>The size in bytes of the messages that this frame completes.</returns>
@@ -159,7 +159,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         return Deliver(whole, part.IsGroupNews, effects);
     }
 
-    // Drops the incomplete message, so its later parts are refused too.
+    // Drops the incomplete message, so its later parts are rejected too.
     private int Refuse(DeliveryViolation violation, List<DeliveryEffect> effects)
     {
         Forget();

@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>Holds the messages that are queued for one peer or in flight to it.</summary>
 /// <param name="streams">
-/// Numbers the streams to all peers, because a peer that returns under another name may remember earlier streams.
+/// Numbers the streams to all peers, because a peer that returns with a higher incarnation may remember earlier streams.
 /// </param>
 internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource streams)
 {
@@ -161,7 +161,9 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
             DropAll(effects);
     }
 
-    /// <summary>Once everything is sent, asks for the last acknowledgement instead of waiting for the peer's next beat.</summary>
+    /// <summary>
+    /// Once everything is sent, asks for the last acknowledgement instead of waiting for the peer's next periodic acknowledgement.
+    /// </summary>
     public void AskToDrain(List<DeliveryEffect> effects)
     {
         if (_queue.Count > 0 || _drainAsked == (_stream, _sequence))

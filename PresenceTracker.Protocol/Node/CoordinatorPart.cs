@@ -84,8 +84,8 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         if (effect is MembershipEffect.Announceable announceable)
             Start(announceable.Self, context);
 
-        // LeasesPart gets the effect after the shards have started, because they carry out the requests of other nodes. It gets the effect
-        // before the shards do, because they may then ask it to resend the end of a lease.
+        // Order matters. LeasesPart needs running shards to serve other nodes, so it is notified after they start. It is notified before
+        // the shards are, because they may react by asking it to resend a lease end to the node.
         context.Tell(Part.Leases, effect);
         if (_shards.IsEmpty)
         {
@@ -106,7 +106,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         _early.Clear();
     }
 
-    /// <summary>Passes a decision of the membership to heartbeat, overlay and shards.</summary>
+    /// <summary>Forwards a membership change to the gossip, the overlay and the shards.</summary>
     private void Tell(MembershipEffect effect, IPartContext context)
     {
         foreach (var input in PeerInputs.Of(effect))
@@ -127,7 +127,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    /// <summary>This node has taken a higher incarnation, so every shard begins a new epoch under it.</summary>
+    /// <summary>Restarts every shard in a new epoch, because this node has raised its incarnation.</summary>
     private void Raise(MembershipEffect.SelfRaised raised, IPartContext context)
     {
         context.Tell(Part.Heartbeat, raised);
@@ -149,20 +149,20 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     }
 }
 
-/// <summary>A message to the coordinator. The coordinator also accepts effects of the cores. Closed.</summary>
+/// <summary>A message to the coordinator. The coordinator also accepts effects of the cores.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CoordinatorMessage
 {
     private CoordinatorMessage() { }
 
-    /// <summary>A shard begins an epoch and knows no nodes yet.</summary>
+    /// <summary>A restarted shard asks for the list of live nodes.</summary>
     public sealed record IntroductionRequested(int Shard) : CoordinatorMessage;
 
-    /// <summary>This node has told every peer that it is leaving, and stops now.</summary>
+    /// <summary>This node has announced its graceful shutdown to every peer, and can stop.</summary>
     public sealed record LeaveSent : CoordinatorMessage;
 }
 
-/// <summary>A command from the coordinator to its context. Closed.</summary>
+/// <summary>A command from the coordinator to its context.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CoordinatorEffect
 {
@@ -180,6 +180,6 @@ public abstract record CoordinatorEffect
     public sealed record ShardStaysDown(int Shard) : CoordinatorEffect;
 }
 
-/// <summary>Makes a shard begin its next epoch when its node takes a higher incarnation. This is not a fault.</summary>
+/// <summary>Makes a shard begin its next epoch when its node raises its incarnation. This is not an error.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class IncarnationRaisedException(NodeId node) : Exception($"The node continues as {node}.");

@@ -14,13 +14,13 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     private readonly TokenSource _tokens = new();
     private bool _willFlush;
 
-    // This process may receive a peer's answer to an earlier process at this address. Each process starts its stream numbers at a different
-    // value, so this process ignores such an answer.
+    // This process may receive a peer's response to an earlier process at this address. Each process starts its stream numbers at a
+    // different value, so this process ignores such a response.
     public DeliveryCore Core { get; } = new(options, lastStream: (self.Incarnation.ProcessId & 0xffff) << 12);
 
     /// <summary>
-    /// The name under which this node sends. It changes only when the streams restart, because under another name a peer would treat resent
-    /// messages as new.
+    /// The node id that messages are sent with. It changes only when the streams restart, because a peer would treat messages that are
+    /// resent with another id as new.
     /// </summary>
     public NodeId Self { get; private set; } = self;
 
@@ -60,7 +60,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
                 Meet(node, context);
                 break;
             case MembershipEffect.Announceable(var named) when named != Self:
-                // Some peers may know it by the first name already.
+                // The handshake has raised the incarnation, but some peers may already have streams for the initial id.
                 Rename(named, context);
                 break;
             case MembershipEffect.SelfRaised(_, var raised):
@@ -91,7 +91,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
             context.Carry(new ReachabilityChanged(node.Node, IsReachable: true));
     }
 
-    /// <summary>The last messages of a node that has left may still wait in the mailbox, so this part accepts them first.</summary>
+    /// <summary>Removes the peer after the messages that are already in the mailbox, which may include its last ones.</summary>
     private void Remove(NodeId peer, IPartContext context)
     {
         Handle(new DeliveryInput.PeerDoubted(peer), context);
@@ -138,7 +138,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
                 context.Schedule(new DeliveryInput.Beat(), after);
                 break;
             case DeliveryEffect.Interrupted(var peer) when !_reachable.Contains(peer):
-                // Callers that waited for an answer from that node were already told when the node was lost.
+                // Callers that were waiting for that node were already notified when it became unreachable.
                 break;
             case DeliveryEffect.LinkChanged(var peer, var isBroken):
                 context.Carry(effect);
@@ -155,6 +155,6 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     private sealed record LastMessagesOver(NodeId Peer, ulong Token);
 }
 
-/// <summary>Says whether callers can now send to that node. This affects the callers that wait for its answers.</summary>
+/// <summary>Reports that a peer has become reachable or unreachable, for the callers that wait for its responses.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReachabilityChanged(NodeId Peer, bool IsReachable);

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Runs the gossip, and carries messages between it and the shards.</summary>
+/// <summary>Runs <see cref="GossipCore"/>, and routes its effects to the shards and the other parts.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
 {

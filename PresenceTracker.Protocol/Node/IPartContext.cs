@@ -24,7 +24,7 @@ public interface IPartContext
     void Unwatch(object actor);
 
     /// <summary>
-    /// Carries out an effect that concerns no other part, such as a change for readers, a metric, or a message to another node.
+    /// Executes an effect that concerns no other part, such as a change for readers, a metric, or a message to another node.
     /// </summary>
     void Carry(object effect);
 }
@@ -36,13 +36,13 @@ public enum Part
     /// <summary>Starts the other parts, and forwards membership decisions to them.</summary>
     Coordinator,
 
-    /// <summary>Knows who is in the cluster.</summary>
+    /// <summary>Tracks the members of the cluster and detects failures.</summary>
     Monitor,
 
     /// <summary>Asks other nodes about the leases that they hold, and answers their requests.</summary>
     Leases,
 
-    /// <summary>Runs the gossip, which brings changes to other nodes.</summary>
+    /// <summary>Replicates presence changes through gossip.</summary>
     Heartbeat,
 
     /// <summary>Watches the owners of this node's presences.</summary>
@@ -51,7 +51,7 @@ public enum Part
     /// <summary>Hands the diffs of all shards to subscribers.</summary>
     Publisher,
 
-    /// <summary>Knows the neighbours in a large cluster, and broadcasts along them.</summary>
+    /// <summary>Maintains the overlay neighbors in a large cluster, and broadcasts through them.</summary>
     Overlay,
 
     /// <summary>Delivers callers' messages to other nodes.</summary>

@@ -62,7 +62,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         _core.Handle(input, context.Now, _effects);
         if (_isCarrying)
         {
-            // Re-entrant call: the callback for an answer has made another request. The loop below carries out the new effects after the
+            // Re-entrant call: the callback for a response has made another request. The loop below executes the new effects after the
             // earlier ones.
             return;
         }
@@ -150,8 +150,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         var (waiting, isRefused) = (byHolder.Count, false);
         foreach (var ofHolder in byHolder)
         {
-            // A local order needs no message, so it is not split. A connection is then told only once, after all of its presences have
-            // ended.
+            // A call to this node needs no message, so it is not split. Each connection is then notified only once, after all of its
+            // presences have ended.
             var calls = ofHolder.Select(index => step.Calls[index].Call);
             var messages =
                 step.Order is not null && ofHolder.Key.Address == self.Address
@@ -205,7 +205,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     {
         if (!_haveShardsStarted && serving.From.Address != self.Address)
         {
-            // The sender mistakes this process for the previous one at this address. This answer makes the sender track the lease itself.
+            // The sender mistakes this process for the previous one at this address. This response makes the sender track the lease
+            // itself.
             serving.Answer([.. serving.Operations.Select(_ => new TrackResult(TrackStatus.NotTracked, null))]);
             return;
         }
@@ -239,14 +240,14 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         }
         else if (serving.Disconnects is { } call)
         {
-            // Disconnect only after all shards have answered. Otherwise each connection would be told of its own leave.
+            // Disconnect only after all shards have answered. Otherwise each connection would be notified of its own leave.
             context.Carry(new OwnersDisconnected(call));
         }
 
         serving.Answer(serving.Fault is null ? [.. serving.Results] : default);
     }
 
-    /// <summary>A request that the shards of this node are carrying out.</summary>
+    /// <summary>A request that the shards of this node are executing.</summary>
     /// <param name="from">The node that made the request; this node if the caller is local.</param>
     /// <param name="answer">Receives the results in the order of the operations, or default if a shard has failed.</param>
     private sealed class Serving(NodeId from, ImmutableArray<WriteOperation> operations, Action<ImmutableArray<TrackResult>> answer)
@@ -291,8 +292,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 }
 
 /// <summary>
-/// A step of a caller's request. <see cref="LeasesPart"/> fills in the answers, then completes or refuses the step once, while it handles a
-/// message.
+/// A step of a caller's request. <see cref="LeasesPart"/> fills in the responses, then completes or rejects the step once, while it
+/// handles a message.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ForwardedStep(WriteStep.AtHolders step)
@@ -308,7 +309,7 @@ public abstract class ForwardedStep(WriteStep.AtHolders step)
     public abstract void Refuse(int waitingMax);
 }
 
-/// <summary>A request about this number of local presences gets no answer, because a shard has failed.</summary>
+/// <summary>A request for <paramref name="Count"/> local presences gets no response, because a shard has failed.</summary>
 /// <param name="From">The node that made the request; this node if the caller is local.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CallsUnserved(NodeId From, int Count, RequestFault Fault);

@@ -6,7 +6,7 @@ using PresenceTracker.Protocol.Topology;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Runs the topology core, tells gossip and membership who the neighbours are, and broadcasts their messages to all nodes.
+/// Runs <see cref="TopologyCore"/>, reports the current neighbors to gossip and membership, and broadcasts their messages.
 /// </summary>
 /// <param name="encode">Encodes a broadcast of this node: <see cref="Dots"/> or a <see cref="MembershipMessage.Announcement"/>.</param>
 /// <param name="decode">

@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Node;
 /// </summary>
 internal sealed class OwnedPresences(int shardCount)
 {
-    // An entry holds all presences of one owner in one shard: usually a single presence, otherwise a Several. The table reads owner and
+    // A slot holds all presences of one owner in one shard: usually a single presence, otherwise a MultiSlot. The table reads owner and
     // shard from the presence, so nothing is stored twice. The key is the owner's id, because a lease may be renewed with a different
     // duration. There may be millions of presences, so a presence is wrapped in an OwnedPresence only if it needs extra state.
     private readonly LookupSet<object> _places = new(new PlaceComparer());
@@ -122,7 +122,7 @@ internal sealed class OwnedPresences(int shardCount)
 
     private object? At(Place place) => _places.TryGet(place, out var found) ? found : null;
 
-    /// <param name="known">The entry with the same topic and key; null if there is none.</param>
+    /// <param name="known">The existing entry with the same topic and key; null if there is none.</param>
     private void Store(object? place, object? known, object entry)
     {
         if (ReferenceEquals(known, entry))
@@ -164,7 +164,7 @@ internal sealed class OwnedPresences(int shardCount)
         public LookupSet<object> All { get; } = new(new KnownComparer());
     }
 
-    /// <summary>Compares presences of one place, by topic and key.</summary>
+    /// <summary>Compares the entries of one slot by topic and key.</summary>
     private sealed class KnownComparer : IEqualityComparer<object>, IAlternateEqualityComparer<(string Topic, string Key), object>
     {
         public new bool Equals(object? left, object? right) =>
@@ -185,7 +185,7 @@ internal sealed class OwnedPresences(int shardCount)
 
     private sealed class PlaceComparer : IEqualityComparer<object>, IAlternateEqualityComparer<Place, object>
     {
-        // Each process has a different seed, so that nobody can choose names that collide.
+        // The seed differs in each process, so an attacker cannot choose owner names that collide.
         private static readonly long Seed = (long)StringComparer.Ordinal.GetHashCode(nameof(Place)) << 32;
 
         public new bool Equals(object? left, object? right) =>
@@ -211,7 +211,8 @@ internal sealed class OwnedPresence(Presence presence, object? actor)
     public Presence Presence { get; set; } = presence;
 
     /// <summary>
-    /// The leases that expire at the same time as this lease; null if the owner is not a lease. The next property is its index among them.
+    /// The leases that expire at the same time as this lease; null if the owner is not a lease. <see cref="DeadlineIndex"/> is its index
+    /// in that list.
     /// </summary>
     public LeaseDeadline? Deadline { get; set; }
 

@@ -2,13 +2,13 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>A message to <see cref="OwnersPart"/>. That part also accepts <see cref="OwnerGone"/>. Closed.</summary>
+/// <summary>A message to <see cref="OwnersPart"/>. That part also accepts <see cref="OwnerGone"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OwnerMessage
 {
     private OwnerMessage() { }
 
-    /// <summary>A shard has carried out these requests in one turn, in this order.</summary>
+    /// <summary>A shard has executed these requests in one batch, in this order.</summary>
     public sealed record Changes(IReadOnlyList<OwnerChange> All) : OwnerMessage;
 
     /// <summary>The shard has begun a new epoch and needs its local presences.</summary>
@@ -23,7 +23,7 @@ public abstract record OwnerMessage
 }
 
 /// <summary>
-/// A request that a shard has carried out, with the results in the order of its operations. The operations say how long leases last and
+/// A request that a shard has executed, with the results in the order of its operations. The operations say how long leases last and
 /// which actors to watch.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -35,7 +35,7 @@ public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operati
 /// shard.
 /// </summary>
 /// <param name="owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
-/// <param name="isConnectionLost">Whether the owner's presences are held for their leave grace. Otherwise they end at once.</param>
+/// <param name="isConnectionLost">Whether the owner's presences are held for their leave grace. Otherwise they end immediately.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) : ShardRequest([])
 {
@@ -87,7 +87,7 @@ internal sealed class OwnerLoss(OwnerGone notice, ImmutableArray<WriteOperation>
     {
         if (Notice.IsConnectionLost && fault is RequestFault.Crashed)
         {
-            // OwnersPart tells the next epoch of the shard again.
+            // OwnersPart reports the lost connection again when it restores the shard's presences.
             Notice.Done(Operations.Length);
         }
         else if (total == 0 && fault is RequestFault.StaysDown)

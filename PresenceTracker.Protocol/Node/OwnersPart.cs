@@ -13,7 +13,7 @@ namespace PresenceTracker.Protocol.Node;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OwnersPart(int shardCount)
 {
-    // The shard handles a batch in one turn. A batch is small enough not to delay other messages.
+    // The shard handles a batch in one batch. A batch is small enough not to delay other messages.
     private const int BatchMax = 1_000;
 
     private readonly OwnedPresences _owned = new(shardCount);
@@ -51,7 +51,7 @@ public sealed class OwnersPart(int shardCount)
 
     private void Take(IReadOnlyList<OwnerChange> changes, IPartContext context)
     {
-        // All leases of a turn start at the same time, so that leases of equal duration expire together.
+        // All leases of a batch start at the same time, so that leases of equal duration expire together.
         var now = context.Now;
         foreach (var (operations, results) in changes)
         {
@@ -96,14 +96,14 @@ public sealed class OwnersPart(int shardCount)
     {
         if (lease == TimeSpan.Zero)
         {
-            // A connection that tracks is open, even if it was reported lost earlier.
+            // A track proves that the connection is open, so clear any earlier disconnected state.
             _owned.Put(presence);
             return;
         }
 
         var owned = _owned.Put(presence, actor: null);
 
-        // OwnersPart may have asked to end the lease before it learnt of the renewal. The shard knows of the renewal and ignores that
+        // OwnersPart may have asked to end the lease before it learned of the renewal. The shard knows of the renewal and ignores that
         // request.
         owned.IsEnding = false;
         owned.RenewedAt = renewedAt;
@@ -179,7 +179,7 @@ public sealed class OwnersPart(int shardCount)
         }
     }
 
-    /// <summary>Returns at least one batch, because the shard waits for an answer.</summary>
+    /// <summary>Returns at least one batch, because the shard waits for a response.</summary>
     private static IEnumerable<(T[] Batch, bool IsLast)> Batches<T>(IEnumerable<T> all)
     {
         var batches = all.Chunk(BatchMax).DefaultIfEmpty([]).ToList();

@@ -9,12 +9,12 @@ namespace PresenceTracker.Protocol.Node;
 /// parts.
 /// </summary>
 /// <remarks>
-/// If a shard crashes on a request, that request fails, and the other requests of the turn go to the next epoch. If it crashes after
-/// carrying out the requests of a turn, they all fail, and reads show whether they took effect. Readers keep the state that the crashed
+/// If a shard crashes on a request, that request fails, and the other requests of the batch go to the next epoch. If it crashes after
+/// executing the requests of a batch, they all fail, and reads show whether they took effect. Readers keep the state that the crashed
 /// epoch published, and up to 10,000 operations wait. The new epoch learns which nodes are up, gets the local presences back from
 /// <see cref="OwnersPart"/> with their old refs, and pulls the rest from peers. It resumes when it has all three, or 2 s after it got the
 /// local presences. Readers then get one diff per topic from the old state to the new, and requests continue. A shard that stays down
-/// (<see cref="ShardIdentity.IsDown"/>) fails every request and acknowledges every push, so that nobody waits for it.
+/// (<see cref="ShardIdentity.IsDown"/>) fails every request and acknowledges every push, so that no caller or peer waits for it.
 /// </remarks>
 /// <param name="published">Returns the state that readers see now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -30,7 +30,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     internal ReplicationCore? Core { get; private set; }
 
     /// <summary>
-    /// Receives the effects of each turn before the part carries them out. The simulator compares them with what readers see.
+    /// Receives the effects of each batch before the part executes them. The simulator compares them with what readers see.
     /// </summary>
     internal Action<IReadOnlyList<ReplicationEffect>>? BatchEnding { get; set; }
 
@@ -94,7 +94,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         _inHand = null;
     }
 
-    /// <summary>Ends the epoch, because it threw this exception or because the node has taken another incarnation.</summary>
+    /// <summary>Ends the epoch, because it threw this exception or because the node has raised its incarnation.</summary>
     public void Crashed(Exception cause, IPartContext context)
     {
         if (Core is null)
@@ -115,7 +115,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         End(fault, context);
     }
 
-    /// <summary>The node stops, and the shard with it.</summary>
+    /// <summary>Fails all pending requests, because the node is stopping.</summary>
     public void Stop(IPartContext context)
     {
         if (!identity.IsDown)
@@ -135,7 +135,8 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     {
         _requests.TakeBack().ForEach(request => request.Fail(fault, context));
 
-        // The core reports a removed replica only once. Without that report, the heartbeat would keep the replica in its digests forever.
+        // The core reports a removed replica only once. Without that report, the gossip core would keep the replica in its digests
+        // forever.
         foreach (
             var gone in _effects.Where(effect =>
                 effect is ReplicationEffect.ForgetContext or ReplicationEffect.TellGossip(GossipInput.ReplicaRemoved)
@@ -150,7 +151,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         Handle(new ReplicationInput.Ended(), context);
     }
 
-    /// <summary>Answers the sender of a message that the shard will not handle, if the sender waits for an answer.</summary>
+    /// <summary>Answers the sender of a message that the shard will not handle, if the sender waits for a response.</summary>
     private static void Settle(object? message, RequestFault fault, IPartContext context)
     {
         switch (message)
@@ -159,14 +160,14 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 request.Fail(fault, context);
                 break;
             case GossipEffect.DeliverDots { PushNumber: > 0 } push:
-                // Otherwise the sender would wait for the acknowledgement for ever, and push nothing more.
+                // Otherwise the sender would wait for the acknowledgement forever, and push nothing more.
                 context.Tell(Part.Heartbeat, new GossipInput.PushHandled(push.From, push.PushNumber));
                 break;
         }
     }
 
     /// <summary>
-    /// Adds the request to the batch, which the shard carries out in one turn. The first request puts <see cref="BatchEnds"/> at the end of
+    /// Adds the request to the batch, which the shard executes in one batch. The first request puts <see cref="BatchEnds"/> at the end of
     /// the mailbox. So the batch collects the requests that have already arrived, and a single request does not wait.
     /// </summary>
     private void Gather(ShardRequest request, IPartContext context)

@@ -3,10 +3,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// A request to a shard, with the callbacks for the answer. The shard carries out all waiting requests in one turn, and answers once
+/// A request to a shard, with the callbacks for the response. The shard executes all waiting requests in one batch, and answers once
 /// readers see the changes. It calls either <see cref="Complete"/> or <see cref="Fail"/>, once, inside its own actor.
 /// </summary>
-/// <param name="operations">May be empty. The answer then confirms that the shard has carried out all earlier requests.</param>
+/// <param name="operations">May be empty. The response then confirms that the shard has executed all earlier requests.</param>
 /// <param name="mayBeRefused">See <see cref="ReplicationInput.Write"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRefused = false)
@@ -22,7 +22,7 @@ public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeR
     public virtual void Fail(RequestFault fault, IPartContext context) { }
 }
 
-/// <summary>Why a shard has not carried out a request. Closed.</summary>
+/// <summary>Why a shard has not executed a request.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record RequestFault
 {

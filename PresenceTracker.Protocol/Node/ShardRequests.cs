@@ -9,8 +9,8 @@ namespace PresenceTracker.Protocol.Node;
 /// </summary>
 internal sealed class ShardRequests
 {
-    // A batch is full once it has this many operations; its last request may take it above the limit. A longer turn would delay everything
-    // else and save little.
+    // A batch is full once it has this many operations; its last request may take it above the limit. A longer batch would delay
+    // everything else and save little.
     private const int OperationsMax = 256;
 
     private readonly LookupTable<ulong, ShardRequest> _pending = new();
@@ -21,11 +21,11 @@ internal sealed class ShardRequests
     private ulong _firstToken = 1;
     private ulong _lastToken;
 
-    /// <summary>Whether the next turn should begin before another request is added.</summary>
+    /// <summary>Whether the next batch should begin before another request is added.</summary>
     public bool IsFull => _operations >= OperationsMax;
 
-    /// <summary>Puts the request into the next turn.</summary>
-    /// <returns>Whether the request is the first of that turn.</returns>
+    /// <summary>Puts the request into the next batch.</summary>
+    /// <returns>Whether the request is the first of that batch.</returns>
     public bool Add(ShardRequest request)
     {
         request = _since.Begin(request);
@@ -37,7 +37,7 @@ internal sealed class ShardRequests
         return _batch.Count == 1;
     }
 
-    /// <summary>Removes and returns the writes of the next turn.</summary>
+    /// <summary>Removes and returns the writes of the next batch.</summary>
     public bool TryTake([NotNullWhen(true)] out ReplicationInput.Writes? writes)
     {
         writes = _batch.Count == 0 ? null : new ReplicationInput.Writes([.. _batch]);
@@ -61,7 +61,7 @@ internal sealed class ShardRequests
         return request;
     }
 
-    /// <summary>Removes and returns a request that the core has refused.</summary>
+    /// <summary>Removes and returns a request that the core has rejected.</summary>
     public ShardRequest Refuse(ulong token)
     {
         var request = Get(token);

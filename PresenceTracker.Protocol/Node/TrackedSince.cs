@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// When an owner is gone, the shard asks <see cref="OwnersPart"/> for the owner's presences. Until the answer arrives, callers may track
-/// more presences for the same owner. This class remembers those presences, so that the answer does not end them.
+/// When an owner is gone, the shard asks <see cref="OwnersPart"/> for the owner's presences. Until the response arrives, callers may
+/// track more presences for the same owner. This class remembers those presences, so that the response does not end them.
 /// </summary>
 internal sealed class TrackedSince
 {
@@ -12,8 +12,8 @@ internal sealed class TrackedSince
         StringComparer.Ordinal
     );
 
-    /// <summary>Call this for each request, in the order in which the shard carries them out.</summary>
-    /// <returns>The request that the shard must carry out instead.</returns>
+    /// <summary>Call this for each request, in the order in which the shard executes them.</summary>
+    /// <returns>The request that the shard must execute instead.</returns>
     public ShardRequest Begin(ShardRequest request)
     {
         switch (request)
@@ -33,7 +33,7 @@ internal sealed class TrackedSince
         }
     }
 
-    /// <summary>Forgets the tracks of a request that the shard has refused.</summary>
+    /// <summary>Forgets the tracks of a request that the shard has rejected.</summary>
     public void Refuse(ShardRequest request) => Each(request, (ids, id) => ids.Remove(id));
 
     /// <summary>Leaves out the presences that callers have tracked since the notice went to <see cref="OwnersPart"/>.</summary>

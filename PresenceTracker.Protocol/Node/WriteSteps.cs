@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Splits a caller's request into steps, because other nodes may hold the presences. The code that runs the steps must carry out each step
+/// Splits a caller's request into steps, because other nodes may hold the presences. The code that runs the steps must execute each step
 /// and set its results before it takes the next one.
 /// </summary>
 /// <param name="self">The address of this node.</param>
@@ -14,7 +14,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
 {
     private static readonly TrackResult Unanswered = new(TrackStatus.Unanswered, null);
 
-    /// <summary>Renews, updates and ends leases on the nodes that hold them. Carries out all other operations on this node.</summary>
+    /// <summary>Renews, updates and ends leases on the nodes that hold them. Executes all other operations on this node.</summary>
     /// <param name="results">Receives the results in the order of the operations.</param>
     public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
     {
@@ -35,8 +35,8 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
                 results[left[i]] = here.Results[i];
         }
 
-        // This must follow the local step. From now on the shard reports an ended lease to any holder that it learns of, and readers
-        // already see the holders that it knows.
+        // This must follow the local step, which records the ended leases. Holders that are listed now are notified here. The shard
+        // notifies any holder that appears later.
         if (WriteStep.AtHolders.Of(RestOf(operations, results)) is { } rest)
         {
             yield return rest;
@@ -44,7 +44,9 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         }
     }
 
-    /// <summary>Asks the holders of the presences, including this node, to act on them, whoever owns them.</summary>
+    /// <summary>
+    /// Asks the nodes that hold the presences, including this node, to remove or refresh them, regardless of their owner.
+    /// </summary>
     /// <param name="presences">The presences as readers of this node see them.</param>
     /// <param name="order">The action to request. Leave its ids empty.</param>
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
@@ -126,7 +128,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         viewOf(id.Topic).GetByKey(id.Key).Where(presence => presence.IsOwnedBy(id.Owner));
 
     /// <summary>
-    /// Merges the answer of one more holder. If any holder has acted, its result counts, unless another holder has not answered.
+    /// Merges the response of one more holder. If any holder has acted, its result counts, unless another holder has not answered.
     /// </summary>
     private static TrackResult Combine(TrackResult result, TrackResult? answer) =>
         answer switch
@@ -137,13 +139,13 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         };
 }
 
-/// <summary>A step of <see cref="WriteSteps"/>. Closed.</summary>
+/// <summary>A step of <see cref="WriteSteps"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class WriteStep
 {
     private WriteStep() { }
 
-    /// <summary>The shards of this node carry out these operations.</summary>
+    /// <summary>A step that the shards of this node execute.</summary>
     public sealed class Here(IReadOnlyList<WriteOperation> operations) : WriteStep
     {
         public IReadOnlyList<WriteOperation> Operations { get; } = operations;
@@ -152,17 +154,19 @@ public abstract class WriteStep
         public IReadOnlyList<TrackResult> Results { get; set; } = [];
     }
 
-    /// <summary><see cref="LeasesPart"/> asks the holders.</summary>
+    /// <summary>A step that <see cref="LeasesPart"/> forwards to the nodes that hold the presences.</summary>
     public sealed class AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? order = null) : WriteStep
     {
         /// <summary>At least one call. Each has the index of the caller's operation.</summary>
         public ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls { get; } = calls;
 
-        /// <summary>If set, the holders apply this action to the presences, whoever owns them. If null, they carry out the calls.</summary>
+        /// <summary>
+        /// If set, the holders apply this action to the presences, regardless of their owner. If null, they execute the calls.
+        /// </summary>
         public HolderCall? Order { get; } = order;
 
         /// <summary>
-        /// The answers, in the order of the calls. An answer is null if the holder has not answered; the holder may still carry out the
+        /// The responses, in the order of the calls. A response is null if the holder has not answered; the holder may still execute the
         /// call.
         /// </summary>
         public TrackResult?[] Answers { get; } = new TrackResult?[calls.Length];

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>
-/// Decides which nodes are neighbours: the active view of HyParView. Deviation from the paper, where a node simply adds the node that it
-/// asked: here the other node must grant the request first. So links are symmetric, unless a message that opens or closes one is in flight
-/// or was lost. After a loss, <see cref="OverlayMessage.KeepLink"/> closes the one-sided link.
+/// Decides which nodes are neighbors: the active view of HyParView. Deviation from the paper, where a node simply adds the node that it
+/// asked: here the other node must grant the request first. So links are symmetric, unless a message that opens or closes one is in
+/// flight or was lost. After a loss, <see cref="OverlayMessage.KeepLink"/> closes the one-sided link.
 /// </summary>
 /// <remarks>
 /// Messages between two nodes stay in order, so a node's latest message wins. Only the requester needs to tell its requests apart.
@@ -32,14 +32,14 @@ internal sealed class Neighborhood
 
     public PassiveView Passive { get; }
 
-    /// <summary>Asks the peer for a link. If the peer grants it, this node drops another neighbour if it needs the room.</summary>
+    /// <summary>Asks the peer for a link. If the peer grants it, this node drops another neighbor if it needs the room.</summary>
     public void Ask(NodeId peer, OverlayStep step)
     {
         if (!Active.Contains(peer))
             Request(peer, makesRoom: true, step);
     }
 
-    /// <summary>Like <see cref="Ask"/>, for a newcomer that asks its contact.</summary>
+    /// <summary>Like <see cref="Ask"/>, but sends a join request, which starts the random walks that find more neighbors.</summary>
     public void Join(NodeId contact, OverlayStep step)
     {
         if (Active.Contains(contact))
@@ -65,7 +65,7 @@ internal sealed class Neighborhood
     }
 
     /// <summary>
-    /// HyParView, active view management: a node always grants a high-priority request, even if it must drop a random neighbour. It grants
+    /// HyParView, active view management: a node always grants a high-priority request, even if it must drop a random neighbor. It grants
     /// a low-priority request only if it has a free slot.
     /// </summary>
     public void OnRequest(NodeId peer, ulong token, NeighborPriority priority, OverlayStep step)
@@ -85,7 +85,7 @@ internal sealed class Neighborhood
     }
 
     /// <summary>Accepts a newcomer. A join is always granted.</summary>
-    /// <returns>False if it is a neighbour already.</returns>
+    /// <returns>False if it is a neighbor already.</returns>
     public bool OnJoin(NodeId newcomer, ulong token, OverlayStep step)
     {
         var isNew = !Active.Contains(newcomer);
@@ -100,7 +100,7 @@ internal sealed class Neighborhood
         {
             step.Report(OverlayViolation.UnawaitedReply, peer);
 
-            // The answer came too late. Close the link, unless the peer is a neighbour by now or a later request is still outstanding.
+            // The response came too late. Close the link, unless the peer is a neighbor by now or a later request is still outstanding.
             if (reply.IsGranted && !Active.Contains(peer) && !_requests.ContainsKey(peer))
                 step.Send(peer, Disconnect);
             return;
@@ -129,11 +129,11 @@ internal sealed class Neighborhood
 
         GiveUpRequest(peer);
 
-        // The peer may have asked this node at the same time, and so be a neighbour already.
+        // The peer may have asked this node at the same time, and so be a neighbor already.
         if (Active.Contains(peer))
             return;
 
-        // The peer may have granted the request even though no answer arrived.
+        // The peer may have granted the request even though no response arrived.
         step.Send(peer, Disconnect);
         Passive.Remove(peer);
     }
@@ -146,7 +146,7 @@ internal sealed class Neighborhood
         step.Emit(new OverlayEffect.NeighborDown(peer));
         Passive.Learn(peer, []);
 
-        // The peer has just dropped this node to make room for another, so it would refuse a request.
+        // The peer has just dropped this node to make room for another, so it would reject a request.
         Passive.NoteRefusal(peer);
     }
 
@@ -155,7 +155,7 @@ internal sealed class Neighborhood
         if (Active.Contains(peer))
             return;
 
-        // If a request to the peer is outstanding, its answer decides whether there is a link.
+        // If a request to the peer is outstanding, its response decides whether there is a link.
         if (!_requests.ContainsKey(peer))
             step.Send(peer, Disconnect);
         CheckLinks(step);
@@ -171,9 +171,9 @@ internal sealed class Neighborhood
 
         step.Emit(new OverlayEffect.NeighborDown(peer));
 
-        // Deviation from the paper: a node that loses most of its neighbours within one period assumes a mass failure. Some nodes have then
-        // lost all their neighbours. They receive nothing, and notice nothing until they send. So this node sends one message to each node
-        // in its passive view, and each receiver checks its own neighbours.
+        // Deviation from the paper: a node that loses most of its neighbors within one period assumes a mass failure. Some nodes have
+        // then lost all their neighbors. They receive nothing, and notice nothing until they send. So this node sends one message to each
+        // node in its passive view, and each receiver checks its own neighbors.
         if (++_recentlyLost == (_options.ActiveMax / 2) + 1)
             KeepLinks(Passive.Nodes, step);
     }
@@ -199,7 +199,7 @@ internal sealed class Neighborhood
         }
     }
 
-    /// <summary>Begins a new round of asking, because nodes that refused before may have room now.</summary>
+    /// <summary>Starts a new shuffle period: confirms the links, and allows new requests to nodes that had no room before.</summary>
     public void Renew(OverlayStep step)
     {
         Passive.ForgetRefusals();
@@ -210,9 +210,9 @@ internal sealed class Neighborhood
     }
 
     /// <summary>
-    /// HyParView, active view management: the node asks a random node of its passive view, and asks another if that node fails or refuses.
-    /// Deviation: it sends one request per free slot in parallel. With no neighbours at all it sends only one, because the receiver has to
-    /// make room.
+    /// HyParView, active view management: the node asks a random node of its passive view, and asks another if that node fails or
+    /// rejects. Deviation: it sends one request per free slot in parallel. With no neighbors at all it sends only one, because the
+    /// receiver has to make room.
     /// </summary>
     public void Refill(OverlayStep step)
     {
@@ -263,20 +263,20 @@ internal sealed class Neighborhood
     {
         if (request.IsUrgent)
         {
-            // The peer refused an urgent request, so it has left the overlay.
+            // The peer rejected an urgent request, so it has left the overlay.
             Passive.Remove(peer);
         }
         else if (Active.Count > 0)
         {
-            // A node without neighbours skips this, and asks the peer again at once with high priority.
+            // A node without neighbors skips this, and asks the peer again immediately with high priority.
             Passive.NoteRefusal(peer);
         }
     }
 
     /// <summary>
-    /// Deviation from the paper: a node that looks for neighbours has lost some, and other nodes may have died at the same time. So the
-    /// receiver of a request checks its own links, to avoid refusing requests because dead neighbours fill its view. This also spreads the
-    /// news of a mass failure. A node checks at most once per request timeout, however many nodes ask.
+    /// Deviation from the paper: a node that looks for neighbors has lost some, and other nodes may have died at the same time. So the
+    /// receiver of a request checks its own links, to avoid rejecting requests because dead neighbors fill its view. This also spreads
+    /// the news of a mass failure. A node checks at most once per request timeout, however many nodes ask.
     /// </summary>
     private void CheckLinks(OverlayStep step)
     {
@@ -317,8 +317,10 @@ internal sealed class Neighborhood
     }
 }
 
-/// <summary>A neighbour request that has not been answered yet.</summary>
+/// <summary>A neighbor request that has not been answered yet.</summary>
 /// <param name="Token">Distinguishes the request from an earlier one, whose timer or answer may still arrive.</param>
-/// <param name="IsUrgent">Whether it is a join or a high-priority request. Only a node outside the overlay refuses those.</param>
-/// <param name="MakesRoom">Whether this node drops a neighbour for the new link if necessary. Otherwise the link needs a free slot.</param>
+/// <param name="IsUrgent">Whether it is a join or a high-priority request. Only a node outside the overlay rejects those.</param>
+/// <param name="MakesRoom">
+/// Whether this node drops a neighbor for the new link if necessary. Otherwise the link needs a free slot.
+/// </param>
 internal sealed record PendingRequest(ulong Token, bool IsUrgent, bool MakesRoom);

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>
-/// Chooses the neighbours of this node in a cluster that is too large for a full mesh: HyParView (Leitão, Pereira, Rodrigues, DSN 2007).
-/// Each node has symmetric links to a few neighbours, and remembers more nodes to replace neighbours that fail.
+/// Chooses the neighbors of this node in a cluster that is too large for a full mesh: HyParView (Leitão, Pereira, Rodrigues, DSN 2007).
+/// Each node has symmetric links to a few neighbors, and remembers more nodes to replace neighbors that fail.
 /// </summary>
 /// <remarks>
 /// Not thread-safe: one actor owns it. It does not detect failures itself: the membership reports them. A node is an address and an
@@ -33,17 +33,17 @@ public sealed class OverlayCore
         _shuffler = new Shuffler(options, self, _neighborhood, _tokens);
     }
 
-    /// <summary>The neighbours, in no particular order. The next input may change the list.</summary>
+    /// <summary>The neighbors, in no particular order. The next input may change the list.</summary>
     public IReadOnlyList<NodeId> ActiveView => _neighborhood.Active.Nodes;
 
-    /// <summary>The nodes that can replace neighbours. The next input may change the list.</summary>
+    /// <summary>The nodes that can replace neighbors. The next input may change the list.</summary>
     public IReadOnlyList<NodeId> PassiveView => _neighborhood.Passive.Nodes;
 
     private bool IsRunning => _shuffleDue is not null;
 
-    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
-    /// <exception cref="ArgumentException">This node was told to join via itself.</exception>
+    /// <exception cref="ArgumentException">The contact to join through has this node's own address.</exception>
     public void Handle(OverlayInput input, MonotonicTime now, List<OverlayEffect> effects)
     {
         var step = new OverlayStep(now, effects);
@@ -155,12 +155,12 @@ public sealed class OverlayCore
     }
 
     /// <summary>
-    /// HyParView, join mechanism: the contact accepts the newcomer, even if it must drop a random neighbour. It then starts a random walk
-    /// for the newcomer at each other neighbour.
+    /// HyParView, join mechanism: the contact accepts the newcomer, even if it must drop a random neighbor. It then starts a random walk
+    /// for the newcomer at each other neighbor.
     /// </summary>
     private void OnJoin(NodeId newcomer, OverlayMessage.Join join, OverlayStep step)
     {
-        // A newcomer may join twice if the first answer was lost. One round of walks is enough.
+        // A newcomer may join twice if the first response was lost. One round of walks is enough.
         if (!_neighborhood.OnJoin(newcomer, join.Token, step))
             return;
 
@@ -171,9 +171,9 @@ public sealed class OverlayCore
     }
 
     /// <summary>
-    /// HyParView, join mechanism: a walk ends when no hops are left or there is no next node. The last node becomes a neighbour of the
-    /// newcomer. The node with PRWL hops to go adds the newcomer to its passive view. Deviation: the last node asks the newcomer first, so
-    /// that the link is symmetric.
+    /// HyParView, join mechanism: a walk ends when no hops are left or there is no next node. The last node becomes a neighbor of the
+    /// newcomer. The node with PRWL hops to go adds the newcomer to its passive view. Deviation: the last node asks the newcomer first,
+    /// so that the link is symmetric.
     /// </summary>
     private void OnForwardJoin(NodeId from, OverlayMessage.ForwardJoin walk, OverlayStep step)
     {
@@ -217,7 +217,7 @@ public sealed class OverlayCore
     /// </summary>
     private bool IsLatestLife(NodeId from, OverlayStep step)
     {
-        // A neighbour needs no further check. A later incarnation that other nodes report replaces it only when that incarnation sends a
+        // A neighbor needs no further check. A later incarnation that other nodes report replaces it only when that incarnation sends a
         // message itself.
         var neighbor = _neighborhood.Active.At(from.Address);
         if (neighbor == from)

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>An action that the overlay core asks its shell to carry out. The set of cases is closed.</summary>
+/// <summary>An action that the overlay core asks its caller to execute.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayEffect
 {
@@ -15,31 +15,31 @@ public abstract record OverlayEffect
     /// <summary>Schedules an <see cref="OverlayInput.TimerFired"/>. The core never cancels a timer: it ignores a stale token.</summary>
     public sealed record ScheduleTimer(OverlayTimer Timer, TimeSpan After) : OverlayEffect;
 
-    /// <summary>The node is a neighbour from now on: it is probed, and broadcasts go to it.</summary>
+    /// <summary>The node is a neighbor from now on: it is probed, and broadcasts go to it.</summary>
     public sealed record NeighborUp(NodeId Peer) : OverlayEffect;
 
-    /// <summary>The node is no longer a neighbour. It may still be alive.</summary>
+    /// <summary>The node is no longer a neighbor. It may still be alive.</summary>
     public sealed record NeighborDown(NodeId Peer) : OverlayEffect;
 
     /// <summary>
-    /// This node has too few neighbours and no candidate to ask. The shell answers with <see cref="OverlayInput.JoinVia"/> for any node
-    /// that is not a neighbour, if there is one. The core repeats this effect every <see cref="OverlayOptions.ShufflePeriod"/> while it
+    /// This node has too few neighbors and no candidate to ask. The caller answers with <see cref="OverlayInput.JoinVia"/> for any node
+    /// that is not a neighbor, if there is one. The core repeats this effect every <see cref="OverlayOptions.ShufflePeriod"/> while it
     /// needs a contact.
     /// </summary>
     public sealed record ContactWanted : OverlayEffect;
 
-    /// <summary>A peer sent an invalid or late message. The shell counts it. Nothing else changed.</summary>
+    /// <summary>A peer sent an invalid or late message. The caller counts it. Nothing else changed.</summary>
     public sealed record ReportViolation(OverlayViolation Violation, NodeId From) : OverlayEffect;
 }
 
-/// <summary>The timers of the overlay core. Each carries a token, so that the core recognises a stale timer.</summary>
+/// <summary>The timers of the overlay core. Each carries a token, so that the core recognizes a stale timer.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayTimer(ulong Token)
 {
     /// <summary>Fires every <see cref="OverlayOptions.ShufflePeriod"/>, for the next shuffle and the other periodic work.</summary>
     public sealed record ShuffleDue(ulong Token) : OverlayTimer(Token);
 
-    /// <summary>The node that was asked to be a neighbour has not answered.</summary>
+    /// <summary>The node that was asked to be a neighbor has not answered.</summary>
     public sealed record RequestOverdue(NodeId Peer, ulong Token) : OverlayTimer(Token);
 }
 
@@ -53,7 +53,7 @@ public enum OverlayViolation
     /// <summary>A walk has an invalid hop count, a shuffle names too many nodes, or a request has an unknown priority.</summary>
     Malformed = 1,
 
-    /// <summary>An answer to a request that was never sent, or that this node has given up.</summary>
+    /// <summary>A response to a request that was never sent, or that this node has given up.</summary>
     UnawaitedReply = 2,
 
     /// <summary>This node does not list the sender, in this incarnation, as up or suspect.</summary>

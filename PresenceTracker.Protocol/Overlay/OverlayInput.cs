@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>An input of the overlay core. The set of cases is closed.</summary>
+/// <summary>An input of the overlay core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayInput
 {
     private OverlayInput() { }
 
     /// <summary>
-    /// The node takes part in the overlay from now on. Before this input, and after <see cref="Left"/>, it refuses every request.
+    /// The node takes part in the overlay from now on. Before this input, and after <see cref="Left"/>, it rejects every request.
     /// </summary>
     public sealed record Started : OverlayInput;
 
@@ -18,18 +18,18 @@ public abstract record OverlayInput
     public sealed record JoinVia(NodeId Contact) : OverlayInput;
 
     /// <summary>
-    /// The node is down, removed, superseded or not a member. The paper also treats a slow neighbour as failed, because it delays all
+    /// The node is down, removed, superseded or not a member. The paper also treats a slow neighbor as failed, because it delays all
     /// traffic that passes through it. Here slowness alone does not cause this input.
     /// </summary>
     public sealed record PeerLost(NodeId Peer) : OverlayInput;
 
     /// <summary>
-    /// The connection to that address broke or cannot be opened. The core drops the node there if it is a neighbour or a request to it is
-    /// outstanding. Otherwise the core keeps it in the passive view, because this node may be the one that is cut off.
+    /// The connection to that address broke or cannot be opened. The core drops the node there if it is a neighbor or a request to it is
+    /// outstanding. Otherwise the core keeps it in the passive view, because this node may be the one that is partitioned.
     /// </summary>
     public sealed record PeerUnreachable(string Address) : OverlayInput;
 
-    /// <summary>The node disconnects from its neighbours and leaves the overlay. It may be started again.</summary>
+    /// <summary>The node disconnects from its neighbors and leaves the overlay. It may be started again.</summary>
     public sealed record Left : OverlayInput;
 
     /// <summary>A message from another node.</summary>

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>A message between the overlay cores of two nodes. The set of cases is closed: the wire format has exactly these.</summary>
+/// <summary>A message between the overlay cores of two nodes. Each subtype is part of the wire format.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayMessage
 {
@@ -11,15 +11,16 @@ public abstract record OverlayMessage
     /// </summary>
     public sealed record Join(ulong Token) : OverlayMessage;
 
-    /// <summary>A random walk that finds another neighbour for the newcomer.</summary>
+    /// <summary>A random walk that finds another neighbor for the newcomer.</summary>
     /// <param name="HopsLeft">At zero the walk ends.</param>
     public sealed record ForwardJoin(NodeId Newcomer, int HopsLeft) : OverlayMessage;
 
-    /// <summary>Asks the receiver to become a neighbour.</summary>
+    /// <summary>Asks the receiver to become a neighbor.</summary>
     public sealed record NeighborRequest(ulong Token, NeighborPriority Priority) : OverlayMessage;
 
     /// <summary>
-    /// The answer to <see cref="NeighborRequest"/> or <see cref="Join"/>. If the sender grants it, the sender has already added the link.
+    /// The response to <see cref="NeighborRequest"/> or <see cref="Join"/>. If the sender grants it, the sender has already added the
+    /// link.
     /// </summary>
     public sealed record NeighborReply(ulong Token, bool IsGranted) : OverlayMessage;
 
@@ -27,8 +28,8 @@ public abstract record OverlayMessage
     public sealed record Disconnect : OverlayMessage;
 
     /// <summary>
-    /// Checks a link. A node sends it to its neighbours, and to its passive view when it has just lost most of its neighbours. If the
-    /// sender is not a neighbour of the receiver, the receiver answers with <see cref="Disconnect"/> and checks its own links.
+    /// Checks a link. A node sends it to its neighbors, and to its passive view when it has just lost most of its neighbors. If the
+    /// sender is not a neighbor of the receiver, the receiver answers with <see cref="Disconnect"/> and checks its own links.
     /// </summary>
     public sealed record KeepLink : OverlayMessage;
 
@@ -38,17 +39,17 @@ public abstract record OverlayMessage
     /// <param name="Nodes">Nodes that the origin knows, without the origin itself.</param>
     public sealed record Shuffle(NodeId Origin, ulong Token, int HopsLeft, ImmutableArray<NodeId> Nodes) : OverlayMessage;
 
-    /// <summary>The answer from the last node of the walk, with nodes from its passive view.</summary>
+    /// <summary>The response from the last node of the walk, with nodes from its passive view.</summary>
     public sealed record ShuffleReply(ulong Token, ImmutableArray<NodeId> Nodes) : OverlayMessage;
 }
 
-/// <summary>How urgently the requester needs a neighbour.</summary>
+/// <summary>How urgently the requester needs a neighbor.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum NeighborPriority
 {
-    /// <summary>The requester has other neighbours. The receiver accepts it only if there is room.</summary>
+    /// <summary>The requester has other neighbors. The receiver accepts it only if there is room.</summary>
     Low = 0,
 
-    /// <summary>The requester has no neighbours. The receiver makes room for it.</summary>
+    /// <summary>The requester has no neighbors. The receiver makes room for it.</summary>
     High = 1,
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>The options of the overlay, HyParView (Leitão, Pereira, Rodrigues, DSN 2007). Each default names its source.</summary>
+/// <summary>The options of the overlay, HyParView (Leitão, Pereira, Rodrigues, DSN 2007).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OverlayOptions
 {
@@ -8,13 +8,13 @@ public sealed record OverlayOptions
     private const int ViewLimit = 100;
 
     /// <summary>
-    /// Neighbours of a node, at least 2. Default 5: the paper's value for 10,000 nodes. With fewer, a mass failure partitions the overlay.
+    /// Neighbors of a node, at least 2. Default 5: the paper's value for 10,000 nodes. With fewer, a mass failure partitions the overlay.
     /// </summary>
     public int ActiveMax { get; init; } = 5;
 
     /// <summary>
-    /// How many nodes are remembered as replacements for neighbours. Default 40. With the paper's 30, the survivors of a failure of 95 % of
-    /// the nodes know too few of each other (measured with 10,000 nodes: they receive 88 % of the broadcasts instead of 95 %).
+    /// How many nodes are remembered as replacements for neighbors. Default 40. With the paper's 30, the survivors of a failure of 95 %
+    /// of the nodes know too few of each other (measured with 10,000 nodes: they receive 88 % of the broadcasts instead of 95 %).
     /// </summary>
     public int PassiveMax { get; init; } = 40;
 
@@ -26,19 +26,19 @@ public sealed record OverlayOptions
     /// </summary>
     public int PassiveWalkLength { get; init; } = 3;
 
-    /// <summary>Neighbours named in a shuffle. Default 3: the paper's k_a.</summary>
+    /// <summary>Neighbors named in a shuffle. Default 3: the paper's k_a.</summary>
     public int ShuffleActive { get; init; } = 3;
 
     /// <summary>Nodes of the passive view named in a shuffle. Default 4: the paper's k_p.</summary>
     public int ShufflePassive { get; init; } = 4;
 
     /// <summary>
-    /// Time between shuffles, before a jitter of ±20 %. A node confirms its links to its neighbours at the same interval. Default 10 s, as
+    /// Time between shuffles, before a jitter of ±20 %. A node confirms its links to its neighbors at the same interval. Default 10 s, as
     /// in partisan. This is the paper's cycle, so a repair that needs one cycle takes this long.
     /// </summary>
     public TimeSpan ShufflePeriod { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The timeout of a neighbour request. Default 1 s: one protocol period of SWIM.</summary>
+    /// <summary>The timeout of a neighbor request. Default 1 s: one protocol period of SWIM.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The most nodes in one message. This counts the origin of a shuffle, which has its own field.</summary>

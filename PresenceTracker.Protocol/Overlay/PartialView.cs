@@ -36,7 +36,7 @@ internal sealed class PartialView(int capacity, Prng prng)
 
     public bool Remove(NodeId node) => _nodes.Remove(node);
 
-    /// <summary>A random node of those that fulfil the condition; null if none does.</summary>
+    /// <summary>A random node of those that meet the condition; null if none does.</summary>
     public NodeId? Pick(Func<NodeId, bool> condition)
     {
         NodeId? picked = null;

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>The nodes that can replace neighbours. They may be dead, because this node does not check them until it needs one.</summary>
+/// <summary>The nodes that can replace neighbors. They may be dead, because this node does not check them until it needs one.</summary>
 internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialView active, Prng prng)
 {
     private readonly PartialView _nodes = new(options.PassiveMax, prng);
@@ -12,8 +12,8 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
     public NodeId? At(string address) => _nodes.At(address);
 
     /// <summary>
-    /// Adds the node, unless it is this node, a neighbour, or an earlier incarnation of a known node. If the view is full, it evicts a node
-    /// from <paramref name="expendable"/>, or else a random node.
+    /// Adds the node, unless it is this node, a neighbor, or an earlier incarnation of a known node. If the view is full, it evicts a
+    /// node from <paramref name="expendable"/>, or else a random node.
     /// </summary>
     public void Learn(NodeId node, ImmutableArray<NodeId> expendable)
     {

@@ -10,7 +10,7 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
     private ImmutableArray<NodeId> _sent = [];
 
     /// <summary>
-    /// The exchange list has the node itself, k_a of its neighbours and k_p nodes of its passive view. Deviation: the list omits the first
+    /// The exchange list has the node itself, k_a of its neighbors and k_p nodes of its passive view. Deviation: the list omits the first
     /// receiver.
     /// </summary>
     public void Begin(OverlayStep step)
@@ -28,8 +28,8 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
     }
 
     /// <summary>
-    /// Forwards the list to a random neighbour other than the sender and the origin, if hops are left and there is one. Otherwise this node
-    /// accepts the list and answers the origin with the same number of nodes from its own passive view.
+    /// Forwards the list to a random neighbor other than the sender and the origin, if hops are left and there is one. Otherwise this
+    /// node accepts the list and answers the origin with the same number of nodes from its own passive view.
     /// </summary>
     public void OnShuffle(NodeId from, OverlayMessage.Shuffle shuffle, OverlayStep step)
     {

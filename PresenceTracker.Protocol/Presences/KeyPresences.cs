@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Presences;
 /// </summary>
 public readonly record struct KeyPresences : IReadOnlyList<Presence>
 {
-    // A user has one to three presences, and for so few an array is smallest and fastest. A key that everybody shares has thousands, and a
+    // A user has one to three presences, and for so few an array is smallest and fastest. A key that all users share has thousands, and a
     // change must not copy them all. Above this size, changing a tree costs less than copying an array.
     private const int ArrayMax = 16;
 
@@ -48,7 +48,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <summary>O(log n).</summary>
+    /// <summary>Returns a copy that includes the presence. O(log n).</summary>
     internal KeyPresences With(Presence presence) =>
         _presences switch
         {
@@ -59,7 +59,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
             var many => new(((ImmutableSortedSet<Presence>)many).Add(presence)),
         };
 
-    /// <summary>O(log n).</summary>
+    /// <summary>Returns a copy without the presence. O(log n).</summary>
     /// <exception cref="InvariantViolationException">The presence is not in this list.</exception>
     internal KeyPresences Without(Presence presence)
     {

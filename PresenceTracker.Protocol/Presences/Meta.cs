@@ -105,7 +105,7 @@ public sealed class Meta
             ? malformed.Message
             : $"at byte {malformed.BytePositionInLine} of line {malformed.LineNumber} (zero-based)";
 
-    // The parser accepts these faults, but every later comparison or read of the value would throw.
+    // Finds errors that the parser accepts, but that would make every later comparison or read of the value throw.
     private static string? TokenFaultOf(ReadOnlySpan<byte> utf8, out bool hasPlainNames)
     {
         hasPlainNames = false;
@@ -155,7 +155,7 @@ public sealed class Meta
         }
         catch (JsonException duplicate)
         {
-            // The token check has already found every other fault.
+            // The token check has already found every other error.
             return $"it has a duplicate member: {ReasonOf(duplicate)}";
         }
     }

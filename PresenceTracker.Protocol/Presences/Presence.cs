@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Presences;
 /// </summary>
 public sealed class Presence
 {
-    // Field tags, lengths, the dot, the grace and the term on the wire, rounded up: see the schema of the wire.
+    // Field tags, lengths, the dot, the grace and the term on the wire, rounded up: see presence.proto.
     private const int EncodedOverheadBytes = 48;
 
     // Ref, owner and meta in UTF-8, one after the other. No other presence shares them. There may be millions of presences, and three

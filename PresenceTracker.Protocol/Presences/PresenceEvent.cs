@@ -43,7 +43,7 @@ public readonly record struct PresenceEvent(
     /// When the reporting node observed the event, on that node's clock. Use it to order the events that several nodes report for one key.
     /// Null in the diffs of a subscription.
     /// </summary>
-#pragma warning disable RS0030 // Handlers are given it by the shell; the core has no clock.
+#pragma warning disable RS0030 // The library sets this time. Nothing here reads a clock.
     public DateTimeOffset? At
     {
         get => _extras is { AtTicks: not 0 and var ticks } ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
@@ -58,7 +58,7 @@ public readonly record struct PresenceEvent(
     public static PresenceEvent Updated(Presence previous, Presence presence) =>
         new(PresenceEventKind.Updated, presence, previous, default);
 
-    // ToString writes only the members that a change has: a join has no reason to leave.
+    // Makes ToString print only the members that apply to the kind of event. For example, a join has no leave reason.
 #pragma warning disable IDE0051 // The compiler calls it.
     private bool PrintMembers(StringBuilder builder)
 #pragma warning restore IDE0051

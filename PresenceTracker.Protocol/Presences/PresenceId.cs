@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Presences;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PresenceId(string Topic, string Key, string Owner);
 
-/// <summary>Presences are the same if their topic, key and owner are.</summary>
+/// <summary>Compares presences by topic, key and owner.</summary>
 internal sealed class PresenceIdentity : IEqualityComparer<Presence>, IAlternateEqualityComparer<PresenceId, Presence>
 {
     private const int StackBytesMax = 512;
@@ -34,7 +34,8 @@ internal sealed class PresenceIdentity : IEqualityComparer<Presence>, IAlternate
 
     public Presence Create(PresenceId id) => throw new NotSupportedException($"A presence cannot be created from only its id {id}.");
 
-    // String hashes differ in each process, so nobody can choose names that collide. Using them as the seed protects the owner's hash too.
+    // String hashes differ in each process, so an attacker cannot choose names that collide. Using them as the seed protects the owner's
+    // hash too.
     private static int HashOf(string topic, int keyHash, ReadOnlySpan<byte> owner) =>
         (int)XxHash3.HashToUInt64(owner, ((long)StringComparer.Ordinal.GetHashCode(topic) << 32) | (uint)keyHash);
 }

@@ -5,8 +5,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// its message rate would grow with the number of writers.
 /// </summary>
 /// <remarks>
-/// As in RTCP (RFC 3550 §6.2), each sender scales its interval with the number of senders that it hears. With n writers, a window w and c
-/// changes per second in total, a writer sends a delta about every w + n/c seconds. For b deltas per second in total, that gives
+/// As in RTCP (RFC 3550 §6.2), each sender scales its interval with the number of senders that it receives from. With n writers, a window
+/// w and c changes per second in total, a writer sends a delta about every w + n/c seconds. For b deltas per second in total, that gives
 /// w = n/b × (1 − b/c). Neither n nor c depends on the window, so there is no feedback that could oscillate.
 /// </remarks>
 /// <param name="deltasPerSecond">The budget b of this shard.</param>

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Remembers, during a catch-up, the presences whose dot is dead. Such a presence stays readable until a later dot of the same (topic, key,
-/// owner) arrives (an update) or the catch-up ends (a leave). A dot never comes back once a later operation on its presence is known. Empty
-/// whenever the replica is settled.
+/// Tracks removed entries during a catch-up, when it is not yet known whether the presence was updated or has left. The presence stays
+/// listed until a later dot (sequence number) of the same topic, key and owner shows an update, or until the catch-up ends, which means a
+/// leave. This class also keeps late messages from restoring older dots. It is empty outside a catch-up.
 /// </summary>
 internal sealed class Departures
 {
@@ -43,7 +43,8 @@ internal sealed class Departures
     public ImmutableArray<Departure> All => [.. _byDot.Values];
 
     /// <summary>
-    /// Takes the presences that readers still see, in dot order, because the replica is being hidden. Their dots stay known as dead.
+    /// Removes and returns the presences that readers still see, in dot order, because the replica is being hidden. Their dots stay known
+    /// as dead.
     /// </summary>
     public List<Presence> TakeShown()
     {

@@ -1,8 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The one message of replication: "replica r, dots (from, to], as of V". It carries exactly the entries that were live at version V
-/// and whose dot lies in (from, to].
+/// The only replication message: "replica r, dots (from, to], as of version V". A dot is the sequence number of the operation that
+/// tracked or last updated a presence. The message carries exactly the entries that were live at V and have a dot in (from, to]. A delta
+/// also carries the removals in that range; a chunk is a part of a snapshot and carries none.
 /// </summary>
 /// <param name="Replica">The replica that wrote the dots.</param>
 /// <param name="From">Lower end of the range, exclusive.</param>
@@ -50,7 +51,7 @@ public sealed record Dots(
                 return false;
             }
 
-            // Nobody would look for the topic in this shard.
+            // Readers would never find a topic that is stored in the wrong shard.
             if (shardCount is { } count && StableHash.ShardOf(entry.Topic, count) != Replica.Shard)
             {
                 return false;
@@ -111,7 +112,7 @@ public enum ApplyVerdict
     /// </summary>
     UnknownReplica,
 
-    /// <summary>Someone else claims to write this replica's own dots: dropped and counted.</summary>
+    /// <summary>Another node claims a newer version of the local replica. The message is dropped and counted.</summary>
     OwnReplica,
 
     /// <summary>The message contradicts itself, or names a topic of another shard: dropped and counted.</summary>

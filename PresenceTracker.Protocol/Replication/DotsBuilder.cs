@@ -11,8 +11,8 @@ internal static class DotsBuilder
     /// messages are always as of this node's own context of the replica.
     /// </summary>
     /// <remarks>
-    /// Deviation: if the log reaches back far enough, we send the operations since the previous chunks along with the next chunks. They
-    /// lift the covered range to the same version. Without them, each pass of chunks would end as far behind as the pass took.
+    /// If the log reaches back far enough, we send the operations since the previous chunks along with the next chunks. They advance the
+    /// covered range to the same version. Without them, each pass of chunks would end as far behind as the pass took.
     /// </remarks>
     public static ImmutableArray<Dots> Build(ReplicaState replica, PullPosition position, int bytesMax, int partsMax)
     {

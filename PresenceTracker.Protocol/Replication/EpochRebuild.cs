@@ -3,9 +3,9 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks how a shard begins an epoch after a crash. The shard must get its own presences back, learn the nodes, and catch up with what
-/// readers saw of them. Until then readers keep the state that the previous epoch published, and writes wait, because they would miss
-/// earlier presences.
+/// Tracks the recovery of a shard after a crash. The shard must restore its local presences, learn which nodes are up, and catch up with
+/// the remote state that readers saw before. Until then, readers keep the state of the previous epoch, and writes wait, because they
+/// would miss earlier presences.
 /// </summary>
 internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
 {
@@ -17,10 +17,10 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     /// <summary>Whether a write must wait, either for the rebuild or behind earlier writes that still wait.</summary>
     public bool MustWait => !_isOver || _waiting.Count > 0;
 
-    /// <summary>The shard has been told of every node that is up.</summary>
+    /// <summary>The shard has been notified of every node that is up.</summary>
     public bool IsIntroduced { get; set; }
 
-    /// <summary>The shard has all own presences.</summary>
+    /// <summary>The shard has all local presences.</summary>
     public bool IsReplayed { get; set; }
 
     /// <summary>The rebuild has timed out.</summary>

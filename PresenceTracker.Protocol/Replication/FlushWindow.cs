@@ -3,9 +3,9 @@ using PresenceTracker.Protocol.Gossip;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Decides when the shard sends its own operations: the first at once, then at most one batch per flush window. So a burst becomes a few
-/// messages, and a single change never waits. Unless the window is fixed or the cluster is busy, windows without a change are saved up as
-/// in a token bucket, so that changes that merely happen to be close do not wait either.
+/// Decides when the shard sends its own operations: the first immediately, then at most one batch per flush window. So a burst becomes a
+/// few messages, and a single change never waits. Unless the window is fixed or the cluster is busy, windows without a change are saved
+/// up as in a token bucket, so that changes that merely happen to be close do not wait either.
 /// </summary>
 internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, ReplicationOptions options, TokenSource tokens)
 {
@@ -25,7 +25,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
     /// <summary>Call this for each new delta that another node has pushed or broadcast.</summary>
     public void PeerFlushed(Dots delta, bool isBroadcast, MonotonicTime now) => _adaptive?.Count(delta, isBroadcast, now);
 
-    /// <summary>Call this after each turn.</summary>
+    /// <summary>Call this after each batch.</summary>
     public void BatchCompleted(MonotonicTime now, List<ReplicationEffect> effects)
     {
         if (set.Context == set.FlushedTo)

@@ -80,7 +80,7 @@ internal sealed class Holds
         return true;
     }
 
-    /// <summary>Takes out one hold whose grace is over, with the reason for its leave.</summary>
+    /// <summary>Removes and returns out one hold whose grace is over, with the reason for its leave.</summary>
     public bool TryTakeExpired(MonotonicTime now, out Presence presence, out LeaveReason reason)
     {
         foreach (var ((deadline, _), held) in _byDeadline)

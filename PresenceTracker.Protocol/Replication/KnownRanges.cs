@@ -15,8 +15,8 @@ internal sealed class KnownRanges
     private List<KnownRange> _ranges = [];
 
     /// <summary>
-    /// The causal context: the largest W such that every dot in (0, W] is known as of at least W. Never a chunk's upper end, and never
-    /// past what was really covered.
+    /// The causal context: the largest W such that every dot in (0, W] is known as of at least W. It is computed from the ranges, because
+    /// the end of a chunk may lie after a gap.
     /// </summary>
     public ulong Context { get; private set; }
 
@@ -26,14 +26,14 @@ internal sealed class KnownRanges
     /// <summary>The lowest version that a dot up to <see cref="CoveredTo"/> is known as of; zero if there is none.</summary>
     public ulong CoveredAsOf { get; private set; }
 
-    /// <summary>Every dot up to here is known, as of whatever version.</summary>
+    /// <summary>Every dot up to here is known, as of any version.</summary>
     public ulong ContiguousTo { get; private set; }
 
     public bool HasRoomFor(ulong from) => _ranges.Count < RangesMax || from <= ContiguousTo;
 
     /// <summary>
-    /// Returns the parts of (from, to] that are unknown, or known as of a version below <paramref name="asOf"/>. A message has news only
-    /// for these parts.
+    /// Returns the parts of (from, to] that are unknown, or known as of a version below <paramref name="asOf"/>. A message has new
+    /// information only for these parts.
     /// </summary>
     public List<(ulong From, ulong To)> OlderThan(ulong from, ulong to, ulong asOf)
     {

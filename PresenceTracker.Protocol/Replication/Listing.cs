@@ -1,16 +1,16 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The readable state, including the presences that are only held. If several nodes hold the same lease, each node ends its own presence
-/// once it lists a newer one.
+/// Decides which presences readers see. That includes held presences, which stay listed for a leave grace after their connection or node
+/// is lost. If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
 /// </summary>
-/// <param name="self">The own replica.</param>
-/// <param name="version">The version from which the views continue to count.</param>
-/// <param name="untrackOwn">Untracks an own presence that ends without a caller's request, so that the peers learn of the end.</param>
+/// <param name="self">The local replica.</param>
+/// <param name="version">The initial version of the topic views.</param>
+/// <param name="untrackOwn">Untracks a local presence that ends without a caller's request, so that the peers learn of the end.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)
 {
-    // A presence waits for its successor for its leave grace, within these bounds. We guess that the minimum covers a busy node, and the
-    // maximum a lost push. A longer wait would list people who have left, because the successor may have ended unseen.
+    // A presence waits for its successor for its leave grace, within these bounds. We estimate that the minimum covers a busy node, and
+    // the maximum a lost push. A longer wait would list users who have left, because the successor may have ended unseen.
     private static readonly TimeSpan SuccessorWaitMin = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SuccessorWaitMax = TimeSpan.FromSeconds(2);
 
@@ -52,8 +52,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>
-    /// Another node has ended its presence in favour of a successor. The successor may come from a third node and arrive later, so the last
-    /// presence of a key waits for it.
+    /// Another node has ended its presence in favor of a successor. The successor may come from a third node and arrive later, so the
+    /// last presence of a key waits for it.
     /// </summary>
     public void LeaveForSuccessor(Presence presence, MonotonicTime now)
     {
@@ -99,7 +99,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         YieldTo(presence);
     }
 
-    /// <summary>0 if there is no such presence, or it is no lease.</summary>
+    /// <summary>Returns the highest lease term for this id, or 0 if no lease with this id is known.</summary>
     public int HighestTermOf(PresenceId id)
     {
         var highest = 0;
@@ -127,7 +127,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             Leave(presence, hidden.Reason);
             if (presence.Term > 0 && _superseded.Count > 0 && NewestOf(presence) is { } newest)
             {
-                // The holder of the newest remaining presence may never have heard of the presence that just left.
+                // The holder of the newest remaining presence may never have learned of the presence that just left.
                 _superseded.Remove(newest);
             }
         }
@@ -162,7 +162,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     {
         var held = _readable.GetByKey(presence.Topic, presence.Key).Where(_holds.Contains).ToList();
 
-        // If another node's held presence comes back under a new dot, readers see no leave. An own presence stays live until it is
+        // If another node's held presence comes back under a new dot, readers see no leave. A local presence stays live until it is
         // untracked.
         if (held.Find(present => present.IsSameAs(presence) && present.Replica != self && IsHeld(present)) is { } previous)
         {
@@ -193,8 +193,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>
-    /// Runs after <paramref name="presence"/> is listed. Ends the own presence of its lease if a newer one exists, and marks other nodes'
-    /// older presences as superseded. An older presence that is only held leaves at once, because its holder is gone and cannot end it.
+    /// Runs after <paramref name="presence"/> is listed. Ends the local presence of its lease if a newer one exists, and marks other
+    /// nodes' older presences as superseded. An older presence that is only held leaves immediately, because its holder is gone and
+    /// cannot end it.
     /// </summary>
     private void YieldTo(Presence presence)
     {
@@ -230,7 +231,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
     }
 
-    /// <summary>Null if no presence of the lease is listed.</summary>
+    /// <summary>Returns the newest listed presence of the same lease, or null if there is none.</summary>
     private Presence? NewestOf(Presence like)
     {
         Presence? newest = null;

@@ -9,12 +9,12 @@ namespace PresenceTracker.Protocol.Replication;
 internal sealed class OperationLog(LogBudget budget)
 {
     /// <summary>
-    /// What the budget counts for one removal without text. It is a fixed number, so that a configured size reaches equally far back in
-    /// every release. An <see cref="Entry"/> takes 17 bytes of them.
+    /// The bytes that one removal without text counts against the budget. An <see cref="Entry"/> really takes 17. The number is fixed, so
+    /// that a configured log size holds the same number of removals in every release.
     /// </summary>
     public const int BytesPerRemoval = 24;
 
-    // The header of a string and its place in _withText.
+    // The header of a string and its slot in _withText.
     private const int TextOverheadBytes = 64;
 
     // A single array would be copied each time it grows, and would become so large that only a full garbage collection frees it.
@@ -26,8 +26,8 @@ internal sealed class OperationLog(LogBudget budget)
     private readonly List<Entry[]> _pages = [];
     private int _lastCount;
 
-    // The few removals that have a text stand here too, in sequence order. So the pages hold no references, and the garbage collector never
-    // reads them.
+    // The few removals that have a text are also stored here, in sequence order. So the pages hold no references, and the garbage
+    // collector never reads them.
     private readonly List<Removal> _withText = [];
 
     /// <summary>The log holds every removal with a sequence above this one.</summary>
@@ -208,7 +208,7 @@ internal sealed class OperationLog(LogBudget budget)
     private readonly record struct Entry(ulong Sequence, ulong Removed, byte Cause);
 }
 
-/// <summary>Counts what the logs of one shard hold together. They take no more memory than that.</summary>
+/// <summary>An upper bound of the memory that all operation logs of one shard use.</summary>
 internal sealed class LogBudget
 {
     public long Bytes { get; set; }

@@ -12,7 +12,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     private readonly EndedLeases _ended = new(options.EndedLeasesMax, options.EndedLeasesKeptFor);
     private int _forgotten;
 
-    /// <summary>When the own lease was tracked or renewed last; 0 if there is none.</summary>
+    /// <summary>When the local lease was tracked or renewed last; 0 if there is none.</summary>
     public MonotonicTime RenewedAt(PresenceId id) => _renewedAt.TryGet(id, out var at) ? at : default;
 
     /// <summary>Forgets the renewal time of a presence that is no longer on this node.</summary>
@@ -26,7 +26,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         _renewedAt[track.Id] = now;
         if (set.Own(track.Id) is null)
         {
-            // A remembered end still applies to a holder that is cut off and whose presence is older than the new one.
+            // A remembered end still applies to a holder that is partitioned and whose presence is older than the new one.
             var term = set.NextTerm(track.Id);
             _ended.TrackedAnew(track.Id, term);
             return set.Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, term, track.Since);
@@ -85,19 +85,18 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     }
 
     /// <summary>
-    /// Handles a node that is back or has a new incarnation. Repeats the ends of the leases that it still held when it was last heard, so
-    /// that they normally end there before any reader sees them. Requests that were on their way to the node were dropped when it went
-    /// away.
+    /// Handles a node that has returned or raised its incarnation. Resends the ends of the leases that it was last known to hold, so that
+    /// they usually end before readers see them again. Earlier requests were dropped when the node went down.
     /// </summary>
     public void HolderReturned(NodeId holder, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        // Without this check, the shard would wait some 10 ms for the runtime to compile the query when the first peer arrives.
+        // The check avoids about 10 ms of JIT compilation for the query when the first peer joins.
         if (!_ended.IsEmpty)
             Repeat(holder, set.HeldAt(holder.Address, _ended.Ids(now)), now, effects);
     }
 
     /// <summary>
-    /// If this turn listed a lease that was ended here, asks its holder to end it, unless it has been renewed or tracked again since.
+    /// If this batch listed a lease that was ended here, asks its holder to end it, unless it has been renewed or tracked again since.
     /// </summary>
     public void BatchCompleted(Turn batch, MonotonicTime now, List<ReplicationEffect> effects)
     {

@@ -3,11 +3,12 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The presences of one shard: an observed-remove set with one writer per dot. The state is a map replica → (context, entries by dot); a
-/// remove takes away exactly the dots that it has observed, and there are no tombstones.
+/// The presences of one shard, as an observed-remove set (a CRDT). Each node writes only its own replica, and numbers its operations. The
+/// number of the operation that wrote an entry is the entry's dot. For each replica, the set stores the live entries by dot, and the
+/// context: the number up to which all operations are applied. A removal names the dots that it deletes, so there are no tombstones.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one shard owns it. Calls change it within a turn, and <see cref="CompleteTurn"/> returns what changed for readers.
+/// Not thread-safe: one shard owns it. Changes accumulate in a batch, and <see cref="CompleteTurn"/> returns them for readers.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PresenceSet
@@ -19,9 +20,7 @@ public sealed class PresenceSet
     private readonly LogBudget _budget = new();
     private readonly List<PresenceId> _ownEnded = [];
 
-    /// <param name="version">
-    /// The version from which the views continue to count: the last version of the previous epoch, if there was one.
-    /// </param>
+    /// <param name="version">The initial version of the topic views: the last version of the previous epoch, if there was one.</param>
     public PresenceSet(ReplicaId self, PresenceSetOptions options, ulong version = 0)
     {
         _options = options;
@@ -34,35 +33,35 @@ public sealed class PresenceSet
     /// <summary>The replica that this set writes.</summary>
     public ReplicaId Self { get; }
 
-    /// <summary>The sequence of the last own operation.</summary>
+    /// <summary>The sequence of the last local operation.</summary>
     public ulong Context => _self.Context;
 
-    /// <summary>The sequence of the last own operation that was sent to the peers; null for a set that sends nothing.</summary>
+    /// <summary>The sequence of the last local operation that was sent to the peers; null for a set that sends nothing.</summary>
     internal ulong? FlushedTo { get; set; }
 
     /// <summary>When <see cref="ExpireHolds"/> is due next; null if nothing is held.</summary>
     public MonotonicTime? NextHoldDeadline => _listing.NextHoldDeadline;
 
     /// <summary>
-    /// All stored replicas, hidden ones too, sorted by id. Tests have no other way to check that no replica is kept for ever.
+    /// All stored replicas, hidden ones too, sorted by id. Tests have no other way to check that no replica is kept forever.
     /// </summary>
     internal IEnumerable<ReplicaId> Replicas => _replicas.Ids;
 
     /// <summary>The bytes that the logs of all replicas take.</summary>
     internal long LogBytes => _budget.Bytes;
 
-    /// <summary>The replicas of nodes that are up, including the own replica, sorted by id. Only these take part in digests.</summary>
+    /// <summary>The replicas of nodes that are up, including the local replica, sorted by id. Only these take part in digests.</summary>
     public IEnumerable<ReplicaId> LiveReplicas => _replicas.LiveIds;
 
-    /// <summary>The version of the readable state after the last turn.</summary>
+    /// <summary>The version of the readable state after the last batch.</summary>
     public ulong Version => _listing.Version;
 
-    /// <summary>Whether <see cref="RunWalks"/> has anything to do.</summary>
+    /// <summary>Whether a node's presences are still being shown or hidden. See <see cref="RunWalks"/>.</summary>
     public bool HasWalks => _replicas.HasWalks;
 
     public bool IsLive(ReplicaId replica) => _replicas.IsLive(replica);
 
-    /// <summary>Takes the replicas that may have entered or left <see cref="LiveReplicas"/> since the last call.</summary>
+    /// <summary>Removes and returns the replicas that may have entered or left <see cref="LiveReplicas"/> since the last call.</summary>
     public IReadOnlyList<ReplicaId> TakeChangedReplicas() => _replicas.TakeChanged();
 
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
@@ -74,12 +73,12 @@ public sealed class PresenceSet
     /// </summary>
     public bool HasAllSince(ReplicaId replica, ulong version) => _replicas.Get(replica) is { } state && state.HasAllSince(version);
 
-    /// <summary>Returns the own presence with this id, even if it is only held.</summary>
+    /// <summary>Returns the local presence with this id, even if it is in its leave grace.</summary>
     public Presence? Own(PresenceId id) => _self.Get(id);
 
     /// <summary>
-    /// Returns what a node at this address holds under these ids, hidden or not. All incarnations at the address count, because the node
-    /// may have changed its own since it was last heard.
+    /// Returns the presences with these ids that the node at this address holds, including hidden ones. All incarnations at the address
+    /// count, because the node may have raised its incarnation while it was unreachable.
     /// </summary>
     public IEnumerable<Presence> HeldAt(string address, IEnumerable<PresenceId> ids) => _replicas.HeldAt(address, ids);
 
@@ -91,13 +90,14 @@ public sealed class PresenceSet
     {
         var highest = Math.Max(_replicas.HighestTermOf(id), _listing.HighestTermOf(id));
 
-        // No lease is taken over this often. The check keeps a peer from making the term overflow.
+        // Real takeovers never reach this limit. The check prevents an overflow if a peer sends the maximum term.
         return highest == int.MaxValue ? highest : highest + 1;
     }
 
     /// <summary>
-    /// Lists a presence of this node. If the owner already tracks the key in the topic, this only ends a hold of that presence. If another
-    /// node has a newer presence of the same lease, the own presence ends in the same turn, and <see cref="Turn.OwnEnded"/> reports it.
+    /// Lists a presence of this node. If the owner already tracks the key in the topic, this only cancels a running leave grace. If
+    /// another node has a newer presence of the same lease, the local presence ends in the same batch, and <see cref="Turn.OwnEnded"/>
+    /// reports it.
     /// </summary>
     /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
     /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
@@ -134,7 +134,7 @@ public sealed class PresenceSet
             return new TrackResult(TrackStatus.Conflict, existing.Ref);
         }
 
-        // A presence keeps whole milliseconds.
+        // A presence stores its grace in whole milliseconds, so truncate before comparing.
         var grace = TimeSpan.FromMilliseconds((long)(leaveGrace ?? existing.LeaveGrace).TotalMilliseconds);
         return existing.Meta.StructurallyEquals(meta) && grace == existing.LeaveGrace
             ? new TrackResult(TrackStatus.Unchanged, existing.Ref)
@@ -165,8 +165,8 @@ public sealed class PresenceSet
     }
 
     /// <summary>
-    /// Holds a presence whose connection broke, until its leave grace ends or another presence of the same topic and key appears. Without a
-    /// grace the presence ends at once. A repeated call changes nothing: the grace runs from the first call.
+    /// Holds (keeps listing) a presence whose connection broke, until its leave grace ends or another presence of the same topic and key
+    /// appears. Without a grace the presence ends immediately. A repeated call changes nothing: the grace runs from the first call.
     /// </summary>
     public TrackResult Disconnect(PresenceId id, MonotonicTime now)
     {
@@ -193,8 +193,8 @@ public sealed class PresenceSet
 
     /// <summary>Applies a message with another node's dots.</summary>
     /// <param name="now">
-    /// A presence that was replaced waits for its successor from this time on, until <see cref="ExpireHolds"/> ends it. With null it leaves
-    /// at once.
+    /// The current time. A replaced presence stays listed briefly from then on, until its successor arrives or <see cref="ExpireHolds"/>
+    /// ends it. With null, it leaves immediately.
     /// </param>
     public ApplyVerdict Apply(Dots dots, MonotonicTime? now = null)
     {
@@ -203,8 +203,8 @@ public sealed class PresenceSet
             return dots.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
         }
 
-        // The walk hides in descending dot order. An entry that arrived below its position would be shown, and then hidden again in the
-        // next slice.
+        // Drop data for a replica that is being hidden. Hiding proceeds in slices, in descending dot order, so a new entry with a low dot
+        // would be shown and then hidden again.
         if (_replicas.Get(dots.Replica) is not { Visibility.Walk: not WalkDirection.Hiding } replica)
         {
             return ApplyVerdict.UnknownReplica;
@@ -238,7 +238,7 @@ public sealed class PresenceSet
         _replicas.Get(replica) is { } state ? DotsBuilder.Build(state, position, _options.MessageBytesMax, partsMax) : [];
 
     /// <summary>
-    /// The own operations after <paramref name="from"/>, to be pushed; empty if there are none, or more than the log still holds.
+    /// The local operations after <paramref name="from"/>, to be pushed; empty if there are none, or more than the log still holds.
     /// </summary>
     public ImmutableArray<Dots> OwnOperationsAfter(ulong from) =>
         from < _self.Log.Start
@@ -248,7 +248,7 @@ public sealed class PresenceSet
     /// <summary>Stores and shows the replica of a node that is up, or that came back after it was removed.</summary>
     public void NodeUp(NodeRecord node) => _replicas.NodeUp(node);
 
-    /// <summary>Hides a silent node's presences, slice by slice; its state is kept.</summary>
+    /// <summary>Starts hiding the presences of a node that is down. Its replica is kept, in case the node returns.</summary>
     public void NodeDown(NodeId node, MonotonicTime now) => _replicas.Hide(node, LeaveReason.NodeDown, isPurge: false, now);
 
     /// <summary>
@@ -263,7 +263,7 @@ public sealed class PresenceSet
     /// <summary>Shows the known presences of a returned node whose time to catch up is over.</summary>
     public void ShowReturned(NodeId node) => _replicas.ShowReturned(node);
 
-    /// <summary>Purges a node's presences, slice by slice.</summary>
+    /// <summary>Starts purging the presences of a removed node.</summary>
     public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => _replicas.Hide(node, reason, isPurge: true, now);
 
     /// <summary>
@@ -276,14 +276,14 @@ public sealed class PresenceSet
     public void EpochRaised(NodeId node, ShardEpoch epoch) => _replicas.EpochRaised(node, epoch);
 
     /// <summary>Shows, hides or purges the next slice of every node whose visibility is changing.</summary>
-    /// <returns>Whether there is more to do, in another turn.</returns>
+    /// <returns>Whether there is more to do, in another batch.</returns>
     public bool RunWalks(MonotonicTime now)
     {
         _replicas.RunWalks(_options.WalkEntriesMax, now);
         return HasWalks;
     }
 
-    /// <summary>Ends the turn and returns what it changed for readers.</summary>
+    /// <summary>Ends the batch and returns what it changed for readers.</summary>
     public Turn CompleteTurn()
     {
         var batch = _listing.CompleteBatch();

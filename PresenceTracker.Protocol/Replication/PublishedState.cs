@@ -1,10 +1,10 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The state that readers of a shard see, which the shell keeps across epochs. A new epoch reads it until its first
+/// The state that readers of a shard see, which is kept across epochs. A new epoch reads it until its first
 /// <see cref="ReplicationEffect.Publish"/>. Nothing else changes it meanwhile.
 /// </summary>
-/// <param name="Version">The version of the last turn that was published.</param>
+/// <param name="Version">The version of the last batch that was published.</param>
 /// <param name="Topics">Every topic with a presence in it.</param>
 /// <param name="Contexts">The context up to which readers see each replica.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -14,16 +14,17 @@ public sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics
 }
 
 /// <summary>
-/// Everything that one batch of operations (a turn) changed for the readers of a shard. It is published together, so that lists, counts and
-/// diffs agree.
+/// Everything that one batch of operations changed for the readers of a shard. It is published together, so that lists, counts and diffs
+/// agree.
 /// </summary>
-/// <param name="Version">The version of the shard's readable state after the turn.</param>
+/// <param name="Version">The version of the shard's readable state after the batch.</param>
 /// <param name="Diffs">One diff for each topic that changed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Turn(ulong Version, ImmutableArray<TopicDiff> Diffs)
 {
     /// <summary>
-    /// Own presences that ended in this turn without a caller's request, because their hold ended or their lease moved to another node.
+    /// Local presences that ended in this batch without a caller's request, because their hold ended or their lease moved to another
+    /// node.
     /// </summary>
     public ImmutableArray<PresenceId> OwnEnded { get; init; } = [];
 

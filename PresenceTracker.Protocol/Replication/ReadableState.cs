@@ -3,30 +3,30 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The state that readers of a shard see: a view for each topic. It changes step by step within a turn, and is published when the turn
+/// The state that readers of a shard see: a view for each topic. It changes step by step within a batch, and is published when the batch
 /// ends. Each change records its own event, so a diff never comes from comparing views.
 /// </summary>
 internal sealed class ReadableState(ulong version)
 {
-    // Few turns change more topics than this, or have more events in one topic. Memory beyond this limit is not kept for reuse.
+    // Few batches change more topics than this, or have more events in one topic. Memory beyond this limit is not kept for reuse.
     private const int KeptMax = 1_000;
 
-    // Only the first topic of a turn keeps a long list of events, because a busy topic often has a turn to itself. The others keep this
-    // many.
+    // The event list capacity that is kept for reuse. The first topic of a batch keeps up to KeptMax instead, because a busy topic often
+    // fills a whole batch.
     private const int EventsKeptMax = 16;
 
-    // A TopicView, or a TopicTurn while this turn changes the topic. One table, because each look-up hashes the name again.
+    // A TopicView, or a TopicBatch while this batch changes the topic. One table, because each lookup hashes the name again.
     private readonly LookupTable<string, object> _topics = new();
 
-    // First the topics of this turn, in the order of their first change, then spare objects from earlier turns. So most turns need no new
-    // ones.
+    // First the topics of this batch, in the order of their first change, then spare objects from earlier batches. So most batches need
+    // no new ones.
     private readonly List<TopicBatch> _batches = [];
     private int _batchCount;
     private object _mark = new();
 
     public ulong Version { get; private set; } = version;
 
-    /// <summary>The presences of a key in a topic, this turn's changes included.</summary>
+    /// <summary>The presences of a key in a topic, this batch's changes included.</summary>
     public KeyPresences GetByKey(string topic, string key) =>
         !_topics.TryGet(topic, out var known) ? default
         : known is TopicBatch batch ? batch.Topic.GetByKey(key)
@@ -108,7 +108,7 @@ internal sealed class ReadableState(ulong version)
         return batch;
     }
 
-    /// <summary>The changes of one turn in one topic. Later turns reuse the object.</summary>
+    /// <summary>The changes of one batch in one topic. Later batches reuse the object.</summary>
     private sealed class TopicBatch(int eventsKeptMax)
     {
         private static readonly TopicView Nothing = TopicView.Empty("");
@@ -119,7 +119,7 @@ internal sealed class ReadableState(ulong version)
 
         public List<PresenceEvent> Events { get; } = new(1);
 
-        /// <summary>Null if there are none, which is the usual case.</summary>
+        /// <summary>The presences that replaced an identical-looking one without an event. Usually null.</summary>
         public List<Presence>? Exchanged { get; set; }
 
         public void Begin(TopicView before, object? mark)

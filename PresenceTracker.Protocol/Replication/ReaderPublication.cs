@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Publishes what each turn of a shard changed. While publishing is held back, readers keep the state that the previous epoch published.
+/// Publishes what each batch of a shard changed. While publishing is held back, readers keep the state that the previous epoch published.
 /// The release replaces that state, with one diff per topic.
 /// </summary>
 internal sealed class ReaderPublication(PublishedState before)

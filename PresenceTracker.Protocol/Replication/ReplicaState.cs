@@ -20,8 +20,8 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     public Visibility Visibility { get; } = new(isShown);
 
     /// <summary>
-    /// The presences of the process that were held when it came back. Any that are still held once the replica is complete and shown have
-    /// left meanwhile.
+    /// The presences of this process that were in their leave grace when it returned. If one is still held after the replica is complete
+    /// and shown, it left while the node was away.
     /// </summary>
     public ImmutableArray<Presence> HeldBefore { get; set; } = [];
 
@@ -44,7 +44,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 
     /// <summary>
     /// Whether every entry that was live at the horizon is stored. Until then a presence may be missing although the context is past its
-    /// track. A chunk or a cut delta lacks the entries that were updated later, and those updates arrive in another message.
+    /// track. A chunk or a split delta lacks the entries that were updated later, and those updates arrive in another message.
     /// </summary>
     public bool IsSettled => Known.ContiguousTo >= Horizon;
 

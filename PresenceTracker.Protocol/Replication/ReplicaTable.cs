@@ -31,7 +31,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public bool IsLive(ReplicaId id) => _liveNodes.Contains(id.Node) && _replicas.ContainsKey(id);
 
-    /// <summary>Takes the replicas that may have become live, or stopped being live, since the last call.</summary>
+    /// <summary>Removes and returns the replicas that may have become live, or stopped being live, since the last call.</summary>
     public IReadOnlyList<ReplicaId> TakeChanged()
     {
         if (_changed.Count == 0)
@@ -44,7 +44,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public ReplicaState? Get(ReplicaId id) => _replicas.TryGetValue(id, out var replica) ? replica : null;
 
-    /// <summary>0 if there is no such presence, or it is no lease.</summary>
+    /// <summary>Returns the highest lease term for this id, or 0 if no lease with this id is known.</summary>
     public int HighestTermOf(PresenceId id)
     {
         var highest = 0;
@@ -135,8 +135,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         var visibility = replica.Visibility;
         if (ReplacedBy(replica) is { } old)
         {
-            // A process that raised its counter before its shards started wrote nothing under the old counter, and no new epoch follows to
-            // say when the new replica is complete. If no message of the old replica ever arrived, there is nothing to keep visible.
+            // If nothing of the old replica ever arrived, there is nothing to keep visible, so replace it now. This covers a process that
+            // raised its counter before its shards started: it never announces when the new replica is complete.
             var isDue = replica.HasAllSince(visibility.CompleteAt) || old.Horizon == 0;
             if (isDue && _liveNodes.Contains(replica.Id.Node))
             {
@@ -169,10 +169,10 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     }
 
     /// <summary>
-    /// While the logs together take too much memory, the longest log drops its older half. If that half of the own log may hold operations
-    /// that are not flushed yet, all other logs go first, because the flush builds its deltas from the log.
+    /// While the logs together take too much memory, the longest log drops its older half. If that half of the local log may hold
+    /// operations that are not flushed yet, all other logs go first, because the flush builds its deltas from the log.
     /// </summary>
-    /// <param name="unflushed">How many of the latest own operations are not flushed yet.</param>
+    /// <param name="unflushed">How many of the latest local operations are not flushed yet.</param>
     public void TrimLogs(int bytesMax, ulong unflushed)
     {
         while (budget.Bytes > bytesMax)
@@ -277,7 +277,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         NoteWalk(replica);
     }
 
-    /// <summary>Returns the older replica that still stands in for this replica; null if there is none.</summary>
+    /// <summary>Returns the older replica that is still shown in place of this replica; null if there is none.</summary>
     private ReplicaState? ReplacedBy(ReplicaState replica) => replica.Visibility.Replaces is { } old ? Get(old) : null;
 
     /// <summary>

@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// One epoch of one shard. Applies callers' writes, peers' messages and membership decisions to the presence set, and decides what to tell
-/// readers, peers and callers, and when.
+/// One epoch of one shard. Applies callers' writes, peers' messages and membership decisions to the presence set, and decides what to
+/// send to readers, peers and callers, and when.
 /// </summary>
 /// <remarks>Not thread-safe: one actor owns it. After an exception only <see cref="ReplicationInput.Ended"/> may follow.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -63,7 +63,7 @@ public sealed class ReplicationCore
     /// <summary>How much of a replica this core has. A simulator checks that nothing is missing.</summary>
     internal PullPosition? PositionOf(ReplicaId replica) => _set.PositionOf(replica);
 
-    /// <summary>Takes one input and adds what the shell has to do, in this order, to <paramref name="effects"/>.</summary>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(ReplicationInput input, MonotonicTime now, List<ReplicationEffect> effects)
     {
@@ -153,7 +153,7 @@ public sealed class ReplicationCore
         var results = new WriteResult[write.Operations.Length];
         for (var i = 0; i < results.Length; i++)
         {
-            // Each result captures the presence now, because a later operation of the same turn may change or end it.
+            // Each result captures the presence now, because a later operation of the same batch may change or end it.
             var operation = write.Operations[i];
             results[i] = ResultOf(operation, Write(operation, now));
         }
@@ -163,7 +163,7 @@ public sealed class ReplicationCore
 
     private WriteResult ResultOf(WriteOperation operation, TrackResult result)
     {
-        // A presence that has just ended needs no look-up.
+        // A presence that has just ended needs no lookup.
         if (result.Status == TrackStatus.Untracked || _set.Own(operation.Id) is not { } own)
         {
             _leases.Forget(operation.Id);
@@ -227,7 +227,7 @@ public sealed class ReplicationCore
     }
 
     /// <summary>
-    /// Carries out the next slice of the waiting writes. Each slice has its own turn, so that other inputs do not wait for all of them.
+    /// Executes the next slice of the waiting writes. Each slice has its own batch, so that other inputs do not wait for all of them.
     /// </summary>
     private void WriteWaiting(MonotonicTime now, List<ReplicationEffect> effects)
     {
@@ -368,8 +368,8 @@ public sealed class ReplicationCore
         }
     }
 
-    /// <summary>Ends a turn: publishes its changes and schedules the work that is due later.</summary>
-    /// <param name="answers">The answers to the callers whose writes ran in this turn.</param>
+    /// <summary>Ends a batch: publishes its changes and schedules the work that is due later.</summary>
+    /// <param name="answers">The responses to the callers whose writes ran in this batch.</param>
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
         var batch = _set.CompleteTurn();
@@ -398,8 +398,8 @@ public sealed class ReplicationCore
 
         effects.AddRange(answers);
 
-        // These effects follow the answers, because this turn may also have tracked the presences. A presence that was tracked again has
-        // not ended.
+        // These effects follow the responses, because this batch may also have tracked the presences. A presence that was tracked again
+        // has not ended.
         foreach (var id in batch.OwnEnded)
         {
             if (_set.Own(id) is not null)

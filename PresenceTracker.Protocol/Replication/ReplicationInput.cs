@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Every input of a shard's replication core. The set of subtypes is closed.</summary>
+/// <summary>Every input of a shard's replication core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationInput
 {
@@ -14,29 +14,29 @@ public abstract record ReplicationInput
     public sealed record Started : ReplicationInput;
 
     /// <summary>
-    /// The last input, sent even after the core has thrown: the epoch has crashed or ended for good. The gossip must stop offering the
+    /// The last input, sent even after the core has thrown: the epoch has crashed or ended permanently. The gossip must stop offering the
     /// epoch. Readers keep what they have.
     /// </summary>
     public sealed record Ended : ReplicationInput;
 
     /// <summary>
-    /// Writes from callers of this node. They run in order and in one turn, so that they share the cost of the turn. Each gets the answer
-    /// that it would get alone.
+    /// Writes from callers of this node. They run in order and in one batch, so that they share the cost of the batch. Each gets the
+    /// response that it would get alone.
     /// </summary>
     public sealed record Writes(IReadOnlyList<Write> All) : ReplicationInput;
 
     /// <summary>The request of one caller.</summary>
     /// <param name="Token">Given back in <see cref="ReplicationEffect.Written"/>.</param>
     /// <param name="Operations">
-    /// May be empty. The answer then only says that the epoch has everything that readers saw of the previous epoch.
+    /// May be empty. The response then only says that the epoch has everything that readers saw of the previous epoch.
     /// </param>
     /// <param name="MayBeRefused">
-    /// Whether the core may answer with <see cref="ReplicationEffect.WriteRefused"/>. False for the end of a presence whose owner is gone,
-    /// because nobody would retry it.
+    /// Whether the core may answer with <see cref="ReplicationEffect.WriteRefused"/>. False for the end of a presence whose owner is
+    /// gone, because no caller would retry it.
     /// </param>
     public readonly record struct Write(ulong Token, ImmutableArray<WriteOperation> Operations, bool MayBeRefused);
 
-    /// <summary>Own presences of the previous epoch, in answer to <see cref="ReplicationEffect.RequestReplay"/>.</summary>
+    /// <summary>Local presences of the previous epoch, in response to <see cref="ReplicationEffect.RequestReplay"/>.</summary>
     /// <param name="Epoch">
     /// The epoch of the request. The core ignores answers to an earlier epoch, because those presences may have ended since.
     /// </param>
@@ -44,7 +44,7 @@ public abstract record ReplicationInput
     public sealed record Replayed(int Epoch, ImmutableArray<ReplayedPresence> Presences, bool IsLast) : ReplicationInput;
 
     /// <summary>
-    /// The shard has been told of every node that is up, in answer to <see cref="ReplicationEffect.RequestIntroduction"/>.
+    /// The shard has been notified of every node that is up, in response to <see cref="ReplicationEffect.RequestIntroduction"/>.
     /// </summary>
     public sealed record Introduced : ReplicationInput;
 
@@ -61,7 +61,7 @@ public abstract record ReplicationInput
     public sealed record TimerFired(ReplicationTimer Timer) : ReplicationInput;
 }
 
-/// <summary>An own presence of the previous epoch, as the shell has kept it.</summary>
+/// <summary>A local presence of the previous epoch, as <see cref="Node.OwnersPart"/> has stored it.</summary>
 /// <param name="RenewedAt">For a lease, the same as <see cref="WriteResult.RenewedAt"/>.</param>
 /// <param name="IsDisconnected">Whether its connection has broken, and it is only held.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

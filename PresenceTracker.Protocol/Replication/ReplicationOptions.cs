@@ -31,24 +31,24 @@ public sealed record ReplicationOptions
     public TimeSpan RebuildMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How many operations of callers may wait for a rebuild. The shard refuses any more. Default 10,000: that is 5,000 a second for
+    /// How many operations of callers may wait for a rebuild. The shard rejects any more. Default 10,000: that is 5,000 a second for
     /// <see cref="RebuildMax"/>, and at most 40 MB with metas of 4 KB.
     /// </summary>
     public int WaitingOperationsMax { get; init; } = 10_000;
 
-    /// <summary>How many waiting operations the shard carries out per turn. Default 1,000: the largest batch of one caller.</summary>
+    /// <summary>How many waiting operations the shard executes per batch. Default 1,000: the largest batch of one caller.</summary>
     public int WaitingOperationsPerTurn { get; init; } = 1_000;
 
     /// <summary>
-    /// How many lease ends the shard remembers, to repeat them to holders that return. The default of 1,024 is our guess. It takes 0.2 MB
-    /// with names of usual length, and covers 80 s at 100 ends a second on a node with 8 shards.
+    /// How many lease ends the shard remembers, to repeat them to holders that return. The default of 1,024 is an estimate. It takes 0.2
+    /// MB with names of usual length, and covers 80 s at 100 ends a second on a node with 8 shards.
     /// </summary>
     public int EndedLeasesMax { get; init; } = 1_024;
 
     /// <summary>How long the shard remembers a lease end. Default 20 min: as long as a silent node is kept.</summary>
     public TimeSpan EndedLeasesKeptFor { get; init; } = TimeSpan.FromMinutes(20);
 
-    /// <summary>The most parts in the answer to one pull. Default 4: that many chunks of 64 KB each may be outstanding.</summary>
+    /// <summary>The most parts in the response to one pull. Default 4: that many chunks of 64 KB each may be outstanding.</summary>
     public int PullPartsMax { get; init; } = 4;
 }
 
@@ -63,9 +63,9 @@ public sealed record PresenceSetOptions
     public int? ShardCount { get; init; }
 
     /// <summary>
-    /// The most bytes that the operation logs of all replicas take together. Beyond it the longest log forgets its older half, and peers
-    /// that are further behind than that catch up by chunks. Default 1 MiB: 43,000 operations without reason texts, minutes of a busy
-    /// shard.
+    /// The most bytes that the operation logs of all replicas take together. Above this limit, the longest log drops its older half, and
+    /// peers that are further behind than that catch up from snapshot chunks. Default 1 MiB: 43,000 operations without reason texts,
+    /// which is minutes of activity in a busy shard.
     /// </summary>
     public int OperationLogBytesMax { get; init; } = 1024 * 1024;
 
@@ -75,6 +75,8 @@ public sealed record PresenceSetOptions
     /// </summary>
     public int MessageBytesMax { get; init; } = 60_000;
 
-    /// <summary>How many entries a walk shows or hides per turn. Default 1,000: about a millisecond.</summary>
+    /// <summary>
+    /// How many entries are shown or hidden per batch when a node fails or returns. Default 1,000: about a millisecond of work.
+    /// </summary>
     public int WalkEntriesMax { get; init; } = 1_000;
 }

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Says which replica a shard writes, and whether the shard may restart. This state lives outside the shard and survives its crashes, so no
-/// epoch is used twice.
+/// Tracks which replica a shard writes, and whether the shard may restart. This state lives outside the shard and survives its crashes,
+/// so no epoch is used twice.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardIdentity(NodeId node, int shard)
 {
-    // Three crashes in ten seconds mean that the fault is not transient. Another restart would only hide it.
+    // Three crashes in ten seconds mean that the error is not transient. Another restart would only hide it.
     private const int CrashesMax = 2;
     private static readonly TimeSpan CrashesWithin = TimeSpan.FromSeconds(10);
 

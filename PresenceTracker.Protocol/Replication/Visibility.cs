@@ -19,7 +19,7 @@ internal sealed class Visibility(bool isShown)
     public WalkDirection Walk { get; private set; } = WalkDirection.None;
 
     /// <summary>
-    /// The leave reason of the hidden entries. It can change, because a node that was declared down may still say that it left.
+    /// The leave reason of the hidden entries. It can change, because a node that was declared down may still announce that it left.
     /// </summary>
     public LeaveReason Reason { get; private set; }
 

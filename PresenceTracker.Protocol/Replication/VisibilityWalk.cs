@@ -1,12 +1,15 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Shows, hides and replaces replicas. Each slice changes readable state, counts and diff together, so that the folded diffs equal the
-/// list at every step.
+/// Shows, hides and replaces replicas. A walk visits a replica's entries in slices, so that a large replica does not block the shard.
+/// Each slice changes the list, the counts and the diff together, so applying the diffs always yields the list.
 /// </summary>
 internal static class VisibilityWalk
 {
-    /// <summary>Walks over at most <paramref name="entriesMax"/> entries. The walk is over when the direction is none again.</summary>
+    /// <summary>
+    /// Shows or hides at most <paramref name="entriesMax"/> entries. Sets the direction to <see cref="WalkDirection.None"/> when the walk
+    /// is complete.
+    /// </summary>
     /// <returns>How many entries it walked over.</returns>
     public static int RunSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now) =>
         replica.Visibility.Walk == WalkDirection.Showing
@@ -62,8 +65,8 @@ internal static class VisibilityWalk
     /// event, so readers do not notice that a shard crashed and came back.
     /// </summary>
     /// <remarks>
-    /// Deviation from the slices of every other walk: this runs in one turn, because the pairing of old and new entries has no single
-    /// position from which it could reverse. It runs only after a shard has crashed or its node has raised its incarnation.
+    /// Unlike other walks, this runs in one batch, because the pairing of old and new entries has no single position from which it could
+    /// reverse. It runs only after a shard has crashed or its node has raised its incarnation.
     /// </remarks>
     public static void Replace(ReplicaState old, ReplicaState replica, Listing listing)
     {

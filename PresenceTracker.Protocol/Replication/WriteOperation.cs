@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>An operation that a caller may request on one presence of this node. The set of subtypes is closed.</summary>
+/// <summary>An operation that a caller may request on one presence of this node.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record WriteOperation(PresenceId Id)
 {
@@ -56,7 +56,7 @@ public abstract record WriteOperation(PresenceId Id)
     public sealed record Expire(PresenceId Id, MonotonicTime RenewedAt) : WriteOperation(Id);
 
     /// <summary>A caller ends a lease, here or through another node. The shard remembers the end, whichever node holds the lease.</summary>
-    /// <param name="Text">The reason, if somebody other than the owner ends the lease; null otherwise.</param>
+    /// <param name="Text">The reason, if a caller other than the owner ends the lease; null otherwise.</param>
     public sealed record EndLease(PresenceId Id, string? Text = null) : WriteOperation(Id);
 
     /// <summary>Another node repeats a lease end that it remembers. Nothing ends if the lease was tracked or renewed since.</summary>
@@ -74,7 +74,7 @@ public abstract record WriteOperation(PresenceId Id)
 }
 
 /// <summary>The outcome of one <see cref="WriteOperation"/>.</summary>
-/// <param name="Presence">The own presence after the operation; null if there is none, or if the operation did not apply to it.</param>
+/// <param name="Presence">The local presence after the operation; null if there is none, or if the operation did not apply to it.</param>
 /// <param name="RenewedAt">For a lease, when it was last tracked or renewed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WriteResult(TrackResult Result, Presence? Presence, MonotonicTime RenewedAt);

@@ -4,9 +4,9 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Protocol.Tables;
 
 /// <summary>
-/// Replicates a table around a ring of the live nodes, which are ordered by address. A node sends its two neighbours every row that has
+/// Replicates a table around a ring of the live nodes, which are ordered by address. A node sends its two neighbors every row that has
 /// changed since their last acknowledgement, one page at a time. So a node's traffic follows the rate of change at any cluster size, an
-/// idle table costs nothing, and a new neighbour gets the whole table.
+/// idle table costs nothing, and a new neighbor gets the whole table.
 /// </summary>
 /// <remarks>
 /// This is the anti-entropy algorithm with acknowledged delta intervals of Almeida, Shoker and Baquero, "Delta State Replicated Data
@@ -23,7 +23,7 @@ internal sealed class TableSync<TKey, TValue>(
     where TKey : notnull
     where TValue : IEquatable<TValue>
 {
-    // After this many retries the next node in the ring becomes a neighbour too, because only the link to this one may be broken.
+    // After this many retries the next node in the ring becomes a neighbor too, because only the link to this one may be broken.
     private const int RetriesBeforeDetour = 3;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -37,7 +37,7 @@ internal sealed class TableSync<TKey, TValue>(
     /// <summary>The other nodes that replicate the table and are not down.</summary>
     public IEnumerable<NodeId> LivePeers => _peers.Values.Where(peer => peer.IsLive).Select(peer => peer.Node);
 
-    /// <summary>Whether each neighbour has sent this node its whole table.</summary>
+    /// <summary>Whether each neighbor has sent this node its whole table.</summary>
     public bool HasNeighborsTables => Array.TrueForAll(_neighbors, peer => peer.HasSentLastPage);
 
     /// <summary>Whether <see cref="SendChanges"/> has something to do.</summary>
@@ -48,7 +48,7 @@ internal sealed class TableSync<TKey, TValue>(
     /// <summary>Whether the node is a member whose release does not replicate tables.</summary>
     public bool IsOfEarlierRelease(NodeId node) => Find(node) is { Replicates: false };
 
-    /// <summary>Whether all neighbours have acknowledged all changes up to that version of the table.</summary>
+    /// <summary>Whether all neighbors have acknowledged all changes up to that version of the table.</summary>
     public bool IsAcknowledged(ulong version) => Array.TrueForAll(_neighbors, peer => peer.Acknowledged >= version);
 
     /// <summary>Handles membership decisions, acknowledgements and this class's own timers.</summary>
@@ -99,7 +99,7 @@ internal sealed class TableSync<TKey, TValue>(
         return true;
     }
 
-    /// <summary>Sends the next page to each neighbour that has acknowledged the previous one.</summary>
+    /// <summary>Sends the next page to each neighbor that has acknowledged the previous one.</summary>
     public void SendChanges(IPartContext context)
     {
         foreach (var peer in _neighbors)

@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Time;
 
 /// <summary>
 /// An instant on a clock that never goes back and has no date. Only this clock decides liveness, so a jump of the wall clock changes
-/// nothing. The shell reads the clock, and the core gets the instant as an argument.
+/// nothing. The caller reads the clock, and the core gets the instant as an argument.
 /// </summary>
 /// <param name="Ticks">Ticks of 100 ns since an arbitrary start.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -5,7 +5,7 @@ using PresenceTracker.Protocol.Overlay;
 namespace PresenceTracker.Protocol.Topology;
 
 /// <summary>
-/// Decides from the number of live nodes whether this node talks to all others (full mesh) or only to its neighbours in the overlay. Runs
+/// Decides from the number of live nodes whether this node talks to all others (full mesh) or only to its neighbors in the overlay. Runs
 /// the overlay, and the broadcast over its links.
 /// </summary>
 /// <remarks>
@@ -47,14 +47,14 @@ public sealed class TopologyCore
     public NodeId Self { get; private set; }
 
     /// <summary>
-    /// The neighbours in the overlay, in no particular order, even in full-mesh mode. The next input may change the list.
+    /// The neighbors in the overlay, in no particular order, even in full-mesh mode. The next input may change the list.
     /// </summary>
     public IReadOnlyList<NodeId> ActiveView => _overlay.ActiveView;
 
-    /// <summary>The nodes that can replace neighbours. The next input may change the list.</summary>
+    /// <summary>The nodes that can replace neighbors. The next input may change the list.</summary>
     public IReadOnlyList<NodeId> PassiveView => _overlay.PassiveView;
 
-    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The shell must carry them out in order.</summary>
+    /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(TopologyInput input, MonotonicTime now, List<TopologyEffect> effects)
     {
@@ -122,9 +122,9 @@ public sealed class TopologyCore
     }
 
     /// <summary>
-    /// After a partition, both overlays have full active views, so HyParView would never merge them. Therefore some of the nodes that meet
-    /// a node join through it: about as many as it can have neighbours, however many meet it. If many nodes appear at once, each node asks
-    /// at most once per shuffle period.
+    /// Adds a member that has joined or returned, and sometimes joins the overlay through it. After a partition, both overlays have full
+    /// active views, so HyParView alone would never merge them. The probability is chosen so that the member gets about as many requests
+    /// as it can have neighbors, at any cluster size. Each node sends at most one such request per shuffle period.
     /// </summary>
     private void Meet(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
     {
@@ -185,7 +185,7 @@ public sealed class TopologyCore
     }
 
     /// <summary>
-    /// Runs after each input. Starts or leaves the overlay as the cluster size requires, and reports changed neighbours to gossip and
+    /// Runs after each input. Starts or leaves the overlay as the cluster size requires, and reports changed neighbors to gossip and
     /// membership.
     /// </summary>
     private void Review(MonotonicTime now, List<TopologyEffect> effects)
@@ -199,8 +199,8 @@ public sealed class TopologyCore
         }
         else
         {
-            // The overlay runs between the two bounds too. Other nodes may have seen a larger cluster and still talk only to their
-            // neighbours, so this node must be a neighbour to hear them.
+            // The overlay runs between the two size thresholds too. Other nodes may have seen a larger cluster and still talk only to
+            // their neighbors, so this node must be a neighbor to receive their broadcasts.
             _isLarge |= _options.IsBeyond(nodes);
             _leaveDue = null;
             if (!_isRunning)

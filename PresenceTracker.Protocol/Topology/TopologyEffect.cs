@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Overlay;
 
 namespace PresenceTracker.Protocol.Topology;
 
-/// <summary>An action that the topology core asks its shell to carry out. The set of cases is closed.</summary>
+/// <summary>An action that the topology core asks its caller to execute.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TopologyEffect
 {
@@ -22,24 +22,24 @@ public abstract record TopologyEffect
     public sealed record ScheduleTimer(TopologyTimer Timer, TimeSpan After) : TopologyEffect;
 
     /// <summary>
-    /// Delivers another node's broadcast, which a neighbour forwarded. Each broadcast is delivered once, in no particular order.
+    /// Delivers another node's broadcast, which a neighbor forwarded. Each broadcast is delivered once, in no particular order.
     /// </summary>
     public sealed record Deliver(NodeId Origin, NodeId Via, ImmutableArray<byte> Payload) : TopologyEffect;
 
     /// <summary>
-    /// Tells gossip and membership to talk only to these neighbours and to broadcast news for all nodes, or to return to the full mesh.
+    /// Tells gossip and membership to talk only to these neighbors and to broadcast updates to all nodes, or to return to the full mesh.
     /// </summary>
-    /// <param name="Neighbors">The neighbours in address order, or null for the full mesh. Never empty.</param>
+    /// <param name="Neighbors">The neighbors in address order, or null for the full mesh. Never empty.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : TopologyEffect;
 
-    /// <summary>A peer sent an invalid or late message. The shell counts it. Nothing else changed.</summary>
+    /// <summary>A peer sent an invalid or late message. The caller counts it. Nothing else changed.</summary>
     public sealed record ReportOverlay(OverlayViolation Violation, NodeId From) : TopologyEffect;
 
     /// <summary>Like <see cref="ReportOverlay"/>, for a broadcast message.</summary>
     public sealed record ReportBroadcast(BroadcastViolation Violation, NodeId From) : TopologyEffect;
 }
 
-/// <summary>A timer as a value: the shell hands it back unchanged.</summary>
+/// <summary>A timer of the core. The caller passes it back unchanged when it is due.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TopologyTimer
 {
@@ -52,7 +52,7 @@ public abstract record TopologyTimer
     /// <summary>Like <see cref="OfOverlay"/>, for the broadcast core.</summary>
     public sealed record OfBroadcast(ulong Counter, BroadcastTimer Timer) : TopologyTimer;
 
-    /// <summary>The settle time is over. The core ignores this timer if the node was without neighbours at any time meanwhile.</summary>
+    /// <summary>The settle time is over. The core ignores this timer if the node was without neighbors at any time meanwhile.</summary>
     public sealed record SettleDue(ulong Token) : TopologyTimer;
 
     /// <summary>It is time to leave the overlay. The core ignores this timer if the cluster has grown again meanwhile.</summary>

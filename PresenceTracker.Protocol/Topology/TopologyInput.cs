@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Overlay;
 
 namespace PresenceTracker.Protocol.Topology;
 
-/// <summary>An input of the topology core. The set of cases is closed.</summary>
+/// <summary>An input of the topology core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TopologyInput
 {
@@ -19,7 +19,7 @@ public abstract record TopologyInput
     public sealed record PeerUnreachable(string Address) : TopologyInput;
 
     /// <summary>
-    /// Broadcasts the payload to every other node. Allowed only while <see cref="TopologyEffect.NeighborsChanged"/> has named neighbours.
+    /// Broadcasts the payload to every other node. Allowed only while <see cref="TopologyEffect.NeighborsChanged"/> has named neighbors.
     /// </summary>
     public sealed record Publish(ImmutableArray<byte> Payload) : TopologyInput;
 

@@ -4,20 +4,20 @@ using PresenceTracker.Protocol.Overlay;
 namespace PresenceTracker.Protocol.Topology;
 
 /// <summary>
-/// Sets the cluster size above which nodes talk only to their neighbours, and the options of the overlay that they then form.
+/// Sets the cluster size above which nodes talk only to their neighbors, and the options of the overlay that they then form.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TopologyOptions
 {
     /// <summary>
-    /// Above this many nodes, a node talks only to its neighbours in the overlay. Below four fifths of it, the node talks to all again. At
+    /// Above this many nodes, a node talks only to its neighbors in the overlay. Below four fifths of it, the node talks to all again. At
     /// least 2. Default 50 (our choice): 50 connections, and 50 messages per change, cost a node little, and a change takes one hop.
     /// </summary>
     public int FullMeshLimit { get; init; } = 50;
 
     /// <summary>
-    /// How long a node must have had neighbours before it talks only to them. Default 2 s (our choice): by then the other nodes have seen
-    /// the same cluster size and have neighbours too. The digests update the nodes that have none.
+    /// How long a node must have had neighbors before it talks only to them. Default 2 s (our choice): by then the other nodes have seen
+    /// the same cluster size and have neighbors too. Digests still update the nodes that have none.
     /// </summary>
     public TimeSpan SettleTime { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -1,15 +1,15 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>
-/// SWIM §3.1: in each protocol period a node probes one member. If the member does not answer in time, the node asks k others to probe it.
-/// If no direct or indirect answer has arrived by the end of the period, the node suspects the member. The cost per node is the same at any
-/// cluster size.
+/// SWIM §3.1: in each protocol period a node probes one member. If the member does not answer in time, the node asks k others to probe
+/// it. If no direct or indirect response has arrived by the end of the period, the node suspects the member. The cost per node is the
+/// same at any cluster size.
 /// </summary>
 /// <remarks>
-/// In a large cluster a node probes all its overlay neighbours in each period, and asks a silent neighbour's own neighbours to probe it. So
-/// the few nodes that notice a silent node confirm each other at once, whatever the cluster size. Deviation: in every tenth period the node
-/// also probes one of all members in turn, to detect a node whose neighbours died with it. It also does so in each of the ten periods after
-/// a death, because nodes in one rack die together.
+/// In a large cluster a node probes all its overlay neighbors in each period, and asks a silent neighbor's own neighbors to probe it. So
+/// the few nodes that notice a silent node confirm each other immediately, whatever the cluster size. Deviation: in every tenth period
+/// the node also probes one more member, in round-robin order, to detect a node whose neighbors died with it. It also does so in each of
+/// the ten periods after a failure, because nodes in one rack die together.
 /// </remarks>
 internal sealed class FailureDetector(MembershipState state, Dissemination dissemination, Suspicions suspicions)
 {
@@ -71,8 +71,8 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     public void OnNack(MembershipMessage.Nack nack) => _rounds.ForEach(round => round.Nacked(nack.Token, nack.Self.Node.Address));
 
     /// <summary>
-    /// A connection to the member was refused or has closed, which does not prove a failure. This node probes the member next, and at once
-    /// if no probe is in flight. It probes at once only one time per period, however often connections break.
+    /// A connection to the member was refused or has closed, which does not prove a failure. This node probes the member next, and
+    /// immediately if no probe is in flight. It starts at most one such early probe per period, however often connections break.
     /// </summary>
     public void OnUnreachable(string address, MembershipStep step)
     {
@@ -96,7 +96,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     public void OnDeath() => _lastDeath = _periods;
 
     /// <summary>
-    /// This node was paused, so a missing answer proves nothing. Drops the current probes and repeats the unanswered ones.
+    /// This node was paused, so a missing response proves nothing. Drops the current probes and repeats the unanswered ones.
     /// </summary>
     public void Abandon(MonotonicTime now)
     {
@@ -148,8 +148,9 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     private void Conclude(ProbeRound round, MembershipStep step)
     {
-        // Deviation from Lifeguard §IV-A, as in memberlist: a failed probe counts against this node's health only if it had no helpers, or
-        // once for each helper that stayed silent. In the paper every failed probe counts, so the death of one node slows down all others.
+        // Deviation from Lifeguard §IV-A, as in memberlist: a failed probe counts against this node's health only if it had no helpers,
+        // or once for each helper that stayed silent. In the paper every failed probe counts, so the failure of one node slows down all
+        // others.
         state.Health.Worsen(round.HasHelpers ? round.MissedNacks : 1);
         if (state.Members.TryGet(round.Target.Address, out var member) && member.Node == round.Target)
             suspicions.Accuse(member, step);

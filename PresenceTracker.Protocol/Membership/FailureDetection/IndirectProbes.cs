@@ -1,18 +1,18 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>
-/// Probes members on behalf of others (SWIM §3.1). Lifeguard §IV-A: a helper that has no answer after 80 % of the timeout sends a nack, so
-/// that the requester can tell a dead target from its own trouble. Deviation: if the helper considers the target down, it adds its own
-/// accusation to the nack. The requester has not heard of the death, and no other node would confirm its suspicion.
+/// Probes members on behalf of others (SWIM §3.1). Lifeguard §IV-A: a helper that has no response after 80 % of the timeout sends a nack,
+/// so that the requester can distinguish a dead target from a problem of its own. Deviation: if the helper considers the target down, it
+/// adds its own accusation to the nack. The requester has not learned of the failure, and no other node would confirm its suspicion.
 /// </summary>
 internal sealed class IndirectProbes(MembershipState state, Dissemination dissemination)
 {
     // Our choice: far more requests than arrive while a node waits for one answer. At the limit this node drops the oldest relay, which
-    // nobody awaits now.
+    // has long timed out.
     private const int RelaysMax = 256;
 
-    // In a large cluster a node probes several neighbours at once, each once per period. So the latest request per requester and target is
-    // enough.
+    // In a large cluster a node probes several neighbors in parallel, each once per period. So the latest request per requester and
+    // target is enough.
     private readonly SortedDictionary<(NodeId Requester, NodeId Target), Relay> _relays = [];
 
     public void OnRequest(MembershipMessage.PingRequest request, MembershipStep step)
@@ -45,7 +45,7 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
         step.Send(relay.Requester.Address, new MembershipMessage.Ack(relay.Asked, state.Self.Record, dissemination.UpdatesWith(news)));
     }
 
-    /// <summary>Sends the requester a nack. An answer that arrives later is still forwarded.</summary>
+    /// <summary>Sends the requester a nack. A response that arrives later is still forwarded.</summary>
     public void OnOverdue(ulong token, MembershipStep step)
     {
         if (Find(token) is { } relay)

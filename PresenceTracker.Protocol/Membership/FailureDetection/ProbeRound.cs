@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
-/// <summary>One probe: its target, its helpers, and their answers.</summary>
+/// <summary>One probe: its target, its helpers, and their responses.</summary>
 internal sealed class ProbeRound(ulong token, NodeId target)
 {
     private readonly SortedSet<string> _helpers = new(StringComparer.Ordinal);
@@ -20,7 +20,7 @@ internal sealed class ProbeRound(ulong token, NodeId target)
 
     public void AskedForHelp(string address) => _helpers.Add(address);
 
-    /// <summary>Records an acknowledgement. Returns true if it is the first answer to this probe.</summary>
+    /// <summary>Records an acknowledgement. Returns true if it is the first response to this probe.</summary>
     public bool Acknowledge(ulong answered, NodeId by)
     {
         var isAnswer = !IsAcknowledged && answered == Token && (by == Target || _helpers.Contains(by.Address));

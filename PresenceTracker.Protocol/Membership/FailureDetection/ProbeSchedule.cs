@@ -26,7 +26,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
     /// <summary>Moves the member to the front of the queue.</summary>
     public void ProbeNext(string address) => _jumping.Add(address);
 
-    /// <summary>Takes the next member that jumps the queue and is up or suspect; null if there is none.</summary>
+    /// <summary>Removes and returns the next member that jumps the queue and is up or suspect; null if there is none.</summary>
     public Member? NextJumping()
     {
         while (_jumping.Min is { } jumping)
@@ -39,7 +39,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
         return null;
     }
 
-    /// <summary>Takes the member whose turn it is, among those up or suspect; null if there is none.</summary>
+    /// <summary>Returns the next member to probe, among those that are up or suspect; null if there is none.</summary>
     public Member? Next()
     {
         if (NextJumping() is { } first)

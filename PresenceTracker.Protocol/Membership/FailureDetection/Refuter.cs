@@ -2,18 +2,18 @@ using PresenceTracker.Protocol.Membership.Join;
 
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
-/// <summary>Defends this node when others suspect it, have removed it, or consider another life the latest at its address.</summary>
+/// <summary>Refutes reports that this node is suspect, down or removed, or that a later incarnation has its address.</summary>
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, PeerContacts contacts)
 {
     private MonotonicTime? _supplantedAt;
     private MonotonicTime _lastHeard;
 
     /// <summary>
-    /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number, and others forward the new number. Deviation: it
-    /// refutes its death in the same way, although death is final in the paper. Lifeguard §IV-A: a suspicion is a sign that this node
-    /// itself is unhealthy.
+    /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number, and others forward the new number. Deviation:
+    /// it refutes its failure in the same way, although failure is final in the paper. Lifeguard §IV-A: a suspicion is a sign that this
+    /// node itself is unhealthy.
     /// </summary>
-    /// <returns>Whether the sender must be told of the refutation.</returns>
+    /// <returns>Whether the sender must be notified of the refutation.</returns>
     public bool OnSuspicion(MemberUpdate update, string from, MembershipStep step)
     {
         if (update.Node != state.Self.Node || update.Kind == UpdateKind.Alive)
@@ -32,7 +32,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         return true;
     }
 
-    /// <summary>Notes that a member has sent a message, whatever it said.</summary>
+    /// <summary>Records that a message has arrived from any member.</summary>
     public void Heard(MonotonicTime now) => _lastHeard = now;
 
     /// <summary>
@@ -66,8 +66,8 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     }
 
     /// <summary>
-    /// Notes that another process has taken this node's place at a peer. A higher counter does not help, because our messages no longer
-    /// reach that peer, and no answer would ever tell us so.
+    /// Records that a peer's transport has replaced this node with another process at the same address. Raising the counter would not
+    /// help, because our messages no longer reach that peer.
     /// </summary>
     public void OnSupplanted(MembershipStep step) => _supplantedAt ??= step.Now;
 
@@ -130,9 +130,9 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
             contacts.SendHello(from, step);
     }
 
-    // A higher life that we hear of at start-up is our own past, and the handshake has raised our counter above it. A higher life that we
-    // hear of later may be a dead one, reported by nodes that were cut off. It stays silent once our counter is higher. Or it is a live
-    // process, which will raise its counter in turn.
+    // A higher incarnation that is reported at startup is an earlier run of this node, and the handshake raises our counter above it. One
+    // that is reported later is either dead and remembered by partitioned nodes, so that one raise is enough, or a live process, which
+    // keeps raising its own counter.
     private bool TryRiseAbove(NodeId rival, MembershipStep step)
     {
         var isOther = rival.Incarnation.ProcessId != state.Self.Node.Incarnation.ProcessId;

@@ -21,13 +21,13 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     /// <summary>The token of the pending timer.</summary>
     public ulong Token { get; set; }
 
-    /// <summary>Whether this node has told the member itself of the suspicion, shortly before the shortest timeout.</summary>
+    /// <summary>Whether this node has notified the suspect directly, which it does shortly before the shortest timeout.</summary>
     public bool HasAskedMember { get; set; }
 
     /// <summary>When the shortest timeout ends.</summary>
     public MonotonicTime EarliestDeadline => _since + min;
 
-    /// <summary>When the suspicion times out, unless this node hears more about the member.</summary>
+    /// <summary>When the suspicion times out, unless this node receives another update about the member.</summary>
     public MonotonicTime Deadline
     {
         get

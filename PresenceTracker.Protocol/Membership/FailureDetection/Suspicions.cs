@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>
-/// SWIM §4.2: a member that does not answer is first suspected, and all nodes are told. This node declares the member down only if the
-/// member does not refute the suspicion in time. <see cref="Suspicion"/> computes the timeout.
+/// SWIM §4.2: a member that does not answer is first suspected, and all nodes are notified. This node declares the member down only if
+/// the member does not refute the suspicion in time. <see cref="Suspicion"/> computes the timeout.
 /// </summary>
 internal sealed class Suspicions(MembershipState state, Dissemination dissemination)
 {
@@ -74,7 +74,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
 
     /// <summary>
     /// Runs with every contact attempt. Tells a member of its suspicion if this node accuses it, or if others have accused it for longer
-    /// than it takes to confirm a death. A live member answers with its refutation, which must have been lost on its way here.
+    /// than it takes to confirm a failure. A live member answers with its refutation, which must have been lost on its way here.
     /// </summary>
     public void TellSuspects(MembershipStep step)
     {
@@ -87,9 +87,10 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// Deviation from SWIM §4.1, which spreads a death only for a while. A member that has refuted a suspicion may have been cut off and
-    /// missed some deaths. This node tells it of them, because no other node would confirm its suspicions of the dead. This node waits one
-    /// contact interval after the refutation, so that the nodes that were cut off with the member have returned too.
+    /// Deviation from SWIM §4.1, which spreads a failure only for a while. A member that has refuted a suspicion may have been
+    /// partitioned and missed some failures. This node notifies it of them, because no other node would confirm its suspicions of the
+    /// dead. This node waits one contact interval after the refutation, so that the nodes that were partitioned with the member have
+    /// returned too.
     /// </summary>
     public void TellReturned(MembershipStep step)
     {
@@ -110,9 +111,9 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// In a large cluster a node whose neighbours have all died gets no broadcasts until it has new neighbours. They tell it which members
-    /// have died since it joined or returned. They leave out earlier deaths, because most of those members are alive when two halves of a
-    /// cluster meet again.
+    /// In a large cluster a node whose neighbors have all died gets no broadcasts until it has new neighbors. They tell it which members
+    /// have died since it joined or returned. They leave out earlier failures, because most of those members are alive when two halves of
+    /// a cluster meet again.
     /// </summary>
     public void TellNewNeighbor(Member neighbor, MembershipStep step) =>
         Accuse(Dead.TakeWhile(dead => dead.Since > neighbor.CameAt), neighbor, step);
@@ -144,7 +145,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
 
     private MonotonicTime AskAt(Suspicion suspicion) => suspicion.EarliestDeadline + -state.Options.Swim.ProtocolPeriod;
 
-    // Every node runs its own timer. An accuser is one of the few best-informed nodes, so it tells those with too few confirmations.
+    // Every node runs its own timer, which is longer on nodes that have seen few confirmations. Accusers have probed the member
+    // themselves, so they broadcast the failure.
     private void DeclareDown(Member member, ulong refutation, MembershipStep step)
     {
         var isAccused = IsAccused(member);
@@ -164,7 +166,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         Schedule(member, suspicion, step);
     }
 
-    // Lifeguard §IV-B: this node tells others of each accuser that counts, so that they can count it too.
+    // Lifeguard §IV-B: this node notifies others of each accuser that counts, so that they can count it too.
     private void Confirm(Member member, Suspicion suspicion, string accuser, MembershipStep step)
     {
         if (!suspicion.Confirm(accuser))

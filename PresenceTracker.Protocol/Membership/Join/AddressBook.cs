@@ -3,9 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// Decides which addresses to contact, and when. A node's address stays in the book when its presences are hidden or purged. Deviation: the
-/// SWIM paper never contacts a failed member again, so the two sides of a partition stay apart for ever. Here each side keeps contacting
-/// the other.
+/// Decides which addresses to contact, and when. A node's address stays in the book when its presences are hidden or purged. Deviation:
+/// the SWIM paper never contacts a failed member again, so the two sides of a partition stay apart forever. Here each side keeps
+/// contacting the other.
 /// </summary>
 internal sealed class AddressBook(MembershipOptions options, LocalIncarnation self, MemberTable members)
 {
@@ -90,9 +90,10 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
     }
 
     /// <summary>
-    /// Returns the addresses to contact now: those that have been pending for less than SlowGreetingAfter, in address order, and
-    /// occasionally one of the others, in turn. Each node starts the turns at its own address, so a larger cluster covers all addresses
-    /// sooner. Every second turn goes to a seed, because a seed knows the other nodes.
+    /// Returns the addresses to contact now. Recently lost addresses are always due. After
+    /// <see cref="MembershipOptions.SlowGreetingAfter"/>, addresses share one slow round-robin attempt. Each node starts the rotation at
+    /// its own address, so a larger cluster covers all addresses sooner. Every second slow attempt goes to a seed, because a seed knows
+    /// the other nodes.
     /// </summary>
     public List<Contact> TakeDue(MonotonicTime now)
     {
@@ -137,7 +138,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         if (contact.IsSelf)
             return false;
 
-        // If a surrounding cluster decides which nodes are peers, a former peer never comes back as the same life.
+        // If a surrounding Akka.Cluster decides which nodes are peers, a former peer never comes back as the same incarnation.
         if (options.PeersAreGiven && !contact.IsSeed)
             return false;
         if (members.IsLive(contact.KnownAs))

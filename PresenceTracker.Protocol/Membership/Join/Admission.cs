@@ -1,7 +1,8 @@
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// Checks whether a node may be a member. A surrounding cluster may decide this. Without one, any node with matching settings may join.
+/// Checks whether a node may be a member. A surrounding Akka.Cluster may decide this. Without one, any node with matching settings may
+/// join.
 /// </summary>
 internal sealed class Admission(MembershipOptions options)
 {

@@ -1,12 +1,14 @@
 namespace PresenceTracker.Protocol.Membership.Join;
 
-/// <summary>An address at which a node is, was or should be.</summary>
+/// <summary>
+/// An entry of the <see cref="AddressBook"/>: the address of a seed or of a current or former member, and the state of its handshake.
+/// </summary>
 internal sealed class Contact(string address)
 {
     /// <summary>The address as this node dials it.</summary>
     public string Address { get; } = address;
 
-    /// <summary>The address that the node there advertises. It may be another spelling of the dialled address.</summary>
+    /// <summary>The address that the node there advertises. It may be another spelling of the dialed address.</summary>
     public string KnownAs { get; private set; } = address;
 
     public bool IsSeed { get; set; }
@@ -30,7 +32,7 @@ internal sealed class Contact(string address)
     /// </summary>
     public bool HasLeft { get; private set; }
 
-    /// <summary>When the address was lost, or when this node began to wait for its answer.</summary>
+    /// <summary>When the address was lost, or when this node began to wait for its response.</summary>
     public MonotonicTime PendingSince { get; private set; }
 
     public MonotonicTime? ContactedAt { get; private set; }

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Membership.FailureDetection;
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// Exchanges the first messages between two nodes. They show that the settings agree, and which life of each node is the latest.
+/// Exchanges the first messages between two nodes. They show that the settings agree, and which incarnation of each node is the latest.
 /// </summary>
 internal sealed class Handshake(MembershipState state, PeerContacts contacts, Refuter refuter, UpdateReceiver receiver)
 {
@@ -18,7 +18,8 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     private bool IsJoiner => !state.Members.HasEverHadOne && contacts.AwaitsAnswer;
 
     /// <summary>
-    /// Whether the joiner's settings match ours. If not, this node refuses the joiner, unless this node must give way to it.
+    /// Returns whether the sender's settings match ours. If not, reports the mismatch and rejects the sender, unless this node is a
+    /// younger joiner (see <see cref="YieldsTo"/>).
     /// </summary>
     public bool Fits(MembershipMessage.Hello hello, MembershipStep step)
     {
@@ -44,11 +45,10 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         return false;
     }
 
-    // Deviation: SWIM §3 lets a joiner broadcast to the group or ask a static coordinator. Here the hello is the introduction, and a node
-    // becomes a member only through its own message, so late gossip cannot revive a dead node. The joiner contacts each member that it is
-    // told of. A node sends its own hello before it answers, and the answer ends the exchange. So each of the two nodes has asked the other
-    // since it became a member there. If a third node has two members, it has told the later one of the earlier one, even if they joined
-    // different sides of a partition.
+    // Deviation: SWIM §3 lets a joiner broadcast to the group or ask a static coordinator. Here a node becomes a member only through its
+    // own message, so late gossip cannot revive a dead node. The joiner contacts each member that a welcome lists. The receiver of a
+    // hello also sends its own hello, so both nodes get each other's member list after they were admitted. Of any two members of a node,
+    // the later one therefore learns of the earlier one, even if they joined on different sides of a partition.
     public void OnHello(MembershipMessage.Hello hello, MembershipStep step)
     {
         var joiner = hello.Self.Node;
@@ -131,7 +131,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         state.Members.Admit(welcome.Self, precedence, step);
         if (welcome.KnownCounter >= state.Self.Node.Incarnation.Counter)
         {
-            // The other node has not admitted us yet, so raise the counter and contact it again as the later life.
+            // The other node has not admitted us yet, so raise the counter and contact it again as the later incarnation.
             refuter.RaiseCounterAbove(welcome.KnownCounter, step);
             contacts.SendHello(contact.Address, step);
         }
@@ -146,7 +146,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     }
 
     /// <summary>
-    /// Stops this node if it is a joiner. A node that has had members has shown that its settings are right, so the refusing node's are
+    /// Stops this node if it is a joiner. A node that has had members has shown that its settings are right, so the rejecting node's are
     /// wrong.
     /// </summary>
     public void OnRefused(MembershipMessage.Refused refused, string from, MembershipStep step)
@@ -168,9 +168,9 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             state.Addresses.ForgetIfNeverSeen(contact);
     }
 
-    // If two nodes wait only for each other, the one that started first counts as the cluster. It refuses us, and we do not refuse it.
-    // Otherwise a new process with a wrong setting would stop one that has served for a long time. The older node may know of us before we
-    // know of it.
+    // If two nodes wait only for each other, the one that started first counts as the cluster. It rejects us, and we do not reject it.
+    // Otherwise a new process with a wrong setting would stop one that has served for a long time. The older node may know of us before
+    // we know of it.
     private bool YieldsTo(NodeId other) => IsJoiner && other.Incarnation < state.Self.Node.Incarnation;
 
     private (MembershipViolationKind Kind, string Setting, string Expected, string Received)? Difference(MembershipMessage.Hello hello)
@@ -212,8 +212,8 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
     private static string Presence(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? "not set" : "set";
 
-    // If so, the two nodes have already asked each other. Without this check, two nodes that contact at different moments would keep
-    // contacting each other back.
+    // Whether this node has just sent a hello to this known member. Without this check, two nodes would keep responding to each other's
+    // hello with another hello.
     private bool HasJustAnswered(Contact contact, Precedence precedence, MembershipStep step) =>
         precedence == Precedence.SameLife
         && contact.ContactedAt is { } contactedAt

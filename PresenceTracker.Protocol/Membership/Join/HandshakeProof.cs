@@ -4,8 +4,8 @@ using System.Text;
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// Proves in a handshake that a node has the cluster's token. A proof covers one kind of message, one life of the sender and one dialled
-/// address. So an eavesdropper cannot use it to contact as another node or as another life of the sender.
+/// Proves in a handshake that a node has the cluster's token. A proof covers one kind of message, one incarnation of the sender and one
+/// dialed address. So an eavesdropper cannot use it to impersonate another node or another incarnation of the sender.
 /// </summary>
 internal static class HandshakeProof
 {

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Membership.Join;
 
-/// <summary>Contacts seeds, nodes heard of from others, and lost addresses, and knows when the first contact is over.</summary>
+/// <summary>
+/// Sends handshakes to seeds, to nodes that peers report, and to lost addresses. Also decides when the initial contact with the seeds is
+/// over, so that the node's identity is final.
+/// </summary>
 internal sealed class PeerContacts(MembershipState state)
 {
     private ulong _contactToken;
@@ -21,7 +24,7 @@ internal sealed class PeerContacts(MembershipState state)
         }
     }
 
-    /// <summary>Contacts new seeds at once.</summary>
+    /// <summary>Contacts new seeds immediately.</summary>
     public void SetSeeds(ImmutableArray<string> named, bool awaitsMore, MembershipStep step)
     {
         _awaitsMoreSeeds = awaitsMore;
