@@ -14,7 +14,7 @@ namespace PresenceTracker;
 internal static class ApplicationJson
 {
     public static JsonSerializerOptions Options { get; } =
-        new(JsonSerializerDefaults.Web) { TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { TakeFields } } };
+        new(JsonSerializerDefaults.Web) { TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { IncludeFields } } };
 
     /// <summary>
     /// Whether a read-only property returns its own value type, so that serializing it would never end. A vector's normalized vector is an
@@ -23,7 +23,7 @@ internal static class ApplicationJson
     public static bool IsEndless(JsonTypeInfo type, JsonPropertyInfo property) =>
         property.PropertyType == type.Type && type.Type.IsValueType && property.Set is null;
 
-    private static void TakeFields(JsonTypeInfo type)
+    private static void IncludeFields(JsonTypeInfo type)
     {
         if (type.Kind != JsonTypeInfoKind.Object)
             return;
@@ -31,11 +31,15 @@ internal static class ApplicationJson
         foreach (var endless in type.Properties.Where(property => IsEndless(type, property)))
             endless.ShouldSerialize = (_, _) => false;
 
-        const BindingFlags own = BindingFlags.Instance | BindingFlags.Public;
-        if (type.Type.GetProperties(own).Any(property => property.GetSetMethod() is not null && property.GetIndexParameters().Length == 0))
+        const BindingFlags publicInstance = BindingFlags.Instance | BindingFlags.Public;
+        if (
+            type
+                .Type.GetProperties(publicInstance)
+                .Any(property => property.GetSetMethod() is not null && property.GetIndexParameters().Length == 0)
+        )
             return;
 
-        foreach (var field in type.Type.GetFields(own).Where(IsWritten))
+        foreach (var field in type.Type.GetFields(publicInstance).Where(IsSerializable))
         {
             // The type may already have a JSON property with the field's name.
             var name = field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
@@ -67,7 +71,7 @@ internal static class ApplicationJson
     }
 
     // System.Text.Json throws for these field types.
-    private static bool IsWritten(FieldInfo field) =>
+    private static bool IsSerializable(FieldInfo field) =>
         ConditionOf(field) != JsonIgnoreCondition.Always
         && field.FieldType != typeof(IntPtr)
         && !typeof(Delegate).IsAssignableFrom(field.FieldType)

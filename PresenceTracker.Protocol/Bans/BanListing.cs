@@ -37,7 +37,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         && change.ReasonText != Superseded;
 
     /// <summary>Lists a decision that was made on this node.</summary>
-    public void Decided(BanKey key, KeyPresences listed, long now, IPartContext context)
+    public void OnLocalDecision(BanKey key, KeyPresences listed, long now, IPartContext context)
     {
         // The view may not show this node's last write yet, so the write does not depend on it.
         var value = table[key];
@@ -48,9 +48,9 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     }
 
     /// <summary>Compares a register with its leases, after either has changed.</summary>
-    public void Review(BanKey key, long now, IPartContext context)
+    public void OnChanged(BanKey key, long now, IPartContext context)
     {
-        if (Correct(key, isResponsible: false, now))
+        if (Reconcile(key, isResponsible: false, now))
             _differing[key] = context.Now;
     }
 
@@ -60,7 +60,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         NodeId[] nodes = [self, .. sync.LivePeers];
         foreach (var key in _differing.Keys.ToList())
         {
-            if (!Correct(key, isResponsible: ActingNode.Choose(nodes, key.Key) == self, now))
+            if (!Reconcile(key, isResponsible: ActingNode.Choose(nodes, key.Key) == self, now))
                 _differing.Remove(key);
         }
 
@@ -76,7 +76,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     }
 
     /// <returns>Whether the leases differ from the register.</returns>
-    private bool Correct(BanKey key, bool isResponsible, long now)
+    private bool Reconcile(BanKey key, bool isResponsible, long now)
     {
         if (!table.Rows.TryGet(key, out var value))
             return false;

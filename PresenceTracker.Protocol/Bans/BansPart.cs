@@ -103,7 +103,7 @@ public sealed class BansPart
                 foreach (var (key, value) in page.Rows)
                 {
                     _table.Merge(key, value, from.Incarnation.ProcessId, now, context);
-                    _listing.Review(key, now, context);
+                    _listing.OnChanged(key, now, context);
                 }
 
                 break;
@@ -137,7 +137,7 @@ public sealed class BansPart
             return;
         }
 
-        _listing.Decided(key, request.Listed, now, context);
+        _listing.OnLocalDecision(key, request.Listed, now, context);
         context.Tell(_shard, new DecisionWrite(_listing.TakeWrites(), new Decided(request, _table.Rows.Version)));
     }
 
@@ -162,7 +162,7 @@ public sealed class BansPart
         }
 
         foreach (var key in changed)
-            _listing.Review(key, now, context);
+            _listing.OnChanged(key, now, context);
     }
 
     /// <summary>

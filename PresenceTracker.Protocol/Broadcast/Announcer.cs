@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// </summary>
 internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
 {
-    private ulong? _awaited;
+    private ulong? _timer;
 
     public void Announce(BroadcastPeer peer, Announcement announcement, List<BroadcastEffect> effects)
     {
@@ -15,19 +15,19 @@ internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, Bro
         {
             Send(peer, effects);
         }
-        else if (_awaited is null)
+        else if (_timer is null)
         {
-            _awaited = tokens.Next();
-            effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.AnnounceDue(_awaited.Value), options.AnnounceInterval));
+            _timer = tokens.Next();
+            effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.AnnounceDue(_timer.Value), options.AnnounceInterval));
         }
     }
 
     public void OnDue(ulong token, List<BroadcastEffect> effects)
     {
-        if (token != _awaited)
+        if (token != _timer)
             return;
 
-        _awaited = null;
+        _timer = null;
         foreach (var peer in peers.Values)
         {
             if (peer.Announcements.Count > 0)

@@ -34,7 +34,7 @@ public sealed class BroadcastCore
     private readonly Announcer _announcer;
     private readonly TreeRoot _root = new();
     private ulong _published;
-    private ulong? _forgetDue;
+    private ulong? _expiryTimer;
 
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>
     public BroadcastCore(BroadcastOptions options, NodeId self)
@@ -59,12 +59,12 @@ public sealed class BroadcastCore
         switch (input)
         {
             case BroadcastInput.NeighborUp up when !_peers.ContainsKey(up.Peer):
-                Welcome(up.Peer, now, effects);
+                AddNeighbor(up.Peer, now, effects);
                 break;
             case BroadcastInput.NeighborDown down:
                 _peers.Remove(down.Peer);
                 break;
-            case BroadcastInput.Doubted(var suspected, var isSuspect) when _peers.GetValueOrDefault(suspected) is { } neighbor:
+            case BroadcastInput.SuspicionChanged(var suspected, var isSuspect) when _peers.GetValueOrDefault(suspected) is { } neighbor:
                 neighbor.IsSuspect = isSuspect;
                 break;
             case BroadcastInput.Publish publish:
@@ -83,12 +83,14 @@ public sealed class BroadcastCore
     /// Deviation from Plumtree: this node announces to a new neighbor the broadcasts of the last second that began here or came from a
     /// former neighbor. If the new neighbor replaces dead ones, this node may be the only one that has these broadcasts.
     /// </summary>
-    private void Welcome(NodeId id, MonotonicTime now, List<BroadcastEffect> effects)
+    private void AddNeighbor(NodeId id, MonotonicTime now, List<BroadcastEffect> effects)
     {
         var peer = new BroadcastPeer(id);
         _peers.Add(id, peer);
         foreach (
-            var broadcast in _store.Younger(RecentFor, now).Where(broadcast => broadcast.From is not { } from || !_peers.ContainsKey(from))
+            var broadcast in _store
+                .NewerThan(RecentFor, now)
+                .Where(broadcast => broadcast.From is not { } from || !_peers.ContainsKey(from))
         )
         {
             _announcer.Announce(peer, new Announcement(broadcast.Id, broadcast.Hops + 1), effects);
@@ -119,11 +121,11 @@ public sealed class BroadcastCore
             case BroadcastTimer.GraftDue due:
                 _missing.OnGraftDue(due.Id, due.Token, now, effects);
                 break;
-            case BroadcastTimer.ForgetDue due when due.Token == _forgetDue:
-                _forgetDue = null;
-                _store.Forget(now);
+            case BroadcastTimer.ExpiryDue due when due.Token == _expiryTimer:
+                _expiryTimer = null;
+                _store.RemoveExpired(now);
                 if (!_store.IsEmpty)
-                    ScheduleForgetting(effects);
+                    ScheduleExpiry(effects);
                 break;
         }
     }
@@ -131,9 +133,9 @@ public sealed class BroadcastCore
     private void Receive(NodeId from, BroadcastMessage message, MonotonicTime now, List<BroadcastEffect> effects)
     {
         var peer = _peers.GetValueOrDefault(from);
-        if (FaultOf(message) is { } fault)
+        if (ViolationOf(message) is { } violation)
         {
-            effects.Add(new BroadcastEffect.ReportViolation(fault, from));
+            effects.Add(new BroadcastEffect.ReportViolation(violation, from));
             return;
         }
 
@@ -180,7 +182,7 @@ public sealed class BroadcastCore
         if (peer is not null)
             peer.IsEager = true;
 
-        _missing.Came(gossip.Id, from, now, isOvertaken: gossip.Id.Sequence < _known.HighestOf(gossip.Id.Origin));
+        _missing.OnReceived(gossip.Id, from, now, isOvertaken: gossip.Id.Sequence < _known.HighestOf(gossip.Id.Origin));
         effects.Add(new BroadcastEffect.Deliver(gossip.Id, from, gossip.Hops, gossip.Payload));
         if (peer is not null)
             RequestSkipped(peer, gossip.Id, effects);
@@ -216,7 +218,7 @@ public sealed class BroadcastCore
         foreach (var (id, _) in have.Announcements)
         {
             if (!_known.Contains(id))
-                _missing.Announced(id, peer.Id, now, effects);
+                _missing.OnAnnounced(id, peer.Id, now, effects);
         }
 
         Optimize(peer, have, effects);
@@ -271,11 +273,11 @@ public sealed class BroadcastCore
     /// </remarks>
     private void Spread(StoredBroadcast broadcast, List<BroadcastEffect> effects)
     {
-        _root.Heard(broadcast.Id.Origin, broadcast.StoredAt);
+        _root.OnBroadcast(broadcast.Id.Origin, broadcast.StoredAt);
         _known.Add(broadcast.Id);
         _store.Add(broadcast);
-        if (_forgetDue is null)
-            ScheduleForgetting(effects);
+        if (_expiryTimer is null)
+            ScheduleExpiry(effects);
 
         foreach (var peer in _peers.Values)
         {
@@ -298,25 +300,25 @@ public sealed class BroadcastCore
             new BroadcastEffect.SendMessage(peer.Id, new BroadcastMessage.Gossip(broadcast.Id, broadcast.Hops + 1, broadcast.Payload))
         );
 
-    private void ScheduleForgetting(List<BroadcastEffect> effects)
+    private void ScheduleExpiry(List<BroadcastEffect> effects)
     {
-        _forgetDue = _tokens.Next();
-        effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.ForgetDue(_forgetDue.Value), _options.StoredFor));
+        _expiryTimer = _tokens.Next();
+        effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.ExpiryDue(_expiryTimer.Value), _options.StoredFor));
     }
 
-    private BroadcastViolation? FaultOf(BroadcastMessage message) =>
+    private BroadcastViolation? ViolationOf(BroadcastMessage message) =>
         message switch
         {
             BroadcastMessage.Gossip gossip when gossip.Payload.Length > _options.PayloadBytesMax => BroadcastViolation.Malformed,
-            BroadcastMessage.Gossip gossip => FaultOf(gossip.Id, gossip.Hops),
+            BroadcastMessage.Gossip gossip => ViolationOf(gossip.Id, gossip.Hops),
             BroadcastMessage.IHave { Announcements.Length: > BroadcastOptions.AnnouncementsMax } => BroadcastViolation.Malformed,
             BroadcastMessage.IHave have => have
-                .Announcements.Select(announced => FaultOf(announced.Id, announced.Hops))
-                .FirstOrDefault(fault => fault is not null),
+                .Announcements.Select(announced => ViolationOf(announced.Id, announced.Hops))
+                .FirstOrDefault(violation => violation is not null),
             _ => null,
         };
 
-    private BroadcastViolation? FaultOf(BroadcastId id, int hops) =>
+    private BroadcastViolation? ViolationOf(BroadcastId id, int hops) =>
         id.Sequence == 0 || hops is < 1 or > HopsMax ? BroadcastViolation.Malformed
         : id.Origin == _self && id.Sequence > _published ? BroadcastViolation.OwnBroadcast
         : null;

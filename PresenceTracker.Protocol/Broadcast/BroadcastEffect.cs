@@ -35,7 +35,7 @@ public abstract record BroadcastTimer(ulong Token)
     public sealed record GraftDue(BroadcastId Id, ulong Token) : BroadcastTimer(Token);
 
     /// <summary>It is time to drop expired payloads.</summary>
-    public sealed record ForgetDue(ulong Token) : BroadcastTimer(Token);
+    public sealed record ExpiryDue(ulong Token) : BroadcastTimer(Token);
 }
 
 /// <summary>A protocol violation. A correct peer causes one only while a link is being opened or closed.</summary>

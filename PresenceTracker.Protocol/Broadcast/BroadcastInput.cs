@@ -13,7 +13,7 @@ public abstract record BroadcastInput
     public sealed record NeighborDown(NodeId Peer) : BroadcastInput;
 
     /// <summary>The membership starts or stops suspecting a node. The core ignores this if the node is not a neighbor.</summary>
-    public sealed record Doubted(NodeId Peer, bool IsSuspect) : BroadcastInput;
+    public sealed record SuspicionChanged(NodeId Peer, bool IsSuspect) : BroadcastInput;
 
     /// <summary>Broadcasts the payload to every other node. The core does not deliver it locally.</summary>
     public sealed record Publish(ImmutableArray<byte> Payload) : BroadcastInput;

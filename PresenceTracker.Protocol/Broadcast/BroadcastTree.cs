@@ -16,15 +16,15 @@ internal sealed class TreeRoot
     private static readonly TimeSpan SilentMax = TimeSpan.FromSeconds(10);
 
     private NodeId? _root;
-    private MonotonicTime _heardAt;
+    private MonotonicTime _lastBroadcastAt;
 
     public bool Is(NodeId origin) => origin == _root;
 
     /// <summary>Records that a broadcast of that origin has arrived for the first time, or was published here.</summary>
-    public void Heard(NodeId origin, MonotonicTime now)
+    public void OnBroadcast(NodeId origin, MonotonicTime now)
     {
-        if (_root is null || origin.CompareTo(_root) <= 0 || now - _heardAt > SilentMax)
-            (_root, _heardAt) = (origin, now);
+        if (_root is null || origin.CompareTo(_root) <= 0 || now - _lastBroadcastAt > SilentMax)
+            (_root, _lastBroadcastAt) = (origin, now);
     }
 }
 
@@ -40,35 +40,35 @@ internal sealed class TreeDelay(BroadcastOptions options)
 {
     // The length of a measurement window. Our choice: long enough to have samples in a cluster with few changes, and short enough that
     // one latency spike is soon forgotten.
-    private static readonly TimeSpan Span = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
-    private MonotonicTime _since;
+    private MonotonicTime _windowStart;
     private TimeSpan _slowest;
     private TimeSpan _slowestBefore;
 
     /// <returns>From <see cref="BroadcastOptions.GraftTimeout"/> to <see cref="BroadcastOptions.GraftTimeoutMax"/>.</returns>
-    public TimeSpan Wait(MonotonicTime now)
+    public TimeSpan Timeout(MonotonicTime now)
     {
-        Forget(now);
+        AdvanceWindow(now);
         var slowest = Math.Max(_slowest.Ticks, _slowestBefore.Ticks);
         return TimeSpan.FromTicks(Math.Clamp(slowest, options.GraftTimeout.Ticks, BroadcastOptions.GraftTimeoutMax.Ticks));
     }
 
-    public void Took(TimeSpan time, MonotonicTime now)
+    public void Record(TimeSpan time, MonotonicTime now)
     {
-        Forget(now);
+        AdvanceWindow(now);
         if (time > _slowest)
             _slowest = time;
     }
 
-    private void Forget(MonotonicTime now)
+    private void AdvanceWindow(MonotonicTime now)
     {
-        if (now - _since < Span)
+        if (now - _windowStart < Window)
             return;
 
-        _slowestBefore = now - _since < 2 * Span ? _slowest : TimeSpan.Zero;
+        _slowestBefore = now - _windowStart < 2 * Window ? _slowest : TimeSpan.Zero;
         _slowest = TimeSpan.Zero;
-        _since = now;
+        _windowStart = now;
     }
 }
 

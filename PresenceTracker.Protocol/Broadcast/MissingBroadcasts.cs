@@ -9,14 +9,14 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
     private readonly SortedDictionary<BroadcastId, MissingBroadcast> _byId = [];
     private readonly TreeDelay _delay = new(options);
 
-    public void Announced(BroadcastId id, NodeId announcer, MonotonicTime now, List<BroadcastEffect> effects)
+    public void OnAnnounced(BroadcastId id, NodeId announcer, MonotonicTime now, List<BroadcastEffect> effects)
     {
         if (!_byId.TryGetValue(id, out var missing))
         {
             if (_byId.Count >= options.MissingMax)
                 return;
 
-            missing = new MissingBroadcast { Since = now };
+            missing = new MissingBroadcast { AnnouncedAt = now };
             _byId.Add(id, missing);
         }
 
@@ -27,17 +27,17 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
 
         // If there are earlier announcers, a timer is already running for them.
         if (missing.Announcers.Count == 1)
-            Wait(id, missing, _delay.Wait(now), effects);
+            ScheduleGraft(id, missing, _delay.Timeout(now), effects);
     }
 
     /// <param name="isOvertaken">
     /// Whether a later broadcast of its origin came first. Its delay then includes another node's timeout, and counting it would raise the
     /// timeout with every loss. TCP ignores the round trips of retransmissions too (RFC 6298 §3).
     /// </param>
-    public void Came(BroadcastId id, NodeId from, MonotonicTime now, bool isOvertaken)
+    public void OnReceived(BroadcastId id, NodeId from, MonotonicTime now, bool isOvertaken)
     {
         if (_byId.Remove(id, out var missing) && !isOvertaken)
-            _delay.Took(now - (missing.Asked == from ? missing.AskedAt : missing.Since), now);
+            _delay.Record(now - (missing.RequestedFrom == from ? missing.RequestedAt : missing.AnnouncedAt), now);
     }
 
     public void OnGraftDue(BroadcastId id, ulong token, MonotonicTime now, List<BroadcastEffect> effects)
@@ -51,11 +51,11 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
             if (peers.GetValueOrDefault(announcer) is { } peer)
             {
                 peer.IsEager = true;
-                (missing.Asked, missing.AskedAt) = (announcer, now);
+                (missing.RequestedFrom, missing.RequestedAt) = (announcer, now);
                 effects.Add(new BroadcastEffect.SendMessage(announcer, new BroadcastMessage.Graft(id)));
 
                 // The last announcer gets the maximum timeout, so that a node with a single distant announcer learns how long answers take.
-                Wait(id, missing, missing.Announcers.Count > 0 ? _delay.Wait(now) : BroadcastOptions.GraftTimeoutMax, effects);
+                ScheduleGraft(id, missing, missing.Announcers.Count > 0 ? _delay.Timeout(now) : BroadcastOptions.GraftTimeoutMax, effects);
                 return;
             }
         }
@@ -64,7 +64,7 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
         _byId.Remove(id);
     }
 
-    private void Wait(BroadcastId id, MissingBroadcast missing, TimeSpan after, List<BroadcastEffect> effects)
+    private void ScheduleGraft(BroadcastId id, MissingBroadcast missing, TimeSpan after, List<BroadcastEffect> effects)
     {
         missing.Token = tokens.Next();
         effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.GraftDue(id, missing.Token), after));
@@ -80,13 +80,13 @@ internal sealed class MissingBroadcast
     public List<NodeId> Announcers { get; } = [];
 
     /// <summary>When it was announced first.</summary>
-    public required MonotonicTime Since { get; init; }
+    public required MonotonicTime AnnouncedAt { get; init; }
 
     /// <summary>The neighbor that was asked for it last; null if none was.</summary>
-    public NodeId? Asked { get; set; }
+    public NodeId? RequestedFrom { get; set; }
 
     /// <summary>When the last request was sent.</summary>
-    public MonotonicTime AskedAt { get; set; }
+    public MonotonicTime RequestedAt { get; set; }
 
     /// <summary>The token of the timer at which the next announcer is asked.</summary>
     public ulong Token { get; set; }

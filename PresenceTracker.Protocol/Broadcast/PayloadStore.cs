@@ -17,14 +17,14 @@ internal sealed class PayloadStore(BroadcastOptions options)
     public bool TryGet(BroadcastId id, [MaybeNullWhen(false)] out StoredBroadcast stored) => _byId.TryGet(id, out stored);
 
     /// <summary>Returns the broadcasts that have been kept for less than <paramref name="age"/>, the oldest first.</summary>
-    public IEnumerable<StoredBroadcast> Younger(TimeSpan age, MonotonicTime now) =>
+    public IEnumerable<StoredBroadcast> NewerThan(TimeSpan age, MonotonicTime now) =>
         _byAge.SkipWhile(broadcast => now - broadcast.StoredAt >= age);
 
     public void Add(StoredBroadcast broadcast)
     {
         while (_byAge.Count > 0 && (_byAge.Count >= options.StoredMax || _bytes + BytesOf(broadcast) > options.StoredBytesMax))
         {
-            ForgetOldest();
+            RemoveOldest();
         }
 
         _byId[broadcast.Id] = broadcast;
@@ -33,17 +33,17 @@ internal sealed class PayloadStore(BroadcastOptions options)
     }
 
     /// <summary>Forgets the broadcasts that have been kept for long enough.</summary>
-    public void Forget(MonotonicTime now)
+    public void RemoveExpired(MonotonicTime now)
     {
         while (_byAge.TryPeek(out var oldest) && now - oldest.StoredAt >= options.StoredFor)
         {
-            ForgetOldest();
+            RemoveOldest();
         }
     }
 
     private static int BytesOf(StoredBroadcast broadcast) => EntryOverheadBytes + broadcast.Payload.Length;
 
-    private void ForgetOldest()
+    private void RemoveOldest()
     {
         var oldest = _byAge.Dequeue();
         _byId.Remove(oldest.Id);

@@ -26,9 +26,9 @@ internal sealed class AddressTable<TValue>
     /// <summary>Adds the value. The address must not be in the table yet.</summary>
     public void Add(string address, TValue value)
     {
-        var place = ~_addresses.BinarySearch(address, StringComparer.Ordinal);
-        _addresses.Insert(place, address);
-        _values.Insert(place, value);
+        var index = ~_addresses.BinarySearch(address, StringComparer.Ordinal);
+        _addresses.Insert(index, address);
+        _values.Insert(index, value);
         _byAddress[address] = value;
     }
 
@@ -37,16 +37,16 @@ internal sealed class AddressTable<TValue>
         if (!_byAddress.Remove(address))
             return;
 
-        var place = _addresses.BinarySearch(address, StringComparer.Ordinal);
-        _addresses.RemoveAt(place);
-        _values.RemoveAt(place);
+        var index = _addresses.BinarySearch(address, StringComparer.Ordinal);
+        _addresses.RemoveAt(index);
+        _values.RemoveAt(index);
     }
 
     /// <summary>Returns all values in address order. Starts after that address and wraps around.</summary>
     public IEnumerable<TValue> After(string address)
     {
-        var place = _addresses.BinarySearch(address, StringComparer.Ordinal);
-        var next = place < 0 ? ~place : place + 1;
+        var index = _addresses.BinarySearch(address, StringComparer.Ordinal);
+        var next = index < 0 ? ~index : index + 1;
         for (var i = 0; i < _values.Count; i++)
         {
             yield return _values[(next + i) % _values.Count];

@@ -53,7 +53,7 @@ internal sealed class LookupSet<TItem>(IEqualityComparer<TItem> comparer)
 
     public bool Contains(TItem item) => _items.Contains(item);
 
-    public bool TryGet(TItem like, [MaybeNullWhen(false)] out TItem item) => _items.TryGetValue(like, out item);
+    public bool TryGet(TItem equalItem, [MaybeNullWhen(false)] out TItem item) => _items.TryGetValue(equalItem, out item);
 
     public bool TryGet<TAlternate>(TAlternate name, [MaybeNullWhen(false)] out TItem item)
         where TAlternate : allows ref struct => _items.GetAlternateLookup<TAlternate>().TryGetValue(name, out item);
@@ -61,6 +61,6 @@ internal sealed class LookupSet<TItem>(IEqualityComparer<TItem> comparer)
     /// <summary>
     /// Projects each item to any number of results, and returns them sorted by key. Keys must be unique, or the hash order would show.
     /// </summary>
-    public List<TPart> Sorted<TPart, TKey>(Func<TItem, IEnumerable<TPart>> parts, Func<TPart, TKey> key) =>
-        [.. _items.SelectMany(parts).OrderBy(key)];
+    public List<TResult> Sorted<TResult, TKey>(Func<TItem, IEnumerable<TResult>> selector, Func<TResult, TKey> key) =>
+        [.. _items.SelectMany(selector).OrderBy(key)];
 }

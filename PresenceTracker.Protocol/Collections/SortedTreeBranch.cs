@@ -7,16 +7,16 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
 
     // Reset to null when children are added or removed. Several readers may build the index concurrently, and they all build the same
     // one.
-    private KeyGuide? _guide;
+    private KeyIndex? _keyIndex;
 
     public SortedTreeBranch(object editor, SortedTreeNode<TValue> left, SortedTreeNode<TValue> right)
         : this(editor, [left, right], 2, null) { }
 
-    private SortedTreeBranch(object editor, SortedTreeNode<TValue>[] children, int count, KeyGuide? guide)
+    private SortedTreeBranch(object editor, SortedTreeNode<TValue>[] children, int count, KeyIndex? keyIndex)
         : base(editor)
     {
         _children = children;
-        _guide = guide;
+        _keyIndex = keyIndex;
         Count = count;
     }
 
@@ -30,28 +30,28 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
     }
 
     /// <summary>Returns the index of the child whose range contains the key.</summary>
-    public int IndexOf(string key) => Math.Max(0, (_guide ??= MakeGuide()).CountUpTo(key) - 1);
+    public int IndexOf(string key) => Math.Max(0, (_keyIndex ??= BuildKeyIndex()).CountUpTo(key) - 1);
 
     public void Insert(int index, SortedTreeNode<TValue> child)
     {
         Insert(ref _children, Count, index, child);
         Count++;
-        _guide = null;
+        _keyIndex = null;
     }
 
     public override void RemoveAt(int index)
     {
         Remove(_children, Count, index);
         Count--;
-        _guide = null;
+        _keyIndex = null;
     }
 
     public override SortedTreeNode<TValue> SplitAt(int index, object editor)
     {
-        var right = new SortedTreeBranch<TValue>(editor, Part(_children, index, Count - index), Count - index, null);
+        var right = new SortedTreeBranch<TValue>(editor, CopyRange(_children, index, Count - index), Count - index, null);
         Array.Clear(_children, index, Count - index);
         Count = index;
-        _guide = null;
+        _keyIndex = null;
         return right;
     }
 
@@ -60,13 +60,13 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
         var branch = (SortedTreeBranch<TValue>)right;
         Append(ref _children, Count, branch._children, branch.Count);
         Count += branch.Count;
-        _guide = null;
+        _keyIndex = null;
     }
 
     protected override SortedTreeNode<TValue> Copy(object editor) =>
-        new SortedTreeBranch<TValue>(editor, Part(_children, 0, Count), Count, _guide);
+        new SortedTreeBranch<TValue>(editor, CopyRange(_children, 0, Count), Count, _keyIndex);
 
-    private KeyGuide MakeGuide()
+    private KeyIndex BuildKeyIndex()
     {
         var keys = new string[Count];
         for (var i = 0; i < keys.Length; i++)
@@ -74,6 +74,6 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
             keys[i] = _children[i].FirstKey;
         }
 
-        return new KeyGuide(keys);
+        return new KeyIndex(keys);
     }
 }

@@ -11,22 +11,22 @@ internal sealed class SortedTreeEditor<TValue>
     private const int MergedMax = SortedTreeNode<TValue>.CountMax * 3 / 4;
 
     // Identifies the nodes that were created since the last Complete call. Only those may be changed in place.
-    private object? _self;
+    private object? _editToken;
     private SortedTreeNode<TValue>? _root;
 
     public int Count { get; private set; }
 
-    private object Self => _self ??= new object();
+    private object EditToken => _editToken ??= new object();
 
     public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value) => SortedTreeNode<TValue>.TryGet(_root, key, out value);
 
     /// <summary>Starts editing another tree.</summary>
-    /// <param name="mark">
+    /// <param name="editToken">
     /// Identifies the nodes that this edit creates. Editors of different trees may share a token until they complete.
     /// </param>
-    public void Begin(SortedTree<TValue> tree, object? mark = null)
+    public void Begin(SortedTree<TValue> tree, object? editToken = null)
     {
-        _self = mark;
+        _editToken = editToken;
         _root = tree.Root;
         Count = tree.Count;
     }
@@ -38,10 +38,10 @@ internal sealed class SortedTreeEditor<TValue>
     /// </summary>
     public ref TValue PlaceOf(string key)
     {
-        _root = _root is null ? new SortedTreeLeaf<TValue>(Self) : _root.For(Self);
+        _root = _root is null ? new SortedTreeLeaf<TValue>(EditToken) : _root.EditableBy(EditToken);
         if (Put(_root, key, out var leaf, out var index) is { } right)
         {
-            _root = new SortedTreeBranch<TValue>(Self, _root, right);
+            _root = new SortedTreeBranch<TValue>(EditToken, _root, right);
         }
 
         return ref leaf.ValueAt(index);
@@ -55,7 +55,7 @@ internal sealed class SortedTreeEditor<TValue>
             return;
         }
 
-        _root = _root.For(Self);
+        _root = _root.EditableBy(EditToken);
         Remove(_root, key);
         Count--;
         while (_root is SortedTreeBranch<TValue> { Count: 1 } branch)
@@ -72,7 +72,7 @@ internal sealed class SortedTreeEditor<TValue>
     /// <summary>Returns the current tree. Later changes do not affect it.</summary>
     public SortedTree<TValue> Complete()
     {
-        _self = null;
+        _editToken = null;
         return new SortedTree<TValue>(_root, Count);
     }
 
@@ -82,7 +82,7 @@ internal sealed class SortedTreeEditor<TValue>
         if (node is SortedTreeBranch<TValue> branch)
         {
             var child = branch.IndexOf(key);
-            branch[child] = branch[child].For(Self);
+            branch[child] = branch[child].EditableBy(EditToken);
             return Put(branch[child], key, out leaf, out index) is { } added ? Insert(branch, child + 1, added) : null;
         }
 
@@ -92,7 +92,7 @@ internal sealed class SortedTreeEditor<TValue>
             return null;
 
         Count++;
-        index = leaf.PlaceFor(key);
+        index = leaf.InsertionIndexOf(key);
         var right = MakeRoom(ref node, ref index);
         leaf = (SortedTreeLeaf<TValue>)node;
         leaf.Insert(index, key);
@@ -117,7 +117,7 @@ internal sealed class SortedTreeEditor<TValue>
 
         // Split at the end for an append, so that keys that arrive in order fill each node completely instead of half.
         var middle = index == node.Count ? index : node.Count / 2;
-        var right = node.SplitAt(middle, Self);
+        var right = node.SplitAt(middle, EditToken);
         if (index > middle || right.Count == 0)
         {
             (node, index) = (right, index - middle);
@@ -135,7 +135,7 @@ internal sealed class SortedTreeEditor<TValue>
         }
 
         var index = branch.IndexOf(key);
-        var child = branch[index].For(Self);
+        var child = branch[index].EditableBy(EditToken);
         Remove(child, key);
         if (child.Count == 0)
         {
@@ -155,7 +155,7 @@ internal sealed class SortedTreeEditor<TValue>
     {
         if (index + 1 < branch.Count && branch[index].Count + branch[index + 1].Count <= MergedMax)
         {
-            var left = branch[index].For(Self);
+            var left = branch[index].EditableBy(EditToken);
             left.Append(branch[index + 1]);
             branch[index] = left;
             branch.RemoveAt(index + 1);

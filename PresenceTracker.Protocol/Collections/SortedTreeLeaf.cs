@@ -37,7 +37,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
         return index >= 0;
     }
 
-    /// <summary>Usually reads one key, whereas <see cref="PlaceFor"/> reads one for each step of a binary search.</summary>
+    /// <summary>Usually reads one key, whereas <see cref="InsertionIndexOf"/> reads one for each step of a binary search.</summary>
     /// <returns>The index of the key; -1 if the leaf does not have it.</returns>
     public int Find(string key)
     {
@@ -54,7 +54,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
     }
 
     /// <summary>Returns the index at which to insert a key that is not in the leaf.</summary>
-    public int PlaceFor(string key)
+    public int InsertionIndexOf(string key)
     {
         var (low, high) = (0, Count - 1);
 
@@ -75,7 +75,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
     public ref TValue ValueAt(int index)
     {
         if (index < _shared)
-            Own();
+            CopyIfShared();
         return ref _entries[index].Value;
     }
 
@@ -84,7 +84,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
     {
         if (!TryAppend(index, key))
         {
-            Own();
+            CopyIfShared();
             Insert(ref _entries, Count, index, (key, default!));
         }
 
@@ -95,7 +95,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
 
     public override void RemoveAt(int index)
     {
-        Own();
+        CopyIfShared();
         Remove(_entries, Count, index);
         Tags[(index + 1)..].CopyTo(Tags[index..]);
         Count--;
@@ -103,8 +103,8 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
 
     public override SortedTreeNode<TValue> SplitAt(int index, object editor)
     {
-        Own();
-        var right = new SortedTreeLeaf<TValue>(editor, Part(_entries, index, Count - index), Tags[index..]);
+        CopyIfShared();
+        var right = new SortedTreeLeaf<TValue>(editor, CopyRange(_entries, index, Count - index), Tags[index..]);
         Array.Clear(_entries, index, Count - index);
         Count = index;
         return right;
@@ -112,7 +112,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
 
     public override void Append(SortedTreeNode<TValue> right)
     {
-        Own();
+        CopyIfShared();
         var leaf = (SortedTreeLeaf<TValue>)right;
         Append(ref _entries, Count, leaf._entries, leaf.Count);
         Count += leaf.Count;
@@ -130,12 +130,12 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
         && index < _entries.Length
         && Interlocked.CompareExchange(ref _entries[index].Key!, key, null) is null;
 
-    private void Own()
+    private void CopyIfShared()
     {
         if (_shared == 0)
             return;
 
-        _entries = Part(_entries, 0, Count);
+        _entries = CopyRange(_entries, 0, Count);
         _shared = 0;
     }
 }

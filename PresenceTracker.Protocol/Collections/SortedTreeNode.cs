@@ -33,7 +33,7 @@ internal abstract class SortedTreeNode<TValue>(object editor)
     }
 
     /// <returns>This node if the given editor made it; otherwise a copy that the editor may change.</returns>
-    public SortedTreeNode<TValue> For(object editor) => ReferenceEquals(_editor, editor) ? this : Copy(editor);
+    public SortedTreeNode<TValue> EditableBy(object editor) => ReferenceEquals(_editor, editor) ? this : Copy(editor);
 
     public abstract void RemoveAt(int index);
 
@@ -46,7 +46,7 @@ internal abstract class SortedTreeNode<TValue>(object editor)
     protected abstract SortedTreeNode<TValue> Copy(object editor);
 
     /// <summary>Returns a copy of a range of the array, with room for more items.</summary>
-    protected static T[] Part<T>(T[] items, int index, int count)
+    protected static T[] CopyRange<T>(T[] items, int index, int count)
     {
         var part = new T[CapacityFor(count)];
         Array.Copy(items, index, part, 0, count);

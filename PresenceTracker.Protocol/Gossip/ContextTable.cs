@@ -77,17 +77,17 @@ internal sealed class ContextTable(int shardCount)
     /// Records that a shard has served the replica's writes up to that version. For this node's own replica, that may be more than the
     /// shard has reported, because the shard reports only when it flushes but serves at any time.
     /// </summary>
-    public void Served(ReplicaId replica, ulong asOf)
+    public void RecordServed(ReplicaId replica, ulong asOf)
     {
         if (_entries.TryGetValue(replica, out var entry))
         {
-            entry.Served = Math.Max(entry.Served, asOf);
+            entry.ServedUpTo = Math.Max(entry.ServedUpTo, asOf);
         }
     }
 
     /// <summary>Whether a peer can have reached this context of a replica that only this node writes.</summary>
-    public bool CanBeKnown(ReplicaId own, ulong context) =>
-        !_entries.TryGetValue(own, out var entry) || context <= Math.Max(entry.Position.Context, entry.Served);
+    public bool IsPlausible(ReplicaId own, ulong context) =>
+        !_entries.TryGetValue(own, out var entry) || context <= Math.Max(entry.Position.Context, entry.ServedUpTo);
 
     public bool Remove(ReplicaId replica)
     {
@@ -149,7 +149,7 @@ internal sealed class ContextTable(int shardCount)
 
         public PullPosition Position { get; set; }
 
-        public ulong Served { get; set; }
+        public ulong ServedUpTo { get; set; }
 
         public ulong Hash { get; set; }
     }

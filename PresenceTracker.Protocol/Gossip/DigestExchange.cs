@@ -11,42 +11,42 @@ namespace PresenceTracker.Protocol.Gossip;
 internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRule sync, DigestRounds rounds)
 {
     // Three tries fit into a round, even when messages are lost. The next round finds what they missed.
-    private const int RepeatsMax = 2;
+    private const int RetriesMax = 2;
 
     // A request is retried only if it has at most this many hashes or contexts (an estimated 15 KB), since its response has about as
     // many. Larger requests wait for the next round.
-    private const int SmallMax = 256;
+    private const int RetryableSizeMax = 256;
 
-    public void Root(Peer peer, GossipMessage.DigestRoot message, MonotonicTime now, List<GossipEffect> effects)
+    public void OnRoot(Peer peer, GossipMessage.DigestRoot message, MonotonicTime now, List<GossipEffect> effects)
     {
         peer.IsSynced = message.Synced;
-        peer.AskedAt = now;
-        peer.Receipts.Expect(message.LastPush, effects);
+        peer.RootReceivedAt = now;
+        peer.Receipts.OnAckRequested(message.LastPush, effects);
         if (message.Root == state.Contexts.Root)
         {
-            peer.Question = null;
+            peer.PendingRequest = null;
             SendEqual(peer, toSynced: message.Synced, effects);
             Compare(peer, OwnGrid(), [], now, effects);
             return;
         }
 
         // An unequal root does not indicate a loss yet. When presences change all the time, a root often crosses a push in flight.
-        rounds.Stir(now, effects);
-        AwaitContexts(peer, message, AskByHashes(peer, now, effects), now, effects);
+        rounds.OnActivity(now, effects);
+        AwaitContexts(peer, message, SendBucketHashes(peer, now, effects), now, effects);
     }
 
-    public void Equal(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now, List<GossipEffect> effects)
+    public void OnEqual(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now, List<GossipEffect> effects)
     {
         peer.IsSynced = message.Synced;
-        if (!sync.IsSynced && (message.ToSynced || !sync.HasAskedWith(message.Root)))
+        if (!sync.IsSynced && (message.ToSynced || !sync.HasSentRoot(message.Root)))
             return;
 
-        peer.Question = null;
+        peer.PendingRequest = null;
         Compare(peer, OwnGrid(), [], now, effects);
     }
 
     /// <returns>False if the message is invalid. Nothing changes in that case.</returns>
-    public bool Buckets(Peer peer, GossipMessage.DigestBuckets message, MonotonicTime now, List<GossipEffect> effects)
+    public bool OnBuckets(Peer peer, GossipMessage.DigestBuckets message, MonotonicTime now, List<GossipEffect> effects)
     {
         if (
             BucketGrid.FromPeer(state.Options.ShardCount, message.BucketsPerShard) is not { } theirs
@@ -62,13 +62,13 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         if (unequal.Count == 0)
         {
             // The states have become equal since the peer sent its hashes. Notify it, so that it stops retrying.
-            peer.Question = null;
+            peer.PendingRequest = null;
             SendEqual(peer, toSynced: message.Synced, effects);
         }
         else
         {
-            rounds.Wake(now, effects);
-            AwaitContexts(peer, message, AskByContexts(peer, message, grid, unequal, now, effects), now, effects);
+            rounds.OnPossibleLoss(now, effects);
+            AwaitContexts(peer, message, RequestContexts(peer, message, grid, unequal, now, effects), now, effects);
         }
 
         Compare(peer, grid, unequal, now, effects);
@@ -76,28 +76,28 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     }
 
     /// <returns>False if the message is invalid. Nothing changes in that case.</returns>
-    public bool Contexts(Peer peer, GossipMessage.DigestContexts message, MonotonicTime now, List<GossipEffect> effects)
+    public bool OnContexts(Peer peer, GossipMessage.DigestContexts message, MonotonicTime now, List<GossipEffect> effects)
     {
         if (
             BucketGrid.FromPeer(state.Options.ShardCount, message.BucketsPerShard) is not { } grid
-            || !AreRising(message.Buckets, grid.Count)
+            || !AreAscending(message.Buckets, grid.Count)
         )
         {
             return false;
         }
 
         peer.IsSynced = message.Synced;
-        peer.DigestAnswers.Answered(message.AnswerTo, now);
-        peer.Question = null;
+        peer.DigestTimeout.OnResponse(message.AnswerTo, now);
+        peer.PendingRequest = null;
         foreach (var (replica, context) in message.Contexts)
         {
-            Offer(peer, replica, context, now, effects);
+            OnPeerContext(peer, replica, context, now, effects);
         }
 
         if (message.Reply)
         {
-            rounds.Wake(now, effects);
-            SendContexts(peer, grid, message.Buckets, first: 0, question: null, message.Question, effects);
+            rounds.OnPossibleLoss(now, effects);
+            SendContexts(peer, grid, message.Buckets, first: 0, request: null, message.Question, effects);
         }
 
         Read(peer, grid, message, now, effects);
@@ -105,82 +105,79 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     }
 
     /// <summary>The peer's contexts have not arrived in time. Retries the request if the difference still exists.</summary>
-    public void Overdue(Peer peer, GossipTimer.DigestOverdue timer, MonotonicTime now, List<GossipEffect> effects)
+    public void OnTimeout(Peer peer, GossipTimer.DigestOverdue timer, MonotonicTime now, List<GossipEffect> effects)
     {
-        if (peer.Question is not { } question || question.Token != timer.Token)
+        if (peer.PendingRequest is not { } request || request.Token != timer.Token)
         {
             return;
         }
 
-        if (question.Repeats == RepeatsMax)
+        if (request.Retries == RetriesMax)
         {
-            rounds.Wake(now, effects);
-            peer.Question = null;
+            rounds.OnPossibleLoss(now, effects);
+            peer.PendingRequest = null;
             return;
         }
 
-        if (!KeepsUp(peer, now) || !AskAgain(peer, question.Difference, now, effects))
+        if (!KeepsUp(peer, now) || !TryResend(peer, request.Difference, now, effects))
         {
-            peer.Question = null;
+            peer.PendingRequest = null;
             return;
         }
 
-        question.Repeats++;
-        ScheduleOverdue(peer, question, effects);
+        request.Retries++;
+        ScheduleTimeout(peer, request, effects);
     }
 
-    private bool AskAgain(Peer peer, GossipMessage difference, MonotonicTime now, List<GossipEffect> effects)
+    private bool TryResend(Peer peer, GossipMessage difference, MonotonicTime now, List<GossipEffect> effects)
     {
         if (difference is not GossipMessage.DigestBuckets buckets)
         {
-            return ((GossipMessage.DigestRoot)difference).Root != state.Contexts.Root && AskByHashes(peer, now, effects) > 0;
+            return ((GossipMessage.DigestRoot)difference).Root != state.Contexts.Root && SendBucketHashes(peer, now, effects) > 0;
         }
 
         var (grid, unequal) = CompareHashes(buckets, new BucketGrid(state.Options.ShardCount, buckets.BucketsPerShard));
-        return unequal.Count > 0 && AskByContexts(peer, buckets, grid, unequal, now, effects) > 0;
+        return unequal.Count > 0 && RequestContexts(peer, buckets, grid, unequal, now, effects) > 0;
     }
 
     /// <summary>Schedules retries for a request with a small response, so that a lost message does not hide a known difference.</summary>
     private void AwaitContexts(Peer peer, GossipMessage difference, int size, MonotonicTime now, List<GossipEffect> effects)
     {
-        if (size > SmallMax || !KeepsUp(peer, now))
+        if (size > RetryableSizeMax || !KeepsUp(peer, now))
         {
             return;
         }
 
-        if (peer.Question is { } question && question.Difference.GetType() == difference.GetType())
+        if (peer.PendingRequest is { } request && request.Difference.GetType() == difference.GetType())
         {
-            question.Difference = difference;
+            request.Difference = difference;
             return;
         }
 
-        peer.Question = new DigestQuestion(state.Tokens.Next(), difference);
-        ScheduleOverdue(peer, peer.Question, effects);
+        peer.PendingRequest = new DigestRequest(state.Tokens.Next(), difference);
+        ScheduleTimeout(peer, peer.PendingRequest, effects);
     }
 
     // Retrying a request to a blocked peer would only fill the send buffers.
     private static bool KeepsUp(Peer peer, MonotonicTime now) => !peer.IsSuspect && !peer.Window.IsBlocked(now);
 
-    private static void ScheduleOverdue(Peer peer, DigestQuestion question, List<GossipEffect> effects) =>
+    private static void ScheduleTimeout(Peer peer, DigestRequest request, List<GossipEffect> effects) =>
         effects.Add(
-            new GossipEffect.ScheduleTimer(
-                new GossipTimer.DigestOverdue(peer.Id, question.Token),
-                peer.DigestAnswers.Wait(question.Repeats)
-            )
+            new GossipEffect.ScheduleTimer(new GossipTimer.DigestOverdue(peer.Id, request.Token), peer.DigestTimeout.After(request.Retries))
         );
 
     /// <returns>The number of hashes sent.</returns>
-    private int AskByHashes(Peer peer, MonotonicTime now, List<GossipEffect> effects)
+    private int SendBucketHashes(Peer peer, MonotonicTime now, List<GossipEffect> effects)
     {
         var grid = OwnGrid();
-        sync.AskingWith(state.Contexts.Root);
+        sync.RecordSentRoot(state.Contexts.Root);
         Send(
             peer,
             new GossipMessage.DigestBuckets(
                 grid.BucketsPerShard,
                 [.. state.Contexts.BucketHashes(grid)],
                 sync.IsSynced,
-                NewQuestion(peer, now)
+                StartRequest(peer, now)
             ),
             effects
         );
@@ -188,20 +185,20 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     }
 
     /// <returns>The number of contexts sent.</returns>
-    private int AskByContexts(
+    private int RequestContexts(
         Peer peer,
         GossipMessage.DigestBuckets message,
         BucketGrid grid,
         List<int> unequal,
         MonotonicTime now,
         List<GossipEffect> effects
-    ) => SendContexts(peer, grid, unequal, state.Prng.Next(unequal.Count), NewQuestion(peer, now), message.Question, effects);
+    ) => SendContexts(peer, grid, unequal, state.Prng.Next(unequal.Count), StartRequest(peer, now), message.Question, effects);
 
-    private ulong NewQuestion(Peer peer, MonotonicTime now)
+    private ulong StartRequest(Peer peer, MonotonicTime now)
     {
-        var question = state.Tokens.Next();
-        peer.DigestAnswers.Asked(question, now);
-        return question;
+        var request = state.Tokens.Next();
+        peer.DigestTimeout.OnRequest(request, now);
+        return request;
     }
 
     private (BucketGrid Grid, List<int> Unequal) CompareHashes(GossipMessage.DigestBuckets message, BucketGrid theirs)
@@ -219,17 +216,17 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
     }
 
-    private void Offer(Peer peer, ReplicaId replica, ulong context, MonotonicTime now, List<GossipEffect> effects)
+    private void OnPeerContext(Peer peer, ReplicaId replica, ulong context, MonotonicTime now, List<GossipEffect> effects)
     {
         if (!state.Self.Owns(replica))
         {
             pulls.Offer(replica, peer.Id, context, now, effects);
             if (state.Contexts.PositionOf(replica) is null && state.Peers.Get(replica.Node) is not null)
             {
-                effects.Add(new GossipEffect.ReplicaHeardOf(replica));
+                effects.Add(new GossipEffect.UnknownReplicaSeen(replica));
             }
         }
-        else if (!state.Contexts.CanBeKnown(replica, context))
+        else if (!state.Contexts.IsPlausible(replica, context))
         {
             effects.Add(new GossipEffect.ReportViolation(GossipViolation.OwnReplica, peer.Id));
         }
@@ -258,7 +255,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         {
             // One message did not hold all contexts of the peer. This node asks for the rest immediately, and does not wait for the next
             // round.
-            SendContexts(peer, grid, [.. reading.Unread], first: 0, NewQuestion(peer, now), answerTo: 0, effects);
+            SendContexts(peer, grid, [.. reading.Unread], first: 0, StartRequest(peer, now), answerTo: 0, effects);
         }
     }
 
@@ -299,7 +296,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         BucketGrid grid,
         IReadOnlyList<int> wanted,
         int first,
-        ulong? question,
+        ulong? request,
         ulong answerTo,
         List<GossipEffect> effects
     )
@@ -311,9 +308,9 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
                 grid.BucketsPerShard,
                 page.Buckets,
                 page.Contexts,
-                question is not null,
+                request is not null,
                 sync.IsSynced,
-                question ?? 0,
+                request ?? 0,
                 answerTo
             ),
             effects
@@ -327,17 +324,17 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     private static void Send(Peer peer, GossipMessage message, List<GossipEffect> effects) =>
         effects.Add(new GossipEffect.SendMessage(peer.Id, message));
 
-    private static bool AreRising(ImmutableArray<int> buckets, int count)
+    private static bool AreAscending(ImmutableArray<int> buckets, int count)
     {
-        var above = -1;
+        var previous = -1;
         foreach (var bucket in buckets)
         {
-            if (bucket <= above || bucket >= count)
+            if (bucket <= previous || bucket >= count)
             {
                 return false;
             }
 
-            above = bucket;
+            previous = bucket;
         }
 
         return true;

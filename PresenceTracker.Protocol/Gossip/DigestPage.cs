@@ -43,11 +43,11 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
         }
 
         taken.Sort();
-        return new DigestPage([.. taken], [.. Fitting(taken.SelectMany(bucket => members[bucket]!), bytesMax)]);
+        return new DigestPage([.. taken], [.. TakeWithinLimit(taken.SelectMany(bucket => members[bucket]!), bytesMax)]);
     }
 
     // In a correct cluster a bucket always fits. This limit keeps the message small if addresses are crafted to fall into one bucket.
-    private static IEnumerable<ReplicaContext> Fitting(IEnumerable<ReplicaContext> members, int bytesMax)
+    private static IEnumerable<ReplicaContext> TakeWithinLimit(IEnumerable<ReplicaContext> members, int bytesMax)
     {
         var bytes = 0;
         return members.TakeWhile(member => (bytes += BytesOf(member)) <= bytesMax);
@@ -57,7 +57,7 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
 }
 
 /// <summary>An open request for a peer's contexts. This node sent it because the peer's root or hashes differed from ours.</summary>
-internal sealed class DigestQuestion(ulong token, GossipMessage difference)
+internal sealed class DigestRequest(ulong token, GossipMessage difference)
 {
     /// <summary>The token of the timer.</summary>
     public ulong Token { get; } = token;
@@ -65,5 +65,5 @@ internal sealed class DigestQuestion(ulong token, GossipMessage difference)
     /// <summary>The latest message that showed the difference.</summary>
     public GossipMessage Difference { get; set; } = difference;
 
-    public int Repeats { get; set; }
+    public int Retries { get; set; }
 }

@@ -21,14 +21,14 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
 
     // Every tenth round (every 10 s, our choice) also includes a peer that is not a neighbor. This reaches groups of nodes that get no
     // broadcasts because they are linked only to each other.
-    private const int FarRounds = 10;
+    private const int RoundsPerNonNeighbor = 10;
 
     // While all pushes are acknowledged, only every fifth round (once a second, our choice) sends digests. It finds changes that were lost
     // unnoticed, because the link from their sender is broken while other links work.
-    private const int CalmRounds = 5;
+    private const int RoundsPerRoutineDigest = 5;
 
-    private ulong? _round;
-    private ulong? _beat;
+    private ulong? _roundTimer;
+    private ulong? _beatTimer;
     private MonotonicTime _lastActivity;
     private MonotonicTime? _lastLossSignal;
 
@@ -36,36 +36,36 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     public long Count { get; private set; }
 
     // If rounds stopped before a change has crossed the overlay, only the roots on probes would carry the change the rest of the way.
-    private int Slowness => state.Peers.Neighbors is null || !sync.IsSynced ? 1 : LinkedFactor;
+    private int Slowdown => state.Peers.Neighbors is null || !sync.IsSynced ? 1 : LinkedFactor;
 
-    private TimeSpan Interval => state.Options.RoundInterval * Slowness;
+    private TimeSpan Interval => state.Options.RoundInterval * Slowdown;
 
     public void Start(MonotonicTime now, List<GossipEffect> effects)
     {
         ScheduleBeat(effects);
-        Wake(now, effects);
+        OnPossibleLoss(now, effects);
     }
 
     /// <summary>
     /// Records a sign that a change may have been lost. Keeps the rounds running, or restarts them, with a digest exchange in every
     /// round.
     /// </summary>
-    public void Wake(MonotonicTime now, List<GossipEffect> effects)
+    public void OnPossibleLoss(MonotonicTime now, List<GossipEffect> effects)
     {
         _lastLossSignal = now;
-        Stir(now, effects);
+        OnActivity(now, effects);
     }
 
     /// <summary>
     /// Keeps the rounds running, or restarts them, after a change or an unequal root. Pushes spread the change and may explain the unequal
     /// root, so most of these rounds only check that pushes were acknowledged.
     /// </summary>
-    public void Stir(MonotonicTime now, List<GossipEffect> effects)
+    public void OnActivity(MonotonicTime now, List<GossipEffect> effects)
     {
         _lastActivity = now;
-        if (_round is null && _beat is not null)
+        if (_roundTimer is null && _beatTimer is not null)
         {
-            effects.Add(new GossipEffect.RootRests(null));
+            effects.Add(new GossipEffect.IdleRootChanged(null));
 
             // Delay the round, because the push of the change that restarted the rounds is still in flight.
             ScheduleRound(Interval * state.Prng.NextDouble(), effects);
@@ -74,55 +74,55 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
 
     public void RoundDue(ulong token, MonotonicTime now, List<GossipEffect> effects)
     {
-        if (token != _round)
+        if (token != _roundTimer)
         {
             return;
         }
 
         Count++;
-        foreach (var peer in Questioned(now))
+        foreach (var peer in ChoosePeers(now))
         {
-            Open(peer, now, effects);
+            SendRoot(peer, now, effects);
         }
 
-        if (Count % FarRounds == 0)
+        if (Count % RoundsPerNonNeighbor == 0)
         {
-            foreach (var peer in state.Peers.Choose(1, peer => peer.IsOpen(now) && !state.Peers.IsNeighbor(peer)))
+            foreach (var peer in state.Peers.Choose(1, peer => peer.AcceptsPushes(now) && !state.Peers.IsNeighbor(peer)))
             {
-                Open(peer, now, effects);
+                SendRoot(peer, now, effects);
             }
         }
 
-        _round = null;
-        if (now - _lastActivity < state.Options.IdleAfter * Slowness || !sync.IsSynced)
+        _roundTimer = null;
+        if (now - _lastActivity < state.Options.IdleAfter * Slowdown || !sync.IsSynced)
         {
             ScheduleRound(Interval * (1 - Jitter + (2 * Jitter * state.Prng.NextDouble())), effects);
         }
         else
         {
-            effects.Add(new GossipEffect.RootRests(state.Contexts.Root));
+            effects.Add(new GossipEffect.IdleRootChanged(state.Contexts.Root));
         }
     }
 
     public void BeatDue(ulong token, MonotonicTime now, List<GossipEffect> effects)
     {
-        if (token != _beat)
+        if (token != _beatTimer)
         {
             return;
         }
 
-        foreach (var peer in state.Peers.All.Where(peer => !peer.IsOpen(now)))
+        foreach (var peer in state.Peers.All.Where(peer => !peer.AcceptsPushes(now)))
         {
-            Open(peer, now, effects);
+            SendRoot(peer, now, effects);
         }
 
         ScheduleBeat(effects);
     }
 
     /// <summary>Sends the root. The peer answers with its bucket hashes if its own root differs.</summary>
-    public void Open(Peer peer, MonotonicTime now, List<GossipEffect> effects)
+    public void SendRoot(Peer peer, MonotonicTime now, List<GossipEffect> effects)
     {
-        sync.AskingWith(state.Contexts.Root);
+        sync.RecordSentRoot(state.Contexts.Root);
         effects.Add(
             new GossipEffect.SendMessage(
                 peer.Id,
@@ -131,7 +131,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         );
     }
 
-    private IReadOnlyList<Peer> Questioned(MonotonicTime now)
+    private IReadOnlyList<Peer> ChoosePeers(MonotonicTime now)
     {
         // As far as we know, a peer lacks something only if a push has not reached it.
         var mayBeBehind =
@@ -143,29 +143,32 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         {
             // Skip blocked peers: they get a root on each beat, and more would only fill the send buffers. A node that is not synced yet
             // chooses among all peers, not only its neighbors.
-            return state.Peers.Choose(state.Options.FanOut, peer => peer.IsOpen(now) && (state.Peers.IsNeighbor(peer) || !sync.IsSynced));
+            return state.Peers.Choose(state.Options.FanOut, peer =>
+                peer.AcceptsPushes(now) && (state.Peers.IsNeighbor(peer) || !sync.IsSynced)
+            );
         }
 
-        if (Count % CalmRounds != 0)
+        if (Count % RoundsPerRoutineDigest != 0)
         {
-            return [.. state.Peers.All.Where(peer => peer.IsOpen(now) && peer.Window.IsOverdue(now))];
+            return [.. state.Peers.All.Where(peer => peer.AcceptsPushes(now) && peer.Window.IsOverdue(now))];
         }
 
         // Skip peers that have sent their root since the last such round, because they have already compared their state with ours.
         return state.Peers.Choose(state.Options.FanOut, peer =>
-            peer.IsOpen(now) && (peer.AskedAt is not { } askedAt || now - askedAt >= CalmRounds * state.Options.RoundInterval)
+            peer.AcceptsPushes(now)
+            && (peer.RootReceivedAt is not { } receivedAt || now - receivedAt >= RoundsPerRoutineDigest * state.Options.RoundInterval)
         );
     }
 
     private void ScheduleRound(TimeSpan after, List<GossipEffect> effects)
     {
-        _round = state.Tokens.Next();
-        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.Round(_round.Value), after));
+        _roundTimer = state.Tokens.Next();
+        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.Round(_roundTimer.Value), after));
     }
 
     private void ScheduleBeat(List<GossipEffect> effects)
     {
-        _beat = state.Tokens.Next();
-        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.Beat(_beat.Value), state.Options.BeatInterval));
+        _beatTimer = state.Tokens.Next();
+        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.Beat(_beatTimer.Value), state.Options.BeatInterval));
     }
 }

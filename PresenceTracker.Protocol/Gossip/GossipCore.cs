@@ -64,20 +64,20 @@ public sealed class GossipCore
                 _state.Peers.Get(handled.From)?.Receipts.Handle(handled.Number, effects);
                 break;
             case GossipInput.PullServed served:
-                _server.Served(served, effects);
+                _server.OnServed(served, effects);
                 break;
             case GossipInput.GapFound gap when _state.Peers.Get(gap.Via) is not null:
-                _pulls.OfferGap(gap.Replica, gap.Via, _lag.HeardOf(gap.Replica), now, effects);
+                _pulls.OfferGap(gap.Replica, gap.Via, _lag.HighestReported(gap.Replica), now, effects);
                 break;
             case GossipInput.RootDiffers(var differing) when _state.Peers.Get(differing) is { } other:
-                _rounds.Wake(now, effects);
-                _rounds.Open(other, now, effects);
+                _rounds.OnPossibleLoss(now, effects);
+                _rounds.SendRoot(other, now, effects);
                 break;
             case GossipInput.NeighborsChanged(var neighbors):
                 _state.Peers.Neighbors = neighbors;
                 break;
             case GossipInput.BroadcastReceived(var via, var dots):
-                TakeBroadcast(via, dots, now, effects);
+                OnBroadcast(via, dots, now, effects);
                 break;
             case GossipInput.MessageReceived received:
                 Receive(received, now, effects);
@@ -125,15 +125,15 @@ public sealed class GossipCore
                 var peer = new Peer(up.Peer, _state.Options, _state.Tokens);
                 _state.Peers.Add(peer);
                 _sync.PeerAdded(now, effects);
-                _rounds.Open(peer, now, effects);
-                _rounds.Wake(now, effects);
+                _rounds.SendRoot(peer, now, effects);
+                _rounds.OnPossibleLoss(now, effects);
                 break;
             case GossipInput.PeerSuspected suspected when _state.Peers.Get(suspected.Peer) is { } suspect:
                 suspect.IsSuspect = true;
                 break;
             case GossipInput.PeerTrusted trusted when _state.Peers.Get(trusted.Peer) is { } cleared:
                 cleared.IsSuspect = false;
-                _rounds.Open(cleared, now, effects);
+                _rounds.SendRoot(cleared, now, effects);
                 break;
             case GossipInput.PeerGone(var gone) when _state.Peers.Get(gone) is { } lost:
                 _state.Peers.Remove(gone);
@@ -141,21 +141,21 @@ public sealed class GossipCore
                 _pulls.Forget(gone, now, effects);
                 break;
             case GossipInput.ReplicaAdded added:
-                _state.Self.Learn(added.Replica);
-                _lag.Removed(added.Replica);
+                _state.Self.UpdateIncarnation(added.Replica);
+                _lag.Remove(added.Replica);
                 _state.Contexts.Add(added.Replica, added.Position);
-                _rounds.Wake(now, effects);
+                _rounds.OnPossibleLoss(now, effects);
                 break;
             case GossipInput.ReplicaRemoved removed when _state.Contexts.Remove(removed.Replica):
-                _lag.Removed(removed.Replica);
+                _lag.Remove(removed.Replica);
                 _pulls.Forget(removed.Replica, now, effects);
                 _sync.ReplicaRemoved(removed.Replica);
-                _rounds.Wake(now, effects);
+                _rounds.OnPossibleLoss(now, effects);
                 break;
             case GossipInput.ContextMoved moved when _state.Contexts.Move(moved.Replica, moved.Position):
-                _lag.Moved(moved.Replica, moved.Position.Context, now);
-                _pulls.Moved(moved.Replica, now, effects);
-                _rounds.Stir(now, effects);
+                _lag.OnApplied(moved.Replica, moved.Position.Context, now);
+                _pulls.OnPositionChanged(moved.Replica, now, effects);
+                _rounds.OnActivity(now, effects);
                 break;
         }
     }
@@ -174,7 +174,7 @@ public sealed class GossipCore
                 _state.Peers.Get(ack.Peer)?.Receipts.TimerFired(ack.Token, effects);
                 break;
             case GossipTimer.DigestOverdue digest when _state.Peers.Get(digest.Peer) is { } asked:
-                _digests.Overdue(asked, digest, now, effects);
+                _digests.OnTimeout(asked, digest, now, effects);
                 break;
             case GossipTimer.PullOverdue pull:
                 _pulls.TimerFired(pull, now, effects);
@@ -190,30 +190,30 @@ public sealed class GossipCore
         var violation = _state.Peers.Get(received.From) is { } peer
             ? Receive(peer, received.Message, now, effects)
             : GossipViolation.NotAPeer;
-        if (violation is { } fault)
+        if (violation is { } found)
         {
-            effects.Add(new GossipEffect.ReportViolation(fault, received.From));
+            effects.Add(new GossipEffect.ReportViolation(found, received.From));
             return;
         }
 
-        Hear(received.Message, now);
+        RecordLag(received.Message, now);
     }
 
     /// <summary>Records the contexts that the message mentions, to measure the replication lag.</summary>
-    private void Hear(GossipMessage message, MonotonicTime now)
+    private void RecordLag(GossipMessage message, MonotonicTime now)
     {
-        IEnumerable<ReplicaContext> told = message switch
+        IEnumerable<ReplicaContext> reported = message switch
         {
             GossipMessage.Push push => [new ReplicaContext(push.Dots.Replica, push.Dots.Horizon)],
             GossipMessage.PullReply { Dots: { } dots } => [new ReplicaContext(dots.Replica, dots.Horizon)],
             GossipMessage.DigestContexts digest => digest.Contexts,
             _ => [],
         };
-        foreach (var (replica, context) in told)
+        foreach (var (replica, context) in reported)
         {
             if (!_state.Self.Owns(replica))
             {
-                _lag.Heard(replica, context, now);
+                _lag.OnReported(replica, context, now);
             }
         }
     }
@@ -223,24 +223,24 @@ public sealed class GossipCore
         switch (message)
         {
             case GossipMessage.Push push:
-                return TakePush(peer, push, now, effects);
+                return OnPush(peer, push, now, effects);
             case GossipMessage.PushAck ack:
-                return TakeAck(peer, ack, now, effects);
+                return OnAck(peer, ack, now, effects);
             case GossipMessage.DigestRoot root:
-                _digests.Root(peer, root, now, effects);
+                _digests.OnRoot(peer, root, now, effects);
                 return null;
             case GossipMessage.DigestEqual equal:
-                _digests.Equal(peer, equal, now, effects);
+                _digests.OnEqual(peer, equal, now, effects);
                 return null;
             case GossipMessage.DigestBuckets buckets:
-                return _digests.Buckets(peer, buckets, now, effects) ? null : GossipViolation.MalformedDigest;
+                return _digests.OnBuckets(peer, buckets, now, effects) ? null : GossipViolation.MalformedDigest;
             case GossipMessage.DigestContexts contexts:
-                return _digests.Contexts(peer, contexts, now, effects) ? null : GossipViolation.MalformedDigest;
+                return _digests.OnContexts(peer, contexts, now, effects) ? null : GossipViolation.MalformedDigest;
             case GossipMessage.Pull pull:
-                _server.Asked(peer, pull, effects);
+                _server.OnPull(peer, pull, effects);
                 return null;
             case GossipMessage.PullReply reply:
-                return TakeReply(peer, reply, now, effects);
+                return OnPullReply(peer, reply, now, effects);
             default:
                 throw new InvariantViolationException($"Unknown gossip message type {message.GetType()}.");
         }
@@ -271,7 +271,7 @@ public sealed class GossipCore
             var bytes = DotsSize.Of(delta);
             foreach (var peer in _state.Peers.All.Where(peer => !peer.IsSuspect))
             {
-                if (peer.Window.Take(bytes, now) is var number and > 0)
+                if (peer.Window.Reserve(bytes, now) is var number and > 0)
                 {
                     effects.Add(new GossipEffect.SendMessage(peer.Id, new GossipMessage.Push(number, delta)));
                 }
@@ -279,9 +279,9 @@ public sealed class GossipCore
         }
     }
 
-    private GossipViolation? TakePush(Peer peer, GossipMessage.Push push, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? OnPush(Peer peer, GossipMessage.Push push, MonotonicTime now, List<GossipEffect> effects)
     {
-        var lacksEarlier = peer.Receipts.LacksBefore(push.Number);
+        var lacksEarlier = peer.Receipts.HasGapBefore(push.Number);
         if (!peer.Receipts.Receive(push.Number, DotsSize.Of(push.Dots)))
         {
             return GossipViolation.MalformedPush;
@@ -291,10 +291,10 @@ public sealed class GossipCore
         {
             // An earlier push was lost. The shard of this push sees the gap only if the lost push was for the same shard, so compare
             // digests.
-            _rounds.Open(peer, now, effects);
+            _rounds.SendRoot(peer, now, effects);
         }
 
-        if (CanTake(push.Dots.Replica))
+        if (CanApply(push.Dots.Replica))
         {
             Deliver(new GossipEffect.DeliverDots(push.Dots, peer.Id, push.Number), now, effects);
             return null;
@@ -305,7 +305,7 @@ public sealed class GossipCore
     }
 
     /// <summary>Handles dots from a broadcast. Drops them if their replica is not known yet, and the digests repair that later.</summary>
-    private void TakeBroadcast(NodeId via, Dots dots, MonotonicTime now, List<GossipEffect> effects)
+    private void OnBroadcast(NodeId via, Dots dots, MonotonicTime now, List<GossipEffect> effects)
     {
         if (_state.Self.Owns(dots.Replica))
         {
@@ -313,8 +313,8 @@ public sealed class GossipCore
             return;
         }
 
-        _lag.Heard(dots.Replica, dots.Horizon, now);
-        if (CanTake(dots.Replica))
+        _lag.OnReported(dots.Replica, dots.Horizon, now);
+        if (CanApply(dots.Replica))
             Deliver(new GossipEffect.DeliverDots(dots, via, PushNumber: 0, IsBroadcast: true), now, effects);
     }
 
@@ -324,19 +324,19 @@ public sealed class GossipCore
         effects.Add(delivery);
     }
 
-    private GossipViolation? TakeAck(Peer peer, GossipMessage.PushAck ack, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? OnAck(Peer peer, GossipMessage.PushAck ack, MonotonicTime now, List<GossipEffect> effects)
     {
         var outcome = peer.Window.Acknowledge(ack.Number);
         if (outcome == PushAckOutcome.Reopened)
         {
             // The peer missed the pushes that this node skipped while the peer was blocked.
-            _rounds.Open(peer, now, effects);
+            _rounds.SendRoot(peer, now, effects);
         }
 
         return outcome == PushAckOutcome.Unsent ? GossipViolation.AckOfUnsentPush : null;
     }
 
-    private GossipViolation? TakeReply(Peer peer, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? OnPullReply(Peer peer, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
     {
         if (reply.Dots is { } dots)
         {
@@ -350,13 +350,13 @@ public sealed class GossipCore
                 return GossipViolation.OwnReplica;
             }
 
-            if (CanTake(dots.Replica))
+            if (CanApply(dots.Replica))
             {
                 Deliver(new GossipEffect.DeliverDots(dots, peer.Id, PushNumber: 0), now, effects);
             }
         }
 
-        _pulls.Answered(peer, reply, now, effects);
+        _pulls.OnReply(peer, reply, now, effects);
         return null;
     }
 
@@ -364,7 +364,7 @@ public sealed class GossipCore
     /// Whether dots of this replica can be applied. Dots of a replica that the membership has not reported yet are dropped, and the next
     /// digest round recovers them.
     /// </summary>
-    private bool CanTake(ReplicaId replica) => !_state.Self.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
+    private bool CanApply(ReplicaId replica) => !_state.Self.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
 }
 
 /// <summary>The state that the parts of one <see cref="GossipCore"/> share.</summary>

@@ -51,12 +51,12 @@ public abstract record GossipEffect
     /// Digest rounds have stopped, and probes carry this root until the next such effect. A null root means that rounds have resumed and
     /// probes carry no root.
     /// </summary>
-    public sealed record RootRests(ulong? Root) : GossipEffect;
+    public sealed record IdleRootChanged(ulong? Root) : GossipEffect;
 
     /// <summary>
     /// A digest named an unknown replica of a known peer. A shard of that peer may have begun an epoch that this node has not learned of.
     /// </summary>
-    public sealed record ReplicaHeardOf(ReplicaId Replica) : GossipEffect;
+    public sealed record UnknownReplicaSeen(ReplicaId Replica) : GossipEffect;
 
     /// <summary>A peer sent an invalid message, or the sender is not a peer (yet). The caller counts it. Nothing else changed.</summary>
     public sealed record ReportViolation(GossipViolation Violation, NodeId From) : GossipEffect;

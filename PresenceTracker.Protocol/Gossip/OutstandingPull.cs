@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>A pull that was sent and whose response is not fully applied yet.</summary>
-internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan wait, MonotonicTime now)
+internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan timeout, MonotonicTime now)
 {
     private Dots? _lastPart;
     private bool _isAnswered;
@@ -13,7 +13,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     public NodeId Peer { get; } = peer;
 
     /// <summary>How long the response may take to begin.</summary>
-    public TimeSpan Wait { get; } = wait;
+    public TimeSpan Timeout { get; } = timeout;
 
     /// <summary>Whether any part of the response has arrived.</summary>
     public bool HasBegun { get; private set; }
@@ -26,7 +26,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     public bool IsUseful => _lastPart is { } part && from.Context < part.AsOf && (part.IsDelta || from.CoveredTo < part.To);
 
     /// <summary>Records that a part of the response was passed to the shard, or that the response has ended.</summary>
-    public void Take(Dots? part, bool isLast, MonotonicTime now)
+    public void OnPart(Dots? part, bool isLast, MonotonicTime now)
     {
         LastProgress = now;
         HasBegun = true;
@@ -53,6 +53,6 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
 }
 
 /// <summary>A peer that holds more of a replica than this node, and the context that it has reached.</summary>
-/// <param name="Silences">The number of its timeouts in a row.</param>
+/// <param name="Timeouts">The number of its timeouts in a row.</param>
 /// <param name="SilentFor">The total duration of those timeouts.</param>
-internal readonly record struct PullSource(NodeId Peer, ulong Context, int Silences = 0, TimeSpan SilentFor = default);
+internal readonly record struct PullSource(NodeId Peer, ulong Context, int Timeouts = 0, TimeSpan SilentFor = default);

@@ -36,20 +36,20 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     public bool? IsSynced { get; set; }
 
     /// <summary>When the peer last sent its root hash; null if it never has.</summary>
-    public MonotonicTime? AskedAt { get; set; }
+    public MonotonicTime? RootReceivedAt { get; set; }
 
     public PushWindow Window { get; } = new(options);
 
     public PushReceipts Receipts { get; } = new(options, id, tokens);
 
     /// <summary>How long the peer takes to send the contexts of the unequal buckets.</summary>
-    public AnswerTime DigestAnswers { get; } = new(options);
+    public RetryTimeout DigestTimeout { get; } = new(options);
 
     /// <summary>How long the peer takes to begin its response to a pull.</summary>
-    public AnswerTime PullAnswers { get; } = new(options);
+    public RetryTimeout PullTimeout { get; } = new(options);
 
     /// <summary>The open request for the peer's differing contexts, or null if there is none.</summary>
-    public DigestQuestion? Question { get; set; }
+    public DigestRequest? PendingRequest { get; set; }
 
     /// <summary>The current read of the peer's contexts, or null if this node no longer needs them.</summary>
     public DigestReading? Reading { get; set; } = new();
@@ -64,7 +64,7 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     public bool IsInTarget { get; set; }
 
     /// <summary>Whether the peer is not suspect and keeps up with its pushes, as far as this node knows.</summary>
-    public bool IsOpen(MonotonicTime now) => Window.IsOpen(now) && !IsSuspect;
+    public bool AcceptsPushes(MonotonicTime now) => Window.IsOpen(now) && !IsSuspect;
 }
 
 /// <summary>How well this node and a peer keep up with each other, for monitoring.</summary>
@@ -95,7 +95,7 @@ internal sealed class OwnNode(NodeId id)
     /// <summary>
     /// Called when a shard adds a replica. If the replica belongs to this node and has a higher incarnation, adopts that incarnation.
     /// </summary>
-    public void Learn(ReplicaId replica)
+    public void UpdateIncarnation(ReplicaId replica)
     {
         if (Owns(replica) && replica.Node.Supersedes(Id))
         {

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <summary>Answers the pulls of peers with dots from the shards.</summary>
 internal sealed class PullServer(PeerTable peers, ContextTable contexts)
 {
-    public void Asked(Peer peer, GossipMessage.Pull pull, List<GossipEffect> effects)
+    public void OnPull(Peer peer, GossipMessage.Pull pull, List<GossipEffect> effects)
     {
         if (contexts.PositionOf(pull.Replica) is { } position && position.Context > pull.Position.Context)
         {
@@ -16,7 +16,7 @@ internal sealed class PullServer(PeerTable peers, ContextTable contexts)
         Send(new GossipInput.PullServed(peer.Id, pull.Token, pull.Replica, []), part: null, isLast: true, effects);
     }
 
-    public void Served(GossipInput.PullServed served, List<GossipEffect> effects)
+    public void OnServed(GossipInput.PullServed served, List<GossipEffect> effects)
     {
         if (peers.Get(served.To) is null)
         {
@@ -30,7 +30,7 @@ internal sealed class PullServer(PeerTable peers, ContextTable contexts)
 
         for (var i = 0; i < served.Parts.Length; i++)
         {
-            contexts.Served(served.Replica, served.Parts[i].AsOf);
+            contexts.RecordServed(served.Replica, served.Parts[i].AsOf);
             Send(served, served.Parts[i], isLast: i == served.Parts.Length - 1, effects);
         }
     }

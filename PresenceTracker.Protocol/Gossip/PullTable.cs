@@ -14,7 +14,7 @@ namespace PresenceTracker.Protocol.Gossip;
 internal sealed class PullTable(GossipState state)
 {
     // A response counts as small up to this many missing operations (an estimate). With typical metas they take less than 20 KB.
-    private const ulong SmallMax = 64;
+    private const ulong SmallResponseMax = 64;
 
     private readonly SortedDictionary<ReplicaId, WantedReplica> _wanted = [];
     private int _outstanding;
@@ -36,21 +36,21 @@ internal sealed class PullTable(GossipState state)
         }
 
         wanted.Add(peer, context);
-        StartWaiting(replica, wanted, now, effects);
+        StartIfPossible(replica, wanted, now, effects);
     }
 
     /// <summary>A shard found a gap before a push. The sender of the push must have the missing dots.</summary>
-    /// <param name="heard">The highest context of the replica that any peer has reported.</param>
-    public void OfferGap(ReplicaId replica, NodeId via, ulong heard, MonotonicTime now, List<GossipEffect> effects)
+    /// <param name="reported">The highest context of the replica that any peer has reported.</param>
+    public void OfferGap(ReplicaId replica, NodeId via, ulong reported, MonotonicTime now, List<GossipEffect> effects)
     {
         if (state.Contexts.PositionOf(replica) is { } position)
         {
-            Offer(replica, via, Math.Max(heard, position.Context + 1), now, effects);
+            Offer(replica, via, Math.Max(reported, position.Context + 1), now, effects);
         }
     }
 
     /// <summary>Called when a shard has applied dots of the replica.</summary>
-    public void Moved(ReplicaId replica, MonotonicTime now, List<GossipEffect> effects)
+    public void OnPositionChanged(ReplicaId replica, MonotonicTime now, List<GossipEffect> effects)
     {
         if (_wanted.TryGetValue(replica, out var wanted))
         {
@@ -61,9 +61,9 @@ internal sealed class PullTable(GossipState state)
     /// <summary>
     /// Handles a part of a response. The shard applies its dots whatever the token, but only the awaited token advances the pull.
     /// </summary>
-    public void Answered(Peer from, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
+    public void OnReply(Peer from, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
     {
-        from.PullAnswers.Answered(reply.Token, now);
+        from.PullTimeout.OnResponse(reply.Token, now);
         if (
             !_wanted.TryGetValue(reply.Replica, out var wanted)
             || wanted.Pull is not { } pull
@@ -74,15 +74,15 @@ internal sealed class PullTable(GossipState state)
             return;
         }
 
-        pull.Take(reply.Dots, reply.Last, now);
+        pull.OnPart(reply.Dots, reply.Last, now);
         if (reply.Dots is { } dots)
         {
-            wanted.Answered(from.Id, dots.Horizon);
+            wanted.OnResponse(from.Id, dots.Horizon);
         }
 
         if (reply.Last && !pull.IsUseful)
         {
-            GiveUp(reply.Replica, wanted, now, effects);
+            DropSource(reply.Replica, wanted, now, effects);
             return;
         }
 
@@ -97,11 +97,11 @@ internal sealed class PullTable(GossipState state)
         }
 
         var quiet = now - pull.LastProgress;
-        var wait = pull.HasBegun ? state.Options.PullTimeout : pull.Wait;
+        var wait = pull.HasBegun ? state.Options.PullTimeout : pull.Timeout;
         if (quiet >= wait)
         {
-            wanted.WasSilent(pull.Peer, wait, state.Options.PullTimeout);
-            Leave(timer.Replica, wanted, now, effects);
+            wanted.OnTimeout(pull.Peer, wait, state.Options.PullTimeout);
+            Abort(timer.Replica, wanted, now, effects);
             return;
         }
 
@@ -119,7 +119,7 @@ internal sealed class PullTable(GossipState state)
 
         foreach (var (replica, wanted) in _wanted.Where(pair => pair.Value.Pull?.Peer == peer).ToList())
         {
-            GiveUp(replica, wanted, now, effects);
+            DropSource(replica, wanted, now, effects);
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class PullTable(GossipState state)
         if (!pull.HasBegun && wanted.Best is null)
         {
             // A push, or a late response from another peer, has already delivered the requested dots.
-            End(replica, wanted, now, effects);
+            EndPull(replica, wanted, now, effects);
             return;
         }
 
@@ -161,27 +161,27 @@ internal sealed class PullTable(GossipState state)
             return;
         }
 
-        End(replica, wanted, now, effects);
+        EndPull(replica, wanted, now, effects);
     }
 
     /// <summary>Drops a source that did not deliver. This node asks it again only after a new offer.</summary>
-    private void GiveUp(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void DropSource(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
     {
         wanted.Remove(wanted.Pull!.Peer);
-        Leave(replica, wanted, now, effects);
+        Abort(replica, wanted, now, effects);
     }
 
-    private void Leave(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void Abort(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
     {
         wanted.DropReached(state.Contexts.PositionOf(replica)!.Value.Context);
-        End(replica, wanted, now, effects);
+        EndPull(replica, wanted, now, effects);
     }
 
-    private void End(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void EndPull(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
     {
         wanted.Pull = null;
         _outstanding--;
-        StartWaiting(replica, wanted, now, effects);
+        StartIfPossible(replica, wanted, now, effects);
         DropIfDone(replica, wanted);
         StartNext(now, effects);
     }
@@ -208,13 +208,13 @@ internal sealed class PullTable(GossipState state)
         {
             if (wanted.Pull is null)
             {
-                StartWaiting(replica, wanted, now, effects);
+                StartIfPossible(replica, wanted, now, effects);
                 return;
             }
         }
     }
 
-    private void StartWaiting(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void StartIfPossible(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
     {
         if (wanted.Pull is null && wanted.Best is { } best && _outstanding < state.Options.PullsMax)
         {
@@ -227,24 +227,24 @@ internal sealed class PullTable(GossipState state)
     {
         var position = state.Contexts.PositionOf(replica)!.Value;
         var token = state.Tokens.Next();
-        var wait = WaitFor(wanted.Get(peer)!.Value, position);
+        var wait = TimeoutFor(wanted.Get(peer)!.Value, position);
         wanted.Pull = new OutstandingPull(token, peer, position, wait, now);
-        state.Peers.Get(peer)!.PullAnswers.Asked(token, now);
+        state.Peers.Get(peer)!.PullTimeout.OnRequest(token, now);
         effects.Add(new GossipEffect.SendMessage(peer, new GossipMessage.Pull(token, replica, position)));
         effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.PullOverdue(replica, token), wait));
     }
 
-    private TimeSpan WaitFor(PullSource source, PullPosition position)
+    private TimeSpan TimeoutFor(PullSource source, PullPosition position)
     {
         var longest = state.Options.PullTimeout - source.SilentFor;
-        if (position.CoveredTo > position.Context || source.Context - position.Context > SmallMax)
+        if (position.CoveredTo > position.Context || source.Context - position.Context > SmallResponseMax)
         {
             return longest;
         }
 
         // A pull takes at least as long as a digest.
         var peer = state.Peers.Get(source.Peer)!;
-        var (digest, pull) = (peer.DigestAnswers.Wait(source.Silences), peer.PullAnswers.Wait(source.Silences));
+        var (digest, pull) = (peer.DigestTimeout.After(source.Timeouts), peer.PullTimeout.After(source.Timeouts));
         var wait = digest > pull ? digest : pull;
         return 2 * wait < longest ? wait : longest;
     }

@@ -22,7 +22,7 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
     private ulong Acknowledgeable => _unhandled.Count == 0 ? _highest : _unhandled.First().Key - 1;
 
     /// <summary>Whether a push before this one is lost: numbers have no gaps, and messages between two nodes stay in order.</summary>
-    public bool LacksBefore(ulong number) => number > _highest && number - _highest > 1;
+    public bool HasGapBefore(ulong number) => number > _highest && number - _highest > 1;
 
     /// <returns>False if the push is invalid. Nothing changes in that case.</returns>
     public bool Receive(ulong number, int bytes)
@@ -66,7 +66,7 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
     /// <summary>
     /// The sender still awaits the acknowledgement of its last push, <paramref name="lastPush"/>. Any push that has not arrived is lost.
     /// </summary>
-    public void Expect(ulong lastPush, List<GossipEffect> effects)
+    public void OnAckRequested(ulong lastPush, List<GossipEffect> effects)
     {
         if (lastPush == 0)
         {
@@ -88,9 +88,9 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
             Send(effects);
     }
 
-    private void RestartUnless(bool isRising)
+    private void RestartUnless(bool isIncreasing)
     {
-        if (isRising)
+        if (isIncreasing)
         {
             return;
         }

@@ -35,7 +35,7 @@ internal sealed class PushWindow(GossipOptions options)
     }
 
     /// <returns>The number of the push, or 0 if it must not be sent.</returns>
-    public ulong Take(int bytes, MonotonicTime now)
+    public ulong Reserve(int bytes, MonotonicTime now)
     {
         _isClosed |= _unacknowledged.Count > 0 && _bytes + bytes > options.PushBytesMax;
         if (!IsOpen(now))
@@ -65,7 +65,7 @@ internal sealed class PushWindow(GossipOptions options)
 
         if (!_isClosed || _unacknowledged.Count > 0)
         {
-            return PushAckOutcome.Taken;
+            return PushAckOutcome.Accepted;
         }
 
         _isClosed = false;
@@ -78,7 +78,7 @@ internal sealed class PushWindow(GossipOptions options)
 /// <summary>The effect of an acknowledgement on a <see cref="PushWindow"/>.</summary>
 internal enum PushAckOutcome
 {
-    Taken,
+    Accepted,
 
     /// <summary>
     /// The peer had fallen behind and has now acknowledged every push. It has missed the pushes that were skipped meanwhile.

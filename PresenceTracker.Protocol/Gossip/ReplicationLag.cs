@@ -8,7 +8,7 @@ internal sealed class ReplicationLag(ContextTable contexts)
     private readonly SortedDictionary<ReplicaId, Missing> _missing = [];
 
     /// <summary>Records that some node has reached that context of the replica. The replica must not be this node's own.</summary>
-    public void Heard(ReplicaId replica, ulong context, MonotonicTime now)
+    public void OnReported(ReplicaId replica, ulong context, MonotonicTime now)
     {
         if (contexts.PositionOf(replica) is not { } position || context <= position.Context)
         {
@@ -18,34 +18,34 @@ internal sealed class ReplicationLag(ContextTable contexts)
         _missing[replica] = _missing.TryGetValue(replica, out var known)
             ? known with
             {
-                Heard = Math.Max(context, known.Heard),
+                Reported = Math.Max(context, known.Reported),
             }
             : new Missing(context, context, now);
     }
 
     /// <summary>The highest context that a peer has reported, or 0 if nothing is known to be missing.</summary>
-    public ulong HeardOf(ReplicaId replica) => _missing.TryGetValue(replica, out var missing) ? missing.Heard : 0;
+    public ulong HighestReported(ReplicaId replica) => _missing.TryGetValue(replica, out var missing) ? missing.Reported : 0;
 
     /// <summary>Records that a shard has applied dots of the replica.</summary>
-    public void Moved(ReplicaId replica, ulong context, MonotonicTime now)
+    public void OnApplied(ReplicaId replica, ulong context, MonotonicTime now)
     {
         if (!_missing.TryGetValue(replica, out var known))
         {
             return;
         }
 
-        if (context >= known.Heard)
+        if (context >= known.Reported)
         {
             _missing.Remove(replica);
         }
         else if (context >= known.Awaited)
         {
             // Under steady load something is always in flight. So restart the clock once the awaited operations have arrived.
-            _missing[replica] = new Missing(known.Heard, known.Heard, now);
+            _missing[replica] = new Missing(known.Reported, known.Reported, now);
         }
     }
 
-    public void Removed(ReplicaId replica) => _missing.Remove(replica);
+    public void Remove(ReplicaId replica) => _missing.Remove(replica);
 
     /// <summary>Returns the lag for each node that has unapplied operations. Costs O(lagging replicas).</summary>
     public SortedDictionary<NodeId, (ulong Operations, TimeSpan Behind)> ByNode(MonotonicTime now)
@@ -55,13 +55,13 @@ internal sealed class ReplicationLag(ContextTable contexts)
         {
             var (operations, behind) = lags.GetValueOrDefault(replica.Node);
             var age = now - missing.Since;
-            lags[replica.Node] = (operations + missing.Heard - contexts.PositionOf(replica)!.Value.Context, age > behind ? age : behind);
+            lags[replica.Node] = (operations + missing.Reported - contexts.PositionOf(replica)!.Value.Context, age > behind ? age : behind);
         }
 
         return lags;
     }
 
-    /// <param name="Heard">The highest context that a peer has reported.</param>
+    /// <param name="Reported">The highest context that a peer has reported.</param>
     /// <param name="Awaited">The highest reported context at the time <paramref name="Since"/>.</param>
-    private readonly record struct Missing(ulong Heard, ulong Awaited, MonotonicTime Since);
+    private readonly record struct Missing(ulong Reported, ulong Awaited, MonotonicTime Since);
 }

@@ -12,13 +12,13 @@ internal sealed class SyncRule(GossipState state)
     private const int PeersRequired = 3;
 
     // How many sent root hashes to remember. A response to an older one is ignored, and the next round retries.
-    private const int AskedRootsMax = 256;
+    private const int SentRootsMax = 256;
 
     private readonly SyncTarget _target = new(state);
-    private readonly Queue<ulong> _askedRoots = [];
+    private readonly Queue<ulong> _sentRoots = [];
     private int? _unansweredSeeds;
     private bool _isStarted;
-    private bool _hasMetAnyone;
+    private bool _hasHadPeer;
     private bool _isAlone;
     private MonotonicTime _aloneSince;
     private MonotonicTime _firstPeerAt;
@@ -38,23 +38,23 @@ internal sealed class SyncRule(GossipState state)
     /// <summary>
     /// Remembers the root hash of an outgoing digest, to distinguish its response from responses to an earlier process at this address.
     /// </summary>
-    public void AskingWith(ulong root)
+    public void RecordSentRoot(ulong root)
     {
-        if (IsSynced || _askedRoots.Contains(root))
+        if (IsSynced || _sentRoots.Contains(root))
             return;
 
-        if (_askedRoots.Count == AskedRootsMax)
-            _askedRoots.Dequeue();
-        _askedRoots.Enqueue(root);
+        if (_sentRoots.Count == SentRootsMax)
+            _sentRoots.Dequeue();
+        _sentRoots.Enqueue(root);
     }
 
     /// <param name="root">0 if the peer has not named the root, or holds nothing.</param>
-    public bool HasAskedWith(ulong root) => root == 0 || _askedRoots.Contains(root);
+    public bool HasSentRoot(ulong root) => root == 0 || _sentRoots.Contains(root);
 
     /// <summary>Call this after adding the peer.</summary>
     public void PeerAdded(MonotonicTime now, List<GossipEffect> effects)
     {
-        _hasMetAnyone = true;
+        _hasHadPeer = true;
         if (state.Peers.Count == 1)
         {
             _firstPeerAt = now;
@@ -62,7 +62,7 @@ internal sealed class SyncRule(GossipState state)
 
         if (_isAlone)
         {
-            Become(isAlone: false, effects);
+            BecomeSynced(isAlone: false, effects);
         }
     }
 
@@ -141,13 +141,13 @@ internal sealed class SyncRule(GossipState state)
     private MonotonicTime? EvaluateAlone(MonotonicTime now, List<GossipEffect> effects)
     {
         var due = _aloneSince + state.Options.AloneWait;
-        if (_unansweredSeeds == 0 && !_hasMetAnyone)
+        if (_unansweredSeeds == 0 && !_hasHadPeer)
         {
-            Become(isAlone: false, effects);
+            BecomeSynced(isAlone: false, effects);
         }
         else if (now >= due)
         {
-            Become(isAlone: true, effects);
+            BecomeSynced(isAlone: true, effects);
         }
 
         return due;
@@ -162,7 +162,7 @@ internal sealed class SyncRule(GossipState state)
         MonotonicTime? due = null;
         if (peersRead >= required && _target.IsReached(now, out due))
         {
-            Become(isAlone: false, effects);
+            BecomeSynced(isAlone: false, effects);
         }
         else if (peersRead == 0 && state.Peers.All.All(peer => peer.IsSynced == false && Precedes(self, peer.Id)))
         {
@@ -170,7 +170,7 @@ internal sealed class SyncRule(GossipState state)
             due = _lostSyncedAt is { } lostAt ? lostAt + state.Options.AloneWait : _firstPeerAt + state.Options.AgreementWait;
             if ((_unansweredSeeds == 0 && _lostSyncedAt is null) || now >= due)
             {
-                Become(isAlone: false, effects);
+                BecomeSynced(isAlone: false, effects);
             }
         }
 
@@ -184,7 +184,7 @@ internal sealed class SyncRule(GossipState state)
         return byIncarnation != 0 ? byIncarnation < 0 : string.CompareOrdinal(self.Address, other.Address) < 0;
     }
 
-    private void Become(bool isAlone, List<GossipEffect> effects)
+    private void BecomeSynced(bool isAlone, List<GossipEffect> effects)
     {
         IsSynced = true;
         _isAlone = isAlone;

@@ -12,7 +12,7 @@ internal sealed class WantedReplica
 
     /// <summary>The source with the fewest timeouts. Ties go to the highest context, then to the latest offer.</summary>
     public PullSource? Best =>
-        _sources.Count == 0 ? null : _sources.OrderByDescending(source => source.Silences).ThenBy(source => source.Context).Last();
+        _sources.Count == 0 ? null : _sources.OrderByDescending(source => source.Timeouts).ThenBy(source => source.Context).Last();
 
     public bool Has(NodeId peer) => _sources.Exists(source => source.Peer == peer);
 
@@ -34,14 +34,14 @@ internal sealed class WantedReplica
     }
 
     /// <summary>Records that the peer answered and has reached that context, and resets its timeout count.</summary>
-    public void Answered(NodeId peer, ulong context)
+    public void OnResponse(NodeId peer, ulong context)
     {
         Add(peer, context);
-        _sources[^1] = _sources[^1] with { Silences = 0, SilentFor = TimeSpan.Zero };
+        _sources[^1] = _sources[^1] with { Timeouts = 0, SilentFor = TimeSpan.Zero };
     }
 
-    /// <summary>Records a timeout, and drops the peer as a source once its timeouts add up to <paramref name="longest"/>.</summary>
-    public void WasSilent(NodeId peer, TimeSpan wait, TimeSpan longest)
+    /// <summary>Records a timeout, and drops the peer as a source once its timeouts add up to <paramref name="totalMax"/>.</summary>
+    public void OnTimeout(NodeId peer, TimeSpan wait, TimeSpan totalMax)
     {
         var index = _sources.FindIndex(source => source.Peer == peer);
         if (index < 0)
@@ -50,8 +50,8 @@ internal sealed class WantedReplica
         }
 
         var source = _sources[index];
-        _sources[index] = source with { Silences = source.Silences + 1, SilentFor = source.SilentFor + wait };
-        if (_sources[index].SilentFor >= longest)
+        _sources[index] = source with { Timeouts = source.Timeouts + 1, SilentFor = source.SilentFor + wait };
+        if (_sources[index].SilentFor >= totalMax)
         {
             _sources.RemoveAt(index);
         }

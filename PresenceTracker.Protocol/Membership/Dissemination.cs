@@ -19,18 +19,18 @@ internal sealed class Dissemination(MembershipState state)
     // slows the probes.
     private const double IntervalShare = 0.2;
 
-    private ulong? _awaited;
+    private ulong? _timer;
 
     private TimeSpan Interval => state.Options.Swim.ProtocolPeriod * IntervalShare;
 
-    private bool HasSomethingToDo => !state.Updates.IsEmpty && state.Members.LiveNodes > 1;
+    private bool HasUpdatesToSend => !state.Updates.IsEmpty && state.Members.LiveNodes > 1;
 
     /// <summary>Returns the updates to piggyback on the next message to that address.</summary>
     public ImmutableArray<MemberUpdate> UpdatesFor(string address) =>
         state.Updates.Take(state.Members.TryGet(address, out var member) ? member.SuspicionOrDown : null, state.Members.LiveNodes);
 
     /// <summary>Like <see cref="UpdatesFor"/>, but puts this update first.</summary>
-    public ImmutableArray<MemberUpdate> UpdatesWith(MemberUpdate news) => state.Updates.Take(news, state.Members.LiveNodes);
+    public ImmutableArray<MemberUpdate> UpdatesWith(MemberUpdate first) => state.Updates.Take(first, state.Members.LiveNodes);
 
     /// <summary>
     /// Returns an update for a node that may have missed a member's failure. The update says that this node suspects the member, not that
@@ -53,9 +53,9 @@ internal sealed class Dissemination(MembershipState state)
     /// <summary>
     /// Runs after each input. Gossip starts after a random delay, so that nodes which got an update together do not all send it together.
     /// </summary>
-    public void Review(MembershipStep step)
+    public void AfterInput(MembershipStep step)
     {
-        if (_awaited is null && HasSomethingToDo)
+        if (_timer is null && HasUpdatesToSend)
             Schedule(Interval * state.Prng.NextDouble(), step);
 
         // Piggybacked updates take longer to spread the more nodes there are. A broadcast over the overlay takes only a few hops.
@@ -68,17 +68,17 @@ internal sealed class Dissemination(MembershipState state)
 
     public void OnDue(ulong token, MembershipStep step)
     {
-        if (token != _awaited)
+        if (token != _timer)
             return;
 
-        _awaited = null;
-        if (!HasSomethingToDo)
+        _timer = null;
+        if (!HasUpdatesToSend)
             return;
 
         foreach (
             var receiver in state.Members.Choose(
                 ReceiversMax,
-                member => member.State != MemberState.Down && state.SpeaksTo(member.Address),
+                member => member.State != MemberState.Down && state.GossipsTo(member.Address),
                 state.Prng
             )
         )
@@ -87,13 +87,13 @@ internal sealed class Dissemination(MembershipState state)
                 Announce(receiver, step);
         }
 
-        if (HasSomethingToDo)
+        if (HasUpdatesToSend)
             Schedule(Interval, step);
     }
 
     private void Schedule(TimeSpan after, MembershipStep step)
     {
-        _awaited = state.Tokens.Next();
-        step.Schedule(new MembershipTimer.NewsDue(_awaited.Value), after);
+        _timer = state.Tokens.Next();
+        step.Schedule(new MembershipTimer.GossipDue(_timer.Value), after);
     }
 }

@@ -25,9 +25,9 @@ internal sealed class LocalIncarnation
     public string Address => Record.Node.Address;
 
     /// <summary>Whether the initial contact with the seeds is over, so that the shards may use this identity.</summary>
-    public bool IsAnnounceable { get; private set; }
+    public bool IsConfirmed { get; private set; }
 
-    public void BecomeAnnounceable() => IsAnnounceable = true;
+    public void Confirm() => IsConfirmed = true;
 
     public void RaiseCounterAbove(ulong counter) =>
         Record = Record with { Node = Node with { Incarnation = Node.Incarnation with { Counter = counter + 1 } } };
@@ -43,7 +43,7 @@ internal sealed class LocalIncarnation
     }
 
     /// <summary>Counts a raise that the given process forces on this node. Returns true if that process has forced too many.</summary>
-    public bool IsForcedTooOften(ulong processId, MonotonicTime now)
+    public bool RecordForcedRaise(ulong processId, MonotonicTime now)
     {
         while (
             _forcedRaises.TryPeek(out var oldest) && (now - oldest.At > ForcedRaisesWindow || _forcedRaises.Count >= RememberedRaisesMax)

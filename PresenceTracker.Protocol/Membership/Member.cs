@@ -16,7 +16,7 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
     public MonotonicTime Since { get; private set; } = now;
 
     /// <summary>When the node became a member, or last returned from being down.</summary>
-    public MonotonicTime CameAt { get; private set; } = now;
+    public MonotonicTime JoinedAt { get; private set; } = now;
 
     /// <summary>The current suspicion; null unless the member is suspect.</summary>
     public Suspicion? Suspicion { get; private set; }
@@ -28,7 +28,7 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
     /// Whether the member has refuted a suspicion since this node last sent it the recent failures. If so, it may have been partitioned
     /// and missed some.
     /// </summary>
-    public bool MayHaveMissedDeaths { get; set; }
+    public bool MayHaveMissedFailures { get; set; }
 
     /// <summary>The suspect or down update that the member must refute; null while it is up.</summary>
     public MemberUpdate? SuspicionOrDown =>
@@ -41,9 +41,9 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
 
     public void ChangeTo(MemberState state, Suspicion? suspicion, MonotonicTime now)
     {
-        MayHaveMissedDeaths = state == MemberState.Up;
+        MayHaveMissedFailures = state == MemberState.Up;
         if (State == MemberState.Down)
-            CameAt = now;
+            JoinedAt = now;
         State = state;
         Suspicion = suspicion;
         Since = now;
@@ -54,7 +54,7 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
     {
         var since = Since + pause;
         Since = since < now ? since : now;
-        CameAt = CameAt + pause < now ? CameAt + pause : now;
+        JoinedAt = JoinedAt + pause < now ? JoinedAt + pause : now;
         Suspicion?.Shift(pause, notBefore);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     public int LiveNodes { get; private set; } = 1;
 
     /// <summary>Whether there has ever been a member, however long ago.</summary>
-    public bool HasEverHadOne { get; private set; }
+    public bool HasHadMembers { get; private set; }
 
     /// <summary>The members that are up, suspect or down, in address order.</summary>
     public IReadOnlyList<Member> All => _members.Values;
@@ -37,9 +37,9 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         var chosen = new List<string>(count);
         while (chosen.Count < count && candidates.Count > 0)
         {
-            var place = prng.Next(candidates.Count);
-            chosen.Add(candidates[place]);
-            candidates.RemoveAt(place);
+            var index = prng.Next(candidates.Count);
+            chosen.Add(candidates[index]);
+            candidates.RemoveAt(index);
         }
 
         return chosen;
@@ -62,7 +62,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// refutation, state). SWIM's number starts again with each process, so a restarted node could lose against updates about its earlier
     /// incarnation.
     /// </summary>
-    public Precedence Judge(NodeRecord record)
+    public Precedence PrecedenceOf(NodeRecord record)
     {
         var node = record.Node;
         if (
@@ -76,14 +76,14 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
 
         if (HighestKnown(node.Address) is { } known && known > node.Incarnation)
         {
-            return known.ProcessId == node.Incarnation.ProcessId ? Precedence.Outdated : Precedence.EarlierLife;
+            return known.ProcessId == node.Incarnation.ProcessId ? Precedence.Outdated : Precedence.EarlierIncarnation;
         }
 
         if (!_members.TryGet(node.Address, out var member))
             return Precedence.Newcomer;
         if (member.Node == node)
-            return Precedence.SameLife;
-        return member.Node.Incarnation.ProcessId == node.Incarnation.ProcessId ? Precedence.Renamed : Precedence.LaterLife;
+            return Precedence.SameIncarnation;
+        return member.Node.Incarnation.ProcessId == node.Incarnation.ProcessId ? Precedence.Renamed : Precedence.LaterIncarnation;
     }
 
     /// <summary>
@@ -94,13 +94,13 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         var address = record.Node.Address;
         switch (precedence)
         {
-            case Precedence.SameLife:
+            case Precedence.SameIncarnation:
                 Confirm(_members[address], record, step);
                 break;
             case Precedence.Renamed:
                 Rename(_members[address], record, step);
                 break;
-            case Precedence.LaterLife:
+            case Precedence.LaterIncarnation:
                 var superseded = _members[address];
                 Forget(superseded);
                 step.Emit(new MembershipEffect.NodeRemoved(superseded.Node, LeaveReason.NodeDown));
@@ -127,7 +127,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// <summary>
     /// Returns the counter that the node must exceed to be the latest incarnation at its address; 0 if it already is the latest.
     /// </summary>
-    public ulong CounterAbove(NodeId node)
+    public ulong CounterToExceed(NodeId node)
     {
         if (HighestKnown(node.Address) is not { } known || known <= node.Incarnation)
             return 0;
@@ -140,7 +140,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// Whether to contact a node that a peer has reported. Members and incarnations that left gracefully are skipped. An incarnation
     /// below the removed one is contacted, because it may be a new process whose clock was set back.
     /// </summary>
-    public bool IsNews(NodeId node) =>
+    public bool ShouldContact(NodeId node) =>
         !Contains(node.Address)
         && !(_removed.TryGet(node.Address, out var record) && record.Node == node && record.Reason == LeaveReason.NodeLeft);
 
@@ -148,13 +148,13 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// SWIM §4.2: an alive update overrides every suspicion with a lower number, but none with the same number. Deviation: it also
     /// overrides a confirmed failure, because nothing has been purged yet and an operator should not have to restart the node.
     /// </summary>
-    public void HearAlive(Member member, ulong refutation, MembershipStep step)
+    public void ApplyAlive(Member member, ulong refutation, MembershipStep step)
     {
         if (refutation <= member.Record.Refutation)
             return;
         member.Record = member.Record with { Refutation = refutation };
         updates.Add(AliveUpdate(member));
-        ShowAlive(member, step);
+        MarkUp(member, step);
     }
 
     /// <summary>Marks a member that is up as suspect, at its current refutation.</summary>
@@ -169,7 +169,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// SWIM §4.2: a down update (a suspicion that was not refuted in time) overrides updates with the same or a lower number. Deviation:
     /// the paper removes the member. This node only hides its presences, and a higher number brings the member back.
     /// </summary>
-    public void HearDown(Member member, ulong refutation, MembershipStep step)
+    public void ApplyDown(Member member, ulong refutation, MembershipStep step)
     {
         var known = member.Record.Refutation;
         if (refutation < known || (refutation == known && member.State == MemberState.Down))
@@ -191,12 +191,12 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         foreach (var member in _members.Values.Where(member => member.State == MemberState.Down).ToArray())
         {
             if (step.Now - member.Since >= options.RemovedAfter)
-                GiveUp(member, step);
+                RemoveDown(member, step);
         }
     }
 
     /// <summary>Removes a member that is down. The member can still refute its removal.</summary>
-    public void GiveUp(Member member, MembershipStep step)
+    public void RemoveDown(Member member, MembershipStep step)
     {
         Forget(member);
         _removed.Add(new RemovalRecord(member.Node, member.Record.Refutation, LeaveReason.NodeDown, step.Now));
@@ -210,7 +210,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         if (HighestKnown(node.Address) is not { } known || known > node.Incarnation)
             return;
 
-        _removed.Add(new RemovalRecord(node, RemovalRecord.NeverAgain, LeaveReason.NodeLeft, step.Now));
+        _removed.Add(new RemovalRecord(node, RemovalRecord.Permanent, LeaveReason.NodeLeft, step.Now));
         if (_members.TryGet(node.Address, out var member))
         {
             Forget(member);
@@ -227,12 +227,12 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
             return;
 
         Forget(member);
-        _removed.Add(new RemovalRecord(member.Node, RemovalRecord.NeverAgain, reason, step.Now));
+        _removed.Add(new RemovalRecord(member.Node, RemovalRecord.Permanent, reason, step.Now));
         step.Emit(new MembershipEffect.NodeRemoved(member.Node, reason));
     }
 
     /// <summary>Returns the update for a node that has not learned of a leave; null if no node has left at that address.</summary>
-    public MemberUpdate? LeaveAt(string address) =>
+    public MemberUpdate? LeaveUpdateFor(string address) =>
         HasLeft(address) && _removed.TryGet(address, out var record) ? new MemberUpdate(record.Node, 0, UpdateKind.Left) : null;
 
     public void Shift(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
@@ -260,7 +260,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     private void Confirm(Member member, NodeRecord record, MembershipStep step)
     {
         RaiseEpochs(member, record, step);
-        HearAlive(member, record.Refutation, step);
+        ApplyAlive(member, record.Refutation, step);
     }
 
     private void Rename(Member member, NodeRecord record, MembershipStep step)
@@ -269,7 +269,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         member.Record = record;
         step.Emit(new MembershipEffect.NodeRenamed(old, record));
         updates.Add(AliveUpdate(member));
-        ShowAlive(member, step);
+        MarkUp(member, step);
     }
 
     private static void RaiseEpochs(Member member, NodeRecord record, MembershipStep step)
@@ -283,7 +283,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         }
     }
 
-    private void ShowAlive(Member member, MembershipStep step)
+    private void MarkUp(Member member, MembershipStep step)
     {
         var before = member.State;
         if (before == MemberState.Up)
@@ -300,7 +300,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         var member = new Member(record, step.Now);
         _members.Add(record.Node.Address, member);
         LiveNodes++;
-        HasEverHadOne = true;
+        HasHadMembers = true;
         updates.Add(AliveUpdate(member));
         step.Emit(new MembershipEffect.NodeUp(record));
     }
@@ -333,16 +333,16 @@ internal enum Precedence
     Newcomer,
 
     /// <summary>The member we know.</summary>
-    SameLife,
+    SameIncarnation,
 
     /// <summary>The process we know, under a higher counter.</summary>
     Renamed,
 
     /// <summary>Another process that supersedes the one we know.</summary>
-    LaterLife,
+    LaterIncarnation,
 
     /// <summary>A process that a later incarnation at its address supersedes.</summary>
-    EarlierLife,
+    EarlierIncarnation,
 
     /// <summary>A late message of the process we know, from before it raised its counter.</summary>
     Outdated,

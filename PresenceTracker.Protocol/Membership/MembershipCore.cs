@@ -32,7 +32,7 @@ public sealed class MembershipCore
     public MembershipCore(MembershipOptions options, NodeId self, Prng prng)
     {
         options.Validate();
-        if (!RecordCheck.IsNode(self))
+        if (!RecordCheck.IsValidNode(self))
             throw new ArgumentException($"Invalid node id {self}. Expected host:port and a valid incarnation counter.", nameof(self));
 
         _state = new MembershipState(options, self, prng);
@@ -71,10 +71,10 @@ public sealed class MembershipCore
         var first = effects.Count;
         var step = new MembershipStep(now, effects);
         if (input is not MembershipInput.Started)
-            CountOwnPause(step);
+            DetectLocalPause(step);
         Dispatch(input, step);
         if (!_hasEnded)
-            _dissemination.Review(step);
+            _dissemination.AfterInput(step);
 
         for (var i = first; i < effects.Count; i++)
         {
@@ -87,7 +87,7 @@ public sealed class MembershipCore
                     _detector.OnUp(record.Node.Address);
                     break;
                 case MembershipEffect.NodeDown:
-                    _detector.OnDeath();
+                    _detector.OnMemberDown();
                     break;
                 case MembershipEffect.StopNode:
                     _hasEnded = true;
@@ -101,7 +101,7 @@ public sealed class MembershipCore
     // Lifeguard §IV-A makes a slow member distrust its own verdicts. Deviation: if this node notices the end of a period more than one
     // period late, it concludes that its process was paused. It extends every suspicion by the whole pause, and lets each run for at least
     // one more period, so that it first handles the messages that arrived meanwhile. It also repeats the unanswered probes.
-    private void CountOwnPause(MembershipStep step)
+    private void DetectLocalPause(MembershipStep step)
     {
         var late = step.Now - _detector.Due;
         var period = _state.Options.Swim.ProtocolPeriod;
@@ -109,7 +109,7 @@ public sealed class MembershipCore
             return;
 
         _state.Members.Shift(late, step.Now, step.Now + period);
-        _detector.Abandon(step.Now);
+        _detector.AbandonProbes(step.Now);
         _state.Health.Worsen();
     }
 
@@ -130,11 +130,11 @@ public sealed class MembershipCore
             case MembershipInput.PeerUnreachable unreachable:
                 _detector.OnUnreachable(unreachable.Address, step);
                 break;
-            case MembershipInput.RootRests(var root):
+            case MembershipInput.IdleRootChanged(var root):
                 _state.Root = root;
                 break;
-            case MembershipInput.ReplicaHeardOf(var replica):
-                AskForEpoch(replica, step);
+            case MembershipInput.UnknownReplicaSeen(var replica):
+                RequestEpoch(replica, step);
                 break;
             case MembershipInput.NeighborsChanged(var neighbors):
                 ChangeNeighbors(neighbors, step);
@@ -176,20 +176,20 @@ public sealed class MembershipCore
             case MembershipTimer.RelayOverdue:
                 _indirectProbes.OnOverdue(timer.Token, step);
                 break;
-            case MembershipTimer.NewsDue:
+            case MembershipTimer.GossipDue:
                 _dissemination.OnDue(timer.Token, step);
                 break;
             case MembershipTimer.SuspicionOver over:
-                _suspicions.OnOver(over, step);
+                _suspicions.OnTimer(over, step);
                 break;
-            case MembershipTimer.GreetingDue when _contacts.OnContactDue(timer.Token, step):
+            case MembershipTimer.ContactDue when _contacts.OnContactDue(timer.Token, step):
                 _state.Members.RemoveOverdue(step);
                 _state.Members.ExpireRemovals(step.Now);
-                _suspicions.TellSuspects(step);
-                _suspicions.TellReturned(step);
-                _refuter.ReviewSupplanting(_state.Options.Swim.ProtocolPeriod * SilentPeriodsMax, step);
+                _suspicions.NotifySuspects(step);
+                _suspicions.SendMissedFailures(step);
+                _refuter.StopIfSupplanted(_state.Options.Swim.ProtocolPeriod * SilentPeriodsMax, step);
                 break;
-            case MembershipTimer.GreetingDue:
+            case MembershipTimer.ContactDue:
                 break;
             case MembershipTimer.FirstContactOver:
                 _contacts.OnFirstContactOver(timer.Token, step);
@@ -206,7 +206,7 @@ public sealed class MembershipCore
             case MembershipMessage.Hello hello when IsOwn(hello.Self):
                 _handshake.OnOwnHello(hello, step);
                 break;
-            case MembershipMessage.Hello hello when _handshake.Fits(hello, step) && IsAcceptable(hello.Self, step):
+            case MembershipMessage.Hello hello when _handshake.CheckSettings(hello, step) && IsAcceptable(hello.Self, step):
                 _handshake.OnHello(hello, step);
                 break;
             case MembershipMessage.Welcome welcome when IsAcceptable(welcome.Self, step):
@@ -216,22 +216,22 @@ public sealed class MembershipCore
                 OnPing(ping, step);
                 break;
             case MembershipMessage.PingRequest request
-                when IsAcceptable(request.Self, step) && _receiver.Hear(request.Self, request.Updates, isAnswered: false, step):
+                when IsAcceptable(request.Self, step) && _receiver.Receive(request.Self, request.Updates, willReply: false, step):
                 _indirectProbes.OnRequest(request, step);
                 break;
             case MembershipMessage.Ack ack
-                when IsAcceptable(ack.Self, step) && _receiver.Hear(ack.Self, ack.Updates, isAnswered: false, step):
+                when IsAcceptable(ack.Self, step) && _receiver.Receive(ack.Self, ack.Updates, willReply: false, step):
                 LearnNeighbors(ack);
                 _detector.OnAck(ack);
                 _indirectProbes.OnAck(ack, step);
                 CompareRoot(ack.Self.Node, ack.Root, step);
                 break;
             case MembershipMessage.Nack nack
-                when IsAcceptable(nack.Self, step) && _receiver.Hear(nack.Self, nack.Updates, isAnswered: false, step):
+                when IsAcceptable(nack.Self, step) && _receiver.Receive(nack.Self, nack.Updates, willReply: false, step):
                 _detector.OnNack(nack);
                 break;
-            case MembershipMessage.Announcement told when IsAcceptable(told.Self, step):
-                _receiver.Hear(told.Self, told.Updates, isAnswered: false, step);
+            case MembershipMessage.Announcement announcement when IsAcceptable(announcement.Self, step):
+                _receiver.Receive(announcement.Self, announcement.Updates, willReply: false, step);
                 break;
             case MembershipMessage.Refused refused:
                 _handshake.OnRefused(refused, from, step);
@@ -239,7 +239,8 @@ public sealed class MembershipCore
             case MembershipMessage.RemovalNotice notice:
                 _refuter.OnNotice(notice, from, step);
                 break;
-            case MembershipMessage.Leaving leaving when RecordCheck.IsNode(leaving.Node) && leaving.Node.Address != _state.Self.Address:
+            case MembershipMessage.Leaving leaving
+                when RecordCheck.IsValidNode(leaving.Node) && leaving.Node.Address != _state.Self.Address:
                 _state.Members.Leave(leaving.Node, step);
                 break;
             default:
@@ -251,7 +252,7 @@ public sealed class MembershipCore
     private void OnPing(MembershipMessage.Ping ping, MembershipStep step)
     {
         var prober = ping.Self.Node.Address;
-        if (_receiver.Hear(ping.Self, ping.Updates, isAnswered: true, step))
+        if (_receiver.Receive(ping.Self, ping.Updates, willReply: true, step))
         {
             step.Send(
                 prober,
@@ -273,7 +274,7 @@ public sealed class MembershipCore
         ImmutableArray<string> contacted = [.. changed.Members.Where(member => !member.IsLeaving).Select(member => member.Address)];
         if (contacted.Length > _state.Options.AddressesMax)
         {
-            _contacts.ReportFullBook(contacted[_state.Options.AddressesMax], step);
+            _contacts.ReportAddressLimit(contacted[_state.Options.AddressesMax], step);
             contacted = contacted[.._state.Options.AddressesMax];
         }
 
@@ -302,7 +303,7 @@ public sealed class MembershipCore
         foreach (var address in (_state.Neighbors ?? []).Except(before))
         {
             if (_state.Members.TryGet(address, out var member))
-                _suspicions.TellNewNeighbor(member, step);
+                _suspicions.SendFailuresToNewNeighbor(member, step);
         }
     }
 
@@ -332,7 +333,7 @@ public sealed class MembershipCore
     {
         if (IsOwn(record))
             return false;
-        if (!RecordCheck.IsRecord(record, _state.Options.ShardCount))
+        if (!RecordCheck.IsValidRecord(record, _state.Options.ShardCount))
         {
             step.Report(MembershipViolationKind.MalformedRecord, record.Node.Address, $"{record.Node} at refutation {record.Refutation}");
             return false;
@@ -353,7 +354,7 @@ public sealed class MembershipCore
     // A node tells all members immediately when one of its shards begins an epoch. A member that misses the message would learn the epoch
     // only from the next probe. In a large cluster that may take minutes, and until then the member would list presences of the previous
     // epoch.
-    private void AskForEpoch(ReplicaId replica, MembershipStep step)
+    private void RequestEpoch(ReplicaId replica, MembershipStep step)
     {
         if (
             _state.Members.TryGet(replica.Node.Address, out var member)
@@ -367,7 +368,7 @@ public sealed class MembershipCore
 
     private void OnShardEpoch(ShardEpoch epoch, MembershipStep step)
     {
-        if (!RecordCheck.IsEpoch(epoch, _state.Options.ShardCount))
+        if (!RecordCheck.IsValidEpoch(epoch, _state.Options.ShardCount))
         {
             throw new ArgumentException($"{epoch} is not a valid epoch for a node with {_state.Options.ShardCount} shards.");
         }

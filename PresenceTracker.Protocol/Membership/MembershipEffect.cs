@@ -102,13 +102,13 @@ public abstract record MembershipTimer
     public sealed record RelayOverdue(ulong Token) : MembershipTimer(Token);
 
     /// <summary>It is time to gossip the queued updates to a few members.</summary>
-    public sealed record NewsDue(ulong Token) : MembershipTimer(Token);
+    public sealed record GossipDue(ulong Token) : MembershipTimer(Token);
 
     /// <summary>A suspicion has timed out.</summary>
     public sealed record SuspicionOver(ulong Token, NodeId Node) : MembershipTimer(Token);
 
     /// <summary>Time to contact the addresses that have not answered or are lost.</summary>
-    public sealed record GreetingDue(ulong Token) : MembershipTimer(Token);
+    public sealed record ContactDue(ulong Token) : MembershipTimer(Token);
 
     /// <summary>
     /// The initial wait for the seeds has timed out. Until then, they could report an earlier incarnation at this node's address.

@@ -10,10 +10,10 @@ public abstract record MembershipInput
     /// Sets the root hash of the replicated state while the gossip is idle. Probes and acknowledgements carry it until the next such
     /// input. Null means that the state is changing, and they carry no hash.
     /// </summary>
-    public sealed record RootRests(ulong? Root) : MembershipInput;
+    public sealed record IdleRootChanged(ulong? Root) : MembershipInput;
 
     /// <summary>Another node holds this replica, which this node may not know yet.</summary>
-    public sealed record ReplicaHeardOf(ReplicaId Replica) : MembershipInput;
+    public sealed record UnknownReplicaSeen(ReplicaId Replica) : MembershipInput;
 
     /// <summary>The node's endpoint is listening. This must be the first input, and must come only once.</summary>
     public sealed record Started : MembershipInput;

@@ -60,10 +60,10 @@ public sealed record MembershipOptions
     /// network does. This holds even if the response to the first contact attempt falls into the 200 ms in which Akka.Remote drops
     /// messages after a failed connection.
     /// </summary>
-    public TimeSpan GreetingInterval { get; init; } = TimeSpan.FromMilliseconds(800);
+    public TimeSpan ContactInterval { get; init; } = TimeSpan.FromMilliseconds(800);
 
     /// <summary>
-    /// How long this node contacts a lost address at <see cref="GreetingInterval"/>. Default 1 h (our choice), because most nodes that
+    /// How long this node contacts a lost address at <see cref="ContactInterval"/>. Default 1 h (our choice), because most nodes that
     /// return do so by then.
     /// </summary>
     public TimeSpan SlowGreetingAfter { get; init; } = TimeSpan.FromHours(1);
@@ -93,26 +93,26 @@ public sealed record MembershipOptions
     /// <exception cref="ArgumentException">Names every value that is outside its limits.</exception>
     internal void Validate()
     {
-        var faults = new List<string>();
+        var errors = new List<string>();
         Check(ClusterName.Length is >= 1 and <= 255, nameof(ClusterName), $"'{ClusterName}'", "must have 1 to 255 characters");
         Check(ShardCount is >= 1 and <= RecordCheck.ShardsMax, nameof(ShardCount), ShardCount, $"must be 1 to {RecordCheck.ShardsMax}");
         Check(RemovedAfter > TimeSpan.Zero, nameof(RemovedAfter), RemovedAfter, "must be positive");
         Check(FirstContact > TimeSpan.Zero, nameof(FirstContact), FirstContact, "must be positive");
-        Check(GreetingInterval > TimeSpan.Zero, nameof(GreetingInterval), GreetingInterval, "must be positive");
+        Check(ContactInterval > TimeSpan.Zero, nameof(ContactInterval), ContactInterval, "must be positive");
         Check(SlowGreetingAfter > TimeSpan.Zero, nameof(SlowGreetingAfter), SlowGreetingAfter, "must be positive");
         Check(SlowGreetingInterval > TimeSpan.Zero, nameof(SlowGreetingInterval), SlowGreetingInterval, "must be positive");
         Check(RemovalRecordLifetime > TimeSpan.Zero, nameof(RemovalRecordLifetime), RemovalRecordLifetime, "must be positive");
         Check(RemovalRecordsMax >= 1, nameof(RemovalRecordsMax), RemovalRecordsMax, "must be at least 1");
         Check(AddressesMax >= 1, nameof(AddressesMax), AddressesMax, "must be at least 1");
-        Swim.Validate(faults);
-        if (faults.Count > 0)
-            throw new ArgumentException(string.Join("; ", faults));
+        Swim.Validate(errors);
+        if (errors.Count > 0)
+            throw new ArgumentException(string.Join("; ", errors));
         ValidateSeeds(Seeds);
 
-        void Check(bool holds, string option, object value, string rule)
+        void Check(bool isValid, string option, object value, string rule)
         {
-            if (!holds)
-                faults.Add($"{option} {rule}, but is {value}");
+            if (!isValid)
+                errors.Add($"{option} {rule}, but is {value}");
         }
     }
 
@@ -128,10 +128,10 @@ public sealed record MembershipOptions
             );
         }
 
-        var faults = seeds.Where(seed => !NodeAddress.IsValid(seed)).ToArray();
-        if (faults.Length > 0)
+        var errors = seeds.Where(seed => !NodeAddress.IsValid(seed)).ToArray();
+        if (errors.Length > 0)
         {
-            throw new ArgumentException($"{nameof(Seeds)} must be {NodeAddress.Form}, but are {string.Join(", ", faults)}");
+            throw new ArgumentException($"{nameof(Seeds)} must be {NodeAddress.Form}, but are {string.Join(", ", errors)}");
         }
     }
 }

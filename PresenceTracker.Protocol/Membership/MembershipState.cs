@@ -51,7 +51,7 @@ internal sealed class MembershipState
     public ulong? Root { get; set; }
 
     /// <summary>Whether this node gossips to that member: any member in a full mesh, or a neighbor in the overlay.</summary>
-    public bool SpeaksTo(string address) => Neighbors?.Contains(address) != false;
+    public bool GossipsTo(string address) => Neighbors?.Contains(address) != false;
 }
 
 /// <summary>The handling of one input: its time and its effects.</summary>

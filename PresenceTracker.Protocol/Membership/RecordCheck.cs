@@ -14,36 +14,36 @@ internal static class RecordCheck
     /// <summary>Like <see cref="CounterMax"/>, this limit leaves room for a higher refutation, whatever a peer sends.</summary>
     public const ulong RefutationMax = long.MaxValue;
 
-    public static bool IsNode(NodeId node) => NodeAddress.IsValid(node.Address) && node.Incarnation.Counter < CounterMax;
+    public static bool IsValidNode(NodeId node) => NodeAddress.IsValid(node.Address) && node.Incarnation.Counter < CounterMax;
 
-    public static bool IsRecord(NodeRecord record, int shardCount) =>
-        IsNode(record.Node) && record.Refutation < RefutationMax && AreEpochs(record.Epochs, shardCount);
+    public static bool IsValidRecord(NodeRecord record, int shardCount) =>
+        IsValidNode(record.Node) && record.Refutation < RefutationMax && AreValidEpochs(record.Epochs, shardCount);
 
-    public static bool AreUpdates(ImmutableArray<MemberUpdate> updates)
+    public static bool AreValidUpdates(ImmutableArray<MemberUpdate> updates)
     {
         if (updates.IsDefault || updates.Length > MembershipOptions.UpdatesPerMessageMax)
             return false;
         foreach (var update in updates)
         {
             var isAccusation = update.Kind == UpdateKind.Suspect;
-            var isWhole = isAccusation == (update.Accuser is not null) && (!isAccusation || NodeAddress.IsValid(update.Accuser!));
-            if (!isWhole || !IsNode(update.Node) || update.Refutation >= RefutationMax)
+            var hasValidAccuser = isAccusation == (update.Accuser is not null) && (!isAccusation || NodeAddress.IsValid(update.Accuser!));
+            if (!hasValidAccuser || !IsValidNode(update.Node) || update.Refutation >= RefutationMax)
                 return false;
         }
 
         return true;
     }
 
-    public static bool IsEpoch(ShardEpoch epoch, int shardCount) => epoch.Shard >= 0 && epoch.Shard < shardCount && epoch.Epoch >= 1;
+    public static bool IsValidEpoch(ShardEpoch epoch, int shardCount) => epoch.Shard >= 0 && epoch.Shard < shardCount && epoch.Epoch >= 1;
 
-    private static bool AreEpochs(ImmutableArray<ShardEpoch> epochs, int shardCount)
+    private static bool AreValidEpochs(ImmutableArray<ShardEpoch> epochs, int shardCount)
     {
         if (epochs.IsDefault || epochs.Length > shardCount)
             return false;
         var last = -1;
         foreach (var epoch in epochs)
         {
-            if (!IsEpoch(epoch, shardCount) || epoch.Shard <= last)
+            if (!IsValidEpoch(epoch, shardCount) || epoch.Shard <= last)
                 return false;
             last = epoch.Shard;
         }

@@ -24,7 +24,7 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
     {
         if (_byAddress.TryGetValue(record.Node.Address, out var known))
         {
-            if (ReachesFurther(known, record))
+            if (IsNewer(known, record))
                 return;
             _byAge.Remove(known);
         }
@@ -45,7 +45,7 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
         }
     }
 
-    private static bool ReachesFurther(RemovalRecord known, RemovalRecord other)
+    private static bool IsNewer(RemovalRecord known, RemovalRecord other)
     {
         var byIncarnation = known.Node.Incarnation.CompareTo(other.Node.Incarnation);
         return byIncarnation != 0 ? byIncarnation > 0 : known.Refutation > other.Refutation;
@@ -66,10 +66,10 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
 
 /// <summary>Records that an incarnation was removed, so that this node does not mistake its old messages for new ones.</summary>
 /// <param name="Refutation">
-/// The highest refutation at which the incarnation counts as removed; <see cref="NeverAgain"/> after a graceful leave.
+/// The highest refutation at which the incarnation counts as removed; <see cref="Permanent"/> after a graceful leave.
 /// </param>
 internal sealed record RemovalRecord(NodeId Node, ulong Refutation, LeaveReason Reason, MonotonicTime At)
 {
     /// <summary>An incarnation that has announced its own leave cannot refute its removal.</summary>
-    public const ulong NeverAgain = ulong.MaxValue;
+    public const ulong Permanent = ulong.MaxValue;
 }

@@ -100,7 +100,7 @@ public sealed record SwimOptions
     public int TransmissionsMax(int nodes) => TransmitMultiplier * (int)Math.Ceiling(Math.Log10(nodes + 1));
 
     /// <summary>Adds a line for each value that is outside its limits.</summary>
-    internal void Validate(List<string> faults)
+    internal void Validate(List<string> errors)
     {
         Check(ProtocolPeriod > TimeSpan.Zero, nameof(ProtocolPeriod), ProtocolPeriod, "must be positive");
         Check(
@@ -120,10 +120,10 @@ public sealed record SwimOptions
         );
         Check(LocalHealthMax is >= 1 and <= HealthLimit, nameof(LocalHealthMax), LocalHealthMax, $"must be 1 to {HealthLimit}");
 
-        void Check(bool holds, string option, object value, string rule)
+        void Check(bool isValid, string option, object value, string rule)
         {
-            if (!holds)
-                faults.Add($"{option} {rule}, but is {value}");
+            if (!isValid)
+                errors.Add($"{option} {rule}, but is {value}");
         }
     }
 }

@@ -30,7 +30,7 @@ internal sealed class UpdateQueue(MembershipOptions options)
     /// <summary>
     /// Marks an update as urgent, because it originates on this node. In a large cluster, it is broadcast as well as piggybacked.
     /// </summary>
-    public void Urge(MemberUpdate update) => _urgent.Add(update);
+    public void MarkUrgent(MemberUpdate update) => _urgent.Add(update);
 
     /// <summary>
     /// Removes and returns the updates that have become urgent since the last call, as many as fit in one message. The rest are only
@@ -59,13 +59,13 @@ internal sealed class UpdateQueue(MembershipOptions options)
             taken.Add(first);
         var transmissionsMax = options.Swim.TransmissionsMax(nodes);
         var toSendAgain = new List<Entry>(MembershipOptions.UpdatesPerMessageMax);
-        for (var place = _byPriority.Count - 1; place >= 0 && taken.Count < MembershipOptions.UpdatesPerMessageMax; place--)
+        for (var index = _byPriority.Count - 1; index >= 0 && taken.Count < MembershipOptions.UpdatesPerMessageMax; index--)
         {
-            var entry = _byPriority[place];
+            var entry = _byPriority[index];
             if (entry.Update.Node.Address == first?.Node.Address)
                 continue;
             taken.Add(entry.Update);
-            _byPriority.RemoveAt(place);
+            _byPriority.RemoveAt(index);
             _byAddress.Remove(entry.Update.Node.Address);
             if (entry.Sent + 1 < transmissionsMax)
                 toSendAgain.Add(entry with { Sent = entry.Sent + 1 });

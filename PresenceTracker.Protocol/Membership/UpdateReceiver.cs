@@ -16,25 +16,25 @@ internal sealed class UpdateReceiver(
 )
 {
     /// <summary>Applies the sender's record and its updates.</summary>
-    /// <param name="isAnswered">
+    /// <param name="willReply">
     /// Whether the caller sends a response anyway. That response then carries everything that the sender must know.
     /// </param>
     /// <returns>Whether the sender is a member. If not, the rest of its message is ignored.</returns>
-    public bool Hear(NodeRecord record, ImmutableArray<MemberUpdate> updates, bool isAnswered, MembershipStep step)
+    public bool Receive(NodeRecord record, ImmutableArray<MemberUpdate> updates, bool willReply, MembershipStep step)
     {
         var address = record.Node.Address;
-        if (!RecordCheck.AreUpdates(updates))
+        if (!RecordCheck.AreValidUpdates(updates))
         {
             step.Report(MembershipViolationKind.MalformedRecord, address, $"{(updates.IsDefault ? 0 : updates.Length)} updates");
             return false;
         }
 
-        if (!IsMember(record, step))
+        if (!CheckSender(record, step))
             return false;
 
-        refuter.Heard(step.Now);
-        var hasRefuted = Take(updates, address, step);
-        if (!isAnswered)
+        refuter.OnMemberMessage(step.Now);
+        var hasRefuted = Process(updates, address, step);
+        if (!willReply)
         {
             if (hasRefuted)
                 dissemination.Announce(address, step);
@@ -55,21 +55,21 @@ internal sealed class UpdateReceiver(
             dissemination.Announce(address, step);
     }
 
-    private bool IsMember(NodeRecord record, MembershipStep step)
+    private bool CheckSender(NodeRecord record, MembershipStep step)
     {
         var address = record.Node.Address;
-        var precedence = state.Members.Judge(record);
+        var precedence = state.Members.PrecedenceOf(record);
         switch (precedence)
         {
-            case Precedence.SameLife or Precedence.Renamed:
+            case Precedence.SameIncarnation or Precedence.Renamed:
                 state.Members.Admit(record, precedence, step);
                 return true;
-            case Precedence.Newcomer or Precedence.LaterLife:
+            case Precedence.Newcomer or Precedence.LaterIncarnation:
                 // The handshake comes first, because only the handshake shows that both nodes belong to the same cluster and have its
                 // token. Without it, any sender that knows a member's address could take that member's place.
                 contacts.ContactUnlessRecent(address, step);
                 return false;
-            case Precedence.EarlierLife or Precedence.Removed:
+            case Precedence.EarlierIncarnation or Precedence.Removed:
                 step.Send(address, state.Members.NoticeFor(address));
                 return false;
             case Precedence.Outdated:
@@ -80,10 +80,10 @@ internal sealed class UpdateReceiver(
     }
 
     /// <returns>Whether this node had to refute one of the updates.</returns>
-    private bool Take(ImmutableArray<MemberUpdate> told, string from, MembershipStep step)
+    private bool Process(ImmutableArray<MemberUpdate> updates, string from, MembershipStep step)
     {
         var hasRefuted = false;
-        foreach (var update in told)
+        foreach (var update in updates)
         {
             if (update.Node.Address == state.Self.Address)
             {
@@ -91,11 +91,11 @@ internal sealed class UpdateReceiver(
             }
             else
             {
-                Take(update, from, step);
+                Process(update, from, step);
             }
         }
 
-        TellRefutations(told, from, step);
+        SendMissedRefutations(updates, from, step);
         return hasRefuted;
     }
 
@@ -104,13 +104,13 @@ internal sealed class UpdateReceiver(
     /// accuser has missed it and may not get it again, because others forward it only briefly and the link from the member may be broken.
     /// In a large cluster only neighbors answer.
     /// </summary>
-    private void TellRefutations(ImmutableArray<MemberUpdate> told, string from, MembershipStep step)
+    private void SendMissedRefutations(ImmutableArray<MemberUpdate> updates, string from, MembershipStep step)
     {
-        if (!state.SpeaksTo(from))
+        if (!state.GossipsTo(from))
             return;
 
         var refutations = ImmutableArray.CreateBuilder<MemberUpdate>();
-        foreach (var update in told.Where(update => update.Kind == UpdateKind.Suspect && update.Accuser == from))
+        foreach (var update in updates.Where(update => update.Kind == UpdateKind.Suspect && update.Accuser == from))
         {
             if (
                 state.Members.TryGet(update.Node.Address, out var member)
@@ -127,7 +127,7 @@ internal sealed class UpdateReceiver(
             step.Send(from, new MembershipMessage.Announcement(state.Self.Record, refutations.DrainToImmutable()));
     }
 
-    private void Take(MemberUpdate update, string from, MembershipStep step)
+    private void Process(MemberUpdate update, string from, MembershipStep step)
     {
         if (update.Kind == UpdateKind.Left)
         {
@@ -135,9 +135,9 @@ internal sealed class UpdateReceiver(
             return;
         }
 
-        switch (state.Members.Judge(new NodeRecord(update.Node, update.Refutation, [])))
+        switch (state.Members.PrecedenceOf(new NodeRecord(update.Node, update.Refutation, [])))
         {
-            case Precedence.SameLife:
+            case Precedence.SameIncarnation:
                 Apply(update, from, step);
                 break;
 
@@ -145,13 +145,13 @@ internal sealed class UpdateReceiver(
             // message makes it a member, so late gossip cannot revive a dead node. The next incarnation of a known process counts as a
             // newcomer here.
             case Precedence.Newcomer
-            or Precedence.LaterLife
+            or Precedence.LaterIncarnation
             or Precedence.Renamed when update.Kind != UpdateKind.Down:
                 contacts.ContactUnlessRecent(update.Node.Address, step);
                 break;
 
             // The sender has not heard that this node has left.
-            case Precedence.Removed when state.Members.LeaveAt(update.Node.Address) is { } leave:
+            case Precedence.Removed when state.Members.LeaveUpdateFor(update.Node.Address) is { } leave:
                 state.Updates.Add(leave);
                 break;
             default:
@@ -169,13 +169,13 @@ internal sealed class UpdateReceiver(
         switch (update.Kind)
         {
             case UpdateKind.Alive:
-                state.Members.HearAlive(member, update.Refutation, step);
+                state.Members.ApplyAlive(member, update.Refutation, step);
                 break;
             case UpdateKind.Suspect:
-                suspicions.Hear(member, update.Refutation, update.Accuser!, step);
+                suspicions.OnSuspectUpdate(member, update.Refutation, update.Accuser!, step);
                 break;
             case UpdateKind.Down:
-                suspicions.HearDown(member, update.Refutation, from, step);
+                suspicions.OnDownUpdate(member, update.Refutation, from, step);
                 break;
             default:
                 throw new InvariantViolationException($"Unknown membership update {update}.");

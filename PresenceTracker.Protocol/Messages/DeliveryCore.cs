@@ -11,13 +11,13 @@ namespace PresenceTracker.Protocol.Messages;
 public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 {
     // How many inboxes of former peers to keep. Each may hold thousands of groups, and a peer rarely returns after so long a pause.
-    private const int FormerMax = 100;
+    private const int FormerInboxesMax = 100;
 
     private readonly SortedDictionary<string, Peer> _byAddress = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, int> _waiting = [];
     private readonly SortedDictionary<ulong, (ulong Group, MonotonicTime Until)> _searches = [];
     private readonly TokenSource _streams = new(lastStream);
-    private readonly Queue<Inbox> _former = [];
+    private readonly Queue<Inbox> _formerInboxes = [];
     private readonly OwnGroups _groups = new();
 
     // The same peers in address order, as an array, because each message iterates over all of them.
@@ -25,7 +25,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     private long _backlogBytes;
     private MonotonicTime _hadRoomAt;
     private (ulong Number, MonotonicTime Until)? _drain;
-    private bool _isBeating;
+    private bool _isBeatScheduled;
 
     /// <summary>The size in bytes of the longest queue for any peer.</summary>
     public long QueuedBytes
@@ -34,7 +34,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         {
             var most = 0L;
             foreach (var peer in _peers)
-                most = Math.Max(most, peer.Outbox.QueuedBytes);
+                most = Math.Max(most, peer.Queue.QueuedBytes);
             return most;
         }
     }
@@ -51,17 +51,17 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     {
         Apply(input, now, effects);
         if (_groups.IsWaiting)
-            _groups.Settle(Known(), now, effects);
+            _groups.CompleteJoins(AcknowledgedGroupsVersion(), now, effects);
 
         if (_searches.Count > 0)
-            SettleSearches(now, effects);
+            CompleteSearches(now, effects);
 
         if (_drain is { } drain)
-            SettleDrain(drain.Number, isLate: now >= drain.Until, effects);
+            CompleteDrainIfDone(drain.Number, isLate: now >= drain.Until, effects);
 
-        if (!_isBeating && (_groups.IsWaiting || _searches.Count > 0 || _peers.Any(peer => peer.NeedsBeat)))
+        if (!_isBeatScheduled && (_groups.IsWaiting || _searches.Count > 0 || _peers.Any(peer => peer.NeedsBeat)))
         {
-            _isBeating = true;
+            _isBeatScheduled = true;
             effects.Add(new DeliveryEffect.ScheduleBeat(options.Beat));
         }
     }
@@ -74,10 +74,10 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 Send(send, effects);
                 break;
             case DeliveryInput.Join(var number, var group):
-                Tell(_groups.Join(number, group, now + options.JoinWaitMax));
+                QueueForAllPeers(_groups.Join(number, group, now + options.JoinWaitMax));
                 break;
             case DeliveryInput.Leave(var group):
-                Tell(_groups.Leave(group));
+                QueueForAllPeers(_groups.Leave(group));
                 break;
             case DeliveryInput.Find(var number, var group):
                 _searches.Add(number, (group, now + options.JoinWaitMax));
@@ -89,39 +89,39 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 _drain = (number, now + options.DrainWaitMax);
                 Flush(now, effects);
                 break;
-            case DeliveryInput.CheckLink(var node) when Find(node) is { Outbox.IsWaiting: false } peer:
-                peer.Outbox.Add(_groups.Nothing);
+            case DeliveryInput.CheckLink(var node) when Find(node) is { Queue.HasFramesInFlight: false } peer:
+                peer.Queue.Add(_groups.EmptyUpdate);
                 Pump(peer, now, effects);
                 break;
             case DeliveryInput.MessageReceived(var from, var message) when Find(from) is { } peer:
                 Receive(peer, message, now, effects);
                 break;
             case DeliveryInput.Handled(var bytes):
-                HandledSome(bytes, effects);
+                OnHandled(bytes, effects);
                 break;
             case DeliveryInput.Beat:
                 Beat(now, effects);
                 break;
             case DeliveryInput.PeerUp(var node):
-                AnnounceSelf(node, effects);
+                AddPeer(node, effects);
                 Pump(_byAddress[node.Address], now, effects);
                 break;
             case DeliveryInput.PeerTrusted(var node):
-                Find(node)?.Outbox.Trust();
+                Find(node)?.Queue.Trust();
                 break;
-            case DeliveryInput.PeerDoubted(var node) when Find(node) is { } peer:
-                peer.Outbox.Suspect(effects);
+            case DeliveryInput.PeerSuspected(var node) when Find(node) is { } peer:
+                peer.Queue.Suspect(effects);
                 Pump(peer, now, effects);
                 break;
             case DeliveryInput.PeerGone(var node, var mayReturn) when Find(node) is { } peer:
-                Lose(peer, effects);
+                MarkGone(peer, effects);
                 if (!mayReturn)
                     Forget(peer);
                 break;
             case DeliveryInput.SelfRenamed:
                 foreach (var peer in _peers)
                 {
-                    peer.Outbox.BeginStream(effects);
+                    peer.Queue.BeginStream(effects);
                     Pump(peer, now, effects);
                 }
 
@@ -137,23 +137,23 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         }
     }
 
-    private void Tell(GroupNews news)
+    private void QueueForAllPeers(GroupUpdate update)
     {
         foreach (var peer in _peers)
         {
-            peer.Outbox.Add(news);
+            peer.Queue.Add(update);
         }
     }
 
     /// <summary>
     /// Returns the version of this node's groups that every peer knows, ignoring peers that are gone, suspected or silent.
     /// </summary>
-    private ulong Known() =>
-        _peers.Where(peer => peer.Outbox.IsAwaited).Select(peer => peer.KnownGroups).DefaultIfEmpty(ulong.MaxValue).Min();
+    private ulong AcknowledgedGroupsVersion() =>
+        _peers.Where(peer => peer.Queue.IsResponsive).Select(peer => peer.GroupsVersion).DefaultIfEmpty(ulong.MaxValue).Min();
 
-    private void SettleSearches(MonotonicTime now, List<DeliveryEffect> effects)
+    private void CompleteSearches(MonotonicTime now, List<DeliveryEffect> effects)
     {
-        var isKnown = _peers.All(peer => peer.Inbox.Groups.IsKnown || !peer.Outbox.IsAwaited);
+        var isKnown = _peers.All(peer => peer.Inbox.Groups.IsKnown || !peer.Queue.IsResponsive);
         foreach (var (number, (group, until)) in _searches.ToList())
         {
             if (!isKnown && now < until)
@@ -165,20 +165,20 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         }
     }
 
-    private void SettleDrain(ulong number, bool isLate, List<DeliveryEffect> effects)
+    private void CompleteDrainIfDone(ulong number, bool isLate, List<DeliveryEffect> effects)
     {
-        var awaited = _peers.Where(peer => peer.Outbox is { IsAwaited: true, Unacknowledged: > 0 }).ToList();
+        var awaited = _peers.Where(peer => peer.Queue is { IsResponsive: true, Unacknowledged: > 0 }).ToList();
         if (awaited.Count > 0 && !isLate)
         {
-            awaited.ForEach(peer => peer.Outbox.AskToDrain(effects));
+            awaited.ForEach(peer => peer.Queue.AskToDrain(effects));
             return;
         }
 
         foreach (var peer in _peers)
         {
-            if (peer.Outbox.Unacknowledged is > 0 and var count)
+            if (peer.Queue.Unacknowledged is > 0 and var count)
                 effects.Add(new DeliveryEffect.Abandoned(peer.Node, count));
-            Lose(peer, effects);
+            MarkGone(peer, effects);
         }
 
         _drain = null;
@@ -187,24 +187,24 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     private Peer? Find(NodeId node) => _byAddress.TryGetValue(node.Address, out var peer) && peer.Node == node ? peer : null;
 
-    private void AnnounceSelf(NodeId node, List<DeliveryEffect> effects)
+    private void AddPeer(NodeId node, List<DeliveryEffect> effects)
     {
         if (Find(node) is { } known)
         {
-            known.Outbox.Trust();
+            known.Queue.Trust();
             return;
         }
 
         if (_byAddress.TryGetValue(node.Address, out var former))
         {
-            Lose(former, effects);
+            MarkGone(former, effects);
             Forget(former);
         }
 
-        var inbox = _former.FirstOrDefault(inbox => inbox.Peer == node) ?? new Inbox(node, options);
-        _byAddress[node.Address] = new Peer(node, new Outbox(node, options, _streams), inbox);
+        var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node) ?? new Inbox(node, options);
+        _byAddress[node.Address] = new Peer(node, new PeerQueue(node, options, _streams), inbox);
         _peers = [.. _byAddress.Values];
-        inbox.AnnounceSelf(effects);
+        inbox.RequestIgnoredFrames(effects);
     }
 
     // Keeps the inbox: the peer may still be alive and return, and then no message may be delivered twice.
@@ -212,10 +212,10 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     {
         _byAddress.Remove(peer.Node.Address);
         _peers = [.. _byAddress.Values];
-        peer.Inbox.Rest();
-        _former.Enqueue(peer.Inbox);
-        if (_former.Count > FormerMax)
-            _former.Dequeue();
+        peer.Inbox.OnPeerGone();
+        _formerInboxes.Enqueue(peer.Inbox);
+        if (_formerInboxes.Count > FormerInboxesMax)
+            _formerInboxes.Dequeue();
     }
 
     private void Send(DeliveryInput.Send send, List<DeliveryEffect> effects)
@@ -226,7 +226,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             { Groups: { } groups } => [.. _peers.Where(peer => peer.Inbox.Groups.HasAny(groups))],
             _ => _peers,
         };
-        if (peers.Any(peer => !peer.Outbox.HasRoom))
+        if (peers.Any(peer => !peer.Queue.HasRoom))
         {
             effects.Add(new DeliveryEffect.Refused(send.Number));
             return;
@@ -235,7 +235,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         if (send.To is { } gone && peers.Length == 0)
             effects.Add(new DeliveryEffect.ReportDropped(gone, 1));
 
-        var waiting = peers.Count(peer => peer.Outbox.Add(send.Number, send.Content, effects));
+        var waiting = peers.Count(peer => peer.Queue.Add(send.Number, send.Content, effects));
         if (waiting > 0)
             _waiting.Add(send.Number, waiting);
         else
@@ -244,14 +244,14 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     private void Pump(Peer peer, MonotonicTime now, List<DeliveryEffect> effects)
     {
-        if (peer.Outbox.IsLinkBroken != peer.IsListedAsBroken)
+        if (peer.Queue.IsLinkBroken != peer.IsListedAsBroken)
             LinkChanged(peer, effects);
 
-        if (peer.Outbox is { LacksGroups: true })
-            peer.Outbox.Add(_groups.All);
+        if (peer.Queue is { LacksGroups: true })
+            peer.Queue.Add(_groups.All);
 
-        peer.Outbox.Pump(now, effects);
-        while (peer.Outbox.TakeAdmitted(out var number))
+        peer.Queue.Pump(now, effects);
+        while (peer.Queue.TakeAdmitted(out var number))
         {
             if (--_waiting[number] > 0)
                 continue;
@@ -263,16 +263,16 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     private void LinkChanged(Peer peer, List<DeliveryEffect> effects)
     {
-        peer.IsListedAsBroken = peer.Outbox.IsLinkBroken;
+        peer.IsListedAsBroken = peer.Queue.IsLinkBroken;
         BrokenLinks = [.. _peers.Where(other => other.IsListedAsBroken).Select(other => other.Node)];
-        if (!peer.Outbox.IsGone)
+        if (!peer.Queue.IsGone)
             effects.Add(new DeliveryEffect.LinkChanged(peer.Node, peer.IsListedAsBroken));
     }
 
-    private void Lose(Peer peer, List<DeliveryEffect> effects)
+    private void MarkGone(Peer peer, List<DeliveryEffect> effects)
     {
-        peer.KnownGroups = 0;
-        peer.Outbox.Lose(effects);
+        peer.GroupsVersion = 0;
+        peer.Queue.MarkGone(effects);
         Pump(peer, default, effects);
     }
 
@@ -280,23 +280,23 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     {
         switch (message)
         {
-            case DeliveryMessage.Frame when peer.Outbox.IsLinkBroken:
+            case DeliveryMessage.Frame when peer.Queue.IsLinkBroken:
                 // It may have waited in a TCP buffer for minutes. If it is still wanted, the peer resends it once the link works.
                 break;
             case DeliveryMessage.Frame frame:
                 if (HasRoom)
                     _hadRoomAt = now;
 
-                _backlogBytes += peer.Inbox.Take(frame, effects);
-                if (peer.Inbox.IsDue && HasRoom)
-                    peer.Inbox.Report(effects);
+                _backlogBytes += peer.Inbox.Receive(frame, effects);
+                if (peer.Inbox.IsAckDue && HasRoom)
+                    peer.Inbox.Acknowledge(effects);
                 break;
             case DeliveryMessage.Received received:
-                peer.Outbox.Receive(received, now, effects);
+                peer.Queue.Receive(received, now, effects);
                 Pump(peer, now, effects);
                 break;
             case DeliveryMessage.GroupsKnown(var version):
-                peer.KnownGroups = Math.Max(peer.KnownGroups, version);
+                peer.GroupsVersion = Math.Max(peer.GroupsVersion, version);
                 break;
             case DeliveryMessage.Ask ask:
                 peer.Inbox.Answer(ask, HasRoom, effects);
@@ -304,51 +304,51 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         }
     }
 
-    private void HandledSome(int bytes, List<DeliveryEffect> effects)
+    private void OnHandled(int bytes, List<DeliveryEffect> effects)
     {
         var hadRoom = HasRoom;
         _backlogBytes -= bytes;
         if (!hadRoom && HasRoom)
-            Report(effects);
+            SendAcknowledgements(effects);
     }
 
     private void Beat(MonotonicTime now, List<DeliveryEffect> effects)
     {
-        _isBeating = false;
+        _isBeatScheduled = false;
         if (HasRoom)
-            Report(effects);
+            SendAcknowledgements(effects);
         else if (now - _hadRoomAt >= options.ReadWaitMax)
             effects.Add(new DeliveryEffect.PassOver());
 
         foreach (var peer in _peers)
         {
             // The peer's acknowledgement may have been lost. An empty update makes the peer send it again.
-            if (_groups.IsWaiting && _groups.Lacks(peer.KnownGroups))
-                peer.Outbox.Add(_groups.Nothing);
+            if (_groups.IsWaiting && _groups.IsNewerThan(peer.GroupsVersion))
+                peer.Queue.Add(_groups.EmptyUpdate);
 
             // If the peer has been silent for too long, senders stop waiting for it.
-            peer.Outbox.AskIfSilent(now, effects);
+            peer.Queue.AskIfSilent(now, effects);
             Pump(peer, now, effects);
         }
     }
 
-    private void Report(List<DeliveryEffect> effects)
+    private void SendAcknowledgements(List<DeliveryEffect> effects)
     {
-        foreach (var peer in _peers.Where(peer => peer.Inbox.HasNews))
+        foreach (var peer in _peers.Where(peer => peer.Inbox.OwesAck))
         {
-            peer.Inbox.Report(effects);
+            peer.Inbox.Acknowledge(effects);
         }
     }
 
-    private sealed record Peer(NodeId Node, Outbox Outbox, Inbox Inbox)
+    private sealed record Peer(NodeId Node, PeerQueue Queue, Inbox Inbox)
     {
         /// <summary>The version of this node's groups that the peer has acknowledged.</summary>
-        public ulong KnownGroups { get; set; }
+        public ulong GroupsVersion { get; set; }
 
         public bool IsListedAsBroken { get; set; }
 
-        public bool IsReachable => !Outbox.IsGone && !Outbox.IsLinkBroken;
+        public bool IsReachable => !Queue.IsGone && !Queue.IsLinkBroken;
 
-        public bool NeedsBeat => Outbox.IsWaiting || Inbox.HasNews;
+        public bool NeedsBeat => Queue.HasFramesInFlight || Inbox.OwesAck;
     }
 }

@@ -10,7 +10,7 @@ public abstract record DeliveryInput
     public sealed record PeerUp(NodeId Peer) : DeliveryInput;
 
     /// <summary>A peer is suspected. Senders no longer wait for it, but the core keeps its queue.</summary>
-    public sealed record PeerDoubted(NodeId Peer) : DeliveryInput;
+    public sealed record PeerSuspected(NodeId Peer) : DeliveryInput;
 
     /// <summary>The peer has refuted the suspicion.</summary>
     public sealed record PeerTrusted(NodeId Peer) : DeliveryInput;

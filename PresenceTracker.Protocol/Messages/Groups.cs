@@ -8,31 +8,31 @@ namespace PresenceTracker.Protocol.Messages;
 /// </summary>
 /// <param name="Version">Rises with each change. The receiver returns it as an acknowledgement.</param>
 /// <param name="Groups">The hashes of the groups.</param>
-internal readonly record struct GroupNews(GroupNewsKind Kind, ulong Version, IReadOnlyCollection<ulong> Groups)
+internal readonly record struct GroupUpdate(GroupUpdateKind Kind, ulong Version, IReadOnlyCollection<ulong> Groups)
 {
-    private const int HeadBytes = 1 + sizeof(ulong);
+    private const int HeaderBytes = 1 + sizeof(ulong);
 
     /// <returns>Null if the content is malformed.</returns>
-    public static GroupNews? Read(ReadOnlySpan<byte> content)
+    public static GroupUpdate? Read(ReadOnlySpan<byte> content)
     {
-        if (content.Length < HeadBytes || (content.Length - HeadBytes) % sizeof(ulong) != 0 || content[0] > (byte)GroupNewsKind.Left)
+        if (content.Length < HeaderBytes || (content.Length - HeaderBytes) % sizeof(ulong) != 0 || content[0] > (byte)GroupUpdateKind.Left)
             return null;
 
-        var groups = new ulong[(content.Length - HeadBytes) / sizeof(ulong)];
+        var groups = new ulong[(content.Length - HeaderBytes) / sizeof(ulong)];
         for (var i = 0; i < groups.Length; i++)
         {
-            groups[i] = BinaryPrimitives.ReadUInt64LittleEndian(content[(HeadBytes + (i * sizeof(ulong)))..]);
+            groups[i] = BinaryPrimitives.ReadUInt64LittleEndian(content[(HeaderBytes + (i * sizeof(ulong)))..]);
         }
 
-        return new GroupNews((GroupNewsKind)content[0], BinaryPrimitives.ReadUInt64LittleEndian(content[1..]), groups);
+        return new GroupUpdate((GroupUpdateKind)content[0], BinaryPrimitives.ReadUInt64LittleEndian(content[1..]), groups);
     }
 
     public byte[] Write()
     {
-        var content = new byte[HeadBytes + (Groups.Count * sizeof(ulong))];
+        var content = new byte[HeaderBytes + (Groups.Count * sizeof(ulong))];
         content[0] = (byte)Kind;
         BinaryPrimitives.WriteUInt64LittleEndian(content.AsSpan(1), Version);
-        var at = HeadBytes;
+        var at = HeaderBytes;
         foreach (var group in Groups)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(content.AsSpan(at), group);
@@ -44,7 +44,7 @@ internal readonly record struct GroupNews(GroupNewsKind Kind, ulong Version, IRe
 }
 
 /// <summary>How a group update changes the receiver's list of groups.</summary>
-internal enum GroupNewsKind : byte
+internal enum GroupUpdateKind : byte
 {
     /// <summary>The list contains all groups of the node.</summary>
     All = 0,
@@ -65,28 +65,28 @@ internal sealed class OwnGroups
 
     public bool IsWaiting => _waiting.Count > 0;
 
-    public GroupNews All => new(GroupNewsKind.All, _version, _groups);
+    public GroupUpdate All => new(GroupUpdateKind.All, _version, _groups);
 
     /// <summary>An empty update, which makes the peer acknowledge the version.</summary>
-    public GroupNews Nothing => new(GroupNewsKind.Joined, _version, []);
+    public GroupUpdate EmptyUpdate => new(GroupUpdateKind.Joined, _version, []);
 
     /// <param name="number">The number of the waiting caller.</param>
     /// <param name="until">When the caller stops waiting for a peer that does not answer.</param>
-    public GroupNews Join(ulong number, ulong group, MonotonicTime until)
+    public GroupUpdate Join(ulong number, ulong group, MonotonicTime until)
     {
         _groups.Add(group);
         _waiting.Add(number, (++_version, until));
-        return new GroupNews(GroupNewsKind.Joined, _version, [group]);
+        return new GroupUpdate(GroupUpdateKind.Joined, _version, [group]);
     }
 
-    public GroupNews Leave(ulong group)
+    public GroupUpdate Leave(ulong group)
     {
         _groups.Remove(group);
-        return new GroupNews(GroupNewsKind.Left, ++_version, [group]);
+        return new GroupUpdate(GroupUpdateKind.Left, ++_version, [group]);
     }
 
     /// <param name="known">The version that all peers know.</param>
-    public void Settle(ulong known, MonotonicTime now, List<DeliveryEffect> effects)
+    public void CompleteJoins(ulong known, MonotonicTime now, List<DeliveryEffect> effects)
     {
         while (_waiting.Count > 0)
         {
@@ -99,7 +99,7 @@ internal sealed class OwnGroups
         }
     }
 
-    public bool Lacks(ulong known) => known < _version;
+    public bool IsNewerThan(ulong known) => known < _version;
 }
 
 /// <summary>
@@ -113,18 +113,18 @@ internal sealed class PeerGroups
 
     public bool HasAny(IReadOnlyList<ulong> groups) => _groups is null || groups.Any(_groups.Contains);
 
-    public void Apply(GroupNews news)
+    public void Apply(GroupUpdate update)
     {
-        switch (news.Kind)
+        switch (update.Kind)
         {
-            case GroupNewsKind.All:
-                _groups = [.. news.Groups];
+            case GroupUpdateKind.All:
+                _groups = [.. update.Groups];
                 break;
-            case GroupNewsKind.Joined:
-                _groups?.UnionWith(news.Groups);
+            case GroupUpdateKind.Joined:
+                _groups?.UnionWith(update.Groups);
                 break;
-            case GroupNewsKind.Left:
-                _groups?.ExceptWith(news.Groups);
+            case GroupUpdateKind.Left:
+                _groups?.ExceptWith(update.Groups);
                 break;
         }
     }

@@ -6,10 +6,10 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     private readonly List<ReadOnlyMemory<byte>> _parts = [];
     private ulong _stream;
     private ulong _sequence;
-    private ulong _reported;
+    private ulong _acknowledged;
     private int _partBytes;
-    private int _unreportedBytes;
-    private bool _hasAskedAgain;
+    private int _unacknowledgedBytes;
+    private bool _hasRequestedResend;
 
     // Whether the inbox is skipping the rest of a message whose beginning it dropped.
     private bool _isSkipping;
@@ -19,13 +19,13 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     public PeerGroups Groups { get; } = new();
 
     /// <summary>Whether the inbox owes the peer an acknowledgement.</summary>
-    public bool HasNews { get; private set; }
+    public bool OwesAck { get; private set; }
 
     /// <summary>Whether enough bytes have arrived to acknowledge them immediately.</summary>
-    public bool IsDue => _unreportedBytes >= options.WindowBytesMax / 4;
+    public bool IsAckDue => _unacknowledgedBytes >= options.WindowBytesMax / 4;
 
     /// <returns>The size in bytes of the messages that this frame completes.</returns>
-    public int Take(DeliveryMessage.Frame frame, List<DeliveryEffect> effects)
+    public int Receive(DeliveryMessage.Frame frame, List<DeliveryEffect> effects)
     {
         if (frame.Stream < _stream)
             return 0;
@@ -34,42 +34,42 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         {
             if (frame.Sequence != 1)
             {
-                AskAgain(frame.Stream, 0, effects);
+                RequestResend(frame.Stream, 0, effects);
                 return 0;
             }
 
             if (_stream > 0)
                 effects.Add(new DeliveryEffect.Interrupted(Peer));
 
-            Begin(frame.Stream);
+            BeginStream(frame.Stream);
         }
 
         if (frame.Sequence != _sequence + 1)
         {
             // Either the frame is a duplicate because its acknowledgement was lost, or an earlier frame was lost.
             if (frame.Sequence <= _sequence)
-                HasNews = true;
+                OwesAck = true;
             else
-                AskAgain(_stream, _sequence, effects);
+                RequestResend(_stream, _sequence, effects);
             return 0;
         }
 
         _sequence++;
-        _hasAskedAgain = false;
-        HasNews = true;
-        return frame.Parts.Sum(part => Take(part, effects));
+        _hasRequestedResend = false;
+        OwesAck = true;
+        return frame.Parts.Sum(part => Receive(part, effects));
     }
 
     /// <summary>Asks a newly known peer to resend, because this node ignored its frames until now.</summary>
-    public void AnnounceSelf(List<DeliveryEffect> effects) =>
+    public void RequestIgnoredFrames(List<DeliveryEffect> effects) =>
         effects.Add(new DeliveryEffect.SendMessage(Peer, new DeliveryMessage.Received(_stream, _sequence, IsMissing: true)));
 
-    public void Report(List<DeliveryEffect> effects)
+    public void Acknowledge(List<DeliveryEffect> effects)
     {
-        HasNews = false;
-        _unreportedBytes = 0;
-        _reported = _sequence;
-        Repeat(effects);
+        OwesAck = false;
+        _unacknowledgedBytes = 0;
+        _acknowledged = _sequence;
+        SendAck(effects);
     }
 
     /// <param name="hasRoom">
@@ -87,56 +87,56 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         }
         else if (hasRoom)
         {
-            Report(effects);
+            Acknowledge(effects);
         }
         else
         {
-            Repeat(effects);
+            SendAck(effects);
         }
     }
 
     /// <summary>
     /// The peer is gone. Keeps only the stream position, to detect duplicates, and the groups, which the peer does not resend.
     /// </summary>
-    public void Rest()
+    public void OnPeerGone()
     {
         _isSkipping |= _partBytes > 0;
-        Forget();
+        ClearParts();
     }
 
-    private void Repeat(List<DeliveryEffect> effects) =>
-        effects.Add(new DeliveryEffect.SendMessage(Peer, new DeliveryMessage.Received(_stream, _reported, IsMissing: false)));
+    private void SendAck(List<DeliveryEffect> effects) =>
+        effects.Add(new DeliveryEffect.SendMessage(Peer, new DeliveryMessage.Received(_stream, _acknowledged, IsMissing: false)));
 
-    private void Begin(ulong stream)
+    private void BeginStream(ulong stream)
     {
         _stream = stream;
-        _sequence = _reported = 0;
-        _hasAskedAgain = false;
+        _sequence = _acknowledged = 0;
+        _hasRequestedResend = false;
         _isSkipping = false;
-        Forget();
+        ClearParts();
     }
 
-    private void AskAgain(ulong stream, ulong sequence, List<DeliveryEffect> effects)
+    private void RequestResend(ulong stream, ulong sequence, List<DeliveryEffect> effects)
     {
-        if (_hasAskedAgain)
+        if (_hasRequestedResend)
             return;
 
-        _hasAskedAgain = true;
+        _hasRequestedResend = true;
         effects.Add(new DeliveryEffect.SendMessage(Peer, new DeliveryMessage.Received(stream, sequence, IsMissing: true)));
     }
 
-    private int Take(MessagePart part, List<DeliveryEffect> effects)
+    private int Receive(MessagePart part, List<DeliveryEffect> effects)
     {
-        _unreportedBytes += part.Content.Length;
+        _unacknowledgedBytes += part.Content.Length;
         _isSkipping &= part.StartsAt > 0;
         if (_isSkipping)
             return 0;
 
         if (part.StartsAt != _partBytes)
-            return Refuse(DeliveryViolation.BrokenMessage, effects);
+            return Reject(DeliveryViolation.BrokenMessage, effects);
 
         if ((long)part.StartsAt + part.Content.Length + part.RestBytes > options.MessageBytesMax)
-            return Refuse(DeliveryViolation.MessageTooLong, effects);
+            return Reject(DeliveryViolation.MessageTooLong, effects);
 
         if (_partBytes == 0 && part.RestBytes == 0)
             return Deliver(part.Content, part.IsGroupNews, effects);
@@ -155,27 +155,27 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
             at += content.Length;
         }
 
-        Forget();
+        ClearParts();
         return Deliver(whole, part.IsGroupNews, effects);
     }
 
     // Drops the incomplete message, so its later parts are rejected too.
-    private int Refuse(DeliveryViolation violation, List<DeliveryEffect> effects)
+    private int Reject(DeliveryViolation violation, List<DeliveryEffect> effects)
     {
-        Forget();
+        ClearParts();
         effects.Add(new DeliveryEffect.ReportViolation(violation, Peer));
         return 0;
     }
 
-    private int Deliver(ReadOnlyMemory<byte> content, bool isGroupNews, List<DeliveryEffect> effects)
+    private int Deliver(ReadOnlyMemory<byte> content, bool isGroupUpdate, List<DeliveryEffect> effects)
     {
-        if (isGroupNews)
+        if (isGroupUpdate)
         {
-            if (GroupNews.Read(content.Span) is not { } news)
-                return Refuse(DeliveryViolation.BrokenMessage, effects);
+            if (GroupUpdate.Read(content.Span) is not { } update)
+                return Reject(DeliveryViolation.BrokenMessage, effects);
 
-            Groups.Apply(news);
-            effects.Add(new DeliveryEffect.SendMessage(Peer, new DeliveryMessage.GroupsKnown(news.Version)));
+            Groups.Apply(update);
+            effects.Add(new DeliveryEffect.SendMessage(Peer, new DeliveryMessage.GroupsKnown(update.Version)));
             return 0;
         }
 
@@ -183,7 +183,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         return content.Length;
     }
 
-    private void Forget()
+    private void ClearParts()
     {
         _parts.Clear();
         _partBytes = 0;

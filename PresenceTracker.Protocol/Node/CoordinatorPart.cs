@@ -13,7 +13,7 @@ namespace PresenceTracker.Protocol.Node;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 {
-    private readonly List<MembershipEffect> _early = [];
+    private readonly List<MembershipEffect> _pendingUntilStart = [];
     private ImmutableArray<ShardIdentity> _shards = [];
 
     public void Receive(object message, IPartContext context)
@@ -26,14 +26,14 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             case MembershipEffect effect and not MembershipEffect.StopNode:
                 Route(effect, context);
                 break;
-            case GossipEffect.RootRests(var root):
-                context.Tell(Part.Monitor, new MembershipInput.RootRests(root));
+            case GossipEffect.IdleRootChanged(var root):
+                context.Tell(Part.Monitor, new MembershipInput.IdleRootChanged(root));
                 break;
-            case GossipEffect.ReplicaHeardOf(var replica):
-                context.Tell(Part.Monitor, new MembershipInput.ReplicaHeardOf(replica));
+            case GossipEffect.UnknownReplicaSeen(var replica):
+                context.Tell(Part.Monitor, new MembershipInput.UnknownReplicaSeen(replica));
                 break;
             case CoordinatorMessage.IntroductionRequested(var shard):
-                Introduce(shard, context);
+                SendLiveNodes(shard, context);
                 break;
             case ReplicationEffect.AnnounceEpoch(var epoch):
                 context.Tell(Part.Monitor, new MembershipInput.ShardEpochCompleted(epoch));
@@ -81,19 +81,19 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         context.Tell(Part.Delivery, effect);
         context.Tell(Part.Bans, effect);
         context.Tell(Part.LastSeen, effect);
-        if (effect is MembershipEffect.Announceable announceable)
-            Start(announceable.Self, context);
+        if (effect is MembershipEffect.Announceable confirmed)
+            Start(confirmed.Self, context);
 
         // Order matters. LeasesPart needs running shards to serve other nodes, so it is notified after they start. It is notified before
         // the shards are, because they may react by asking it to resend a lease end to the node.
         context.Tell(Part.Leases, effect);
         if (_shards.IsEmpty)
         {
-            _early.Add(effect);
+            _pendingUntilStart.Add(effect);
         }
         else if (effect is not MembershipEffect.Announceable)
         {
-            Tell(effect, context);
+            Forward(effect, context);
         }
     }
 
@@ -102,12 +102,12 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         _shards = [.. Enumerable.Range(0, shardCount).Select(shard => new ShardIdentity(self, shard))];
         context.Carry(new CoordinatorEffect.StartParts(self, _shards));
         context.Tell(Part.Heartbeat, new GossipInput.Started());
-        _early.ForEach(effect => Tell(effect, context));
-        _early.Clear();
+        _pendingUntilStart.ForEach(effect => Forward(effect, context));
+        _pendingUntilStart.Clear();
     }
 
     /// <summary>Forwards a membership change to the gossip, the overlay and the shards.</summary>
-    private void Tell(MembershipEffect effect, IPartContext context)
+    private void Forward(MembershipEffect effect, IPartContext context)
     {
         foreach (var input in PeerInputs.Of(effect))
         {
@@ -117,7 +117,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         context.Tell(Part.Overlay, new TopologyInput.FromMembership(effect));
         if (effect is MembershipEffect.SelfRaised raised)
         {
-            Raise(raised, context);
+            Reincarnate(raised, context);
             return;
         }
 
@@ -128,7 +128,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     }
 
     /// <summary>Restarts every shard in a new epoch, because this node has raised its incarnation.</summary>
-    private void Raise(MembershipEffect.SelfRaised raised, IPartContext context)
+    private void Reincarnate(MembershipEffect.SelfRaised raised, IPartContext context)
     {
         context.Tell(Part.Heartbeat, raised);
         foreach (var shard in _shards)
@@ -138,11 +138,11 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    private void Introduce(int shard, IPartContext context)
+    private void SendLiveNodes(int shard, IPartContext context)
     {
-        foreach (var introduction in directory.Introductions)
+        foreach (var nodeUp in directory.Introductions)
         {
-            context.Tell(Part.Shard0 + shard, introduction);
+            context.Tell(Part.Shard0 + shard, nodeUp);
         }
 
         context.Tell(Part.Shard0 + shard, new ReplicationInput.Introduced());

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Messages;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>Delivers callers' messages to other nodes, and follows the membership to know which nodes are reachable.</summary>
-/// <param name="self">This node, with its initial start counter.</param>
+/// <param id="self">This node, with its initial start counter.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 {
@@ -12,7 +12,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     private readonly SortedSet<NodeId> _reachable = [];
     private readonly LookupTable<NodeId, ulong> _leaving = new();
     private readonly TokenSource _tokens = new();
-    private bool _willFlush;
+    private bool _isFlushQueued;
 
     // This process may receive a peer's response to an earlier process at this address. Each process starts its stream numbers at a
     // different value, so this process ignores such a response.
@@ -35,38 +35,38 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
                 Handle(input, context);
                 break;
             case MembershipEffect.NodeUp(var node):
-                Meet(node, context);
+                AddPeer(node, context);
                 break;
             case MembershipEffect.NodeReturned(var node):
-                Meet(node, context);
+                AddPeer(node, context);
                 break;
             case MembershipEffect.NodeSuspected(var peer):
-                Handle(new DeliveryInput.PeerDoubted(peer), context);
+                Handle(new DeliveryInput.PeerSuspected(peer), context);
                 break;
             case MembershipEffect.NodeTrusted(var peer):
                 Handle(new DeliveryInput.PeerTrusted(peer), context);
                 break;
             case MembershipEffect.NodeDown(var peer):
-                Lose(peer, mayReturn: true, context);
+                OnPeerGone(peer, mayReturn: true, context);
                 break;
             case MembershipEffect.NodeRemoved(var peer, _):
-                Remove(peer, context);
+                RemoveAfterQueuedMessages(peer, context);
                 break;
-            case LastMessagesOver(var peer, var token) when _leaving.TryGet(peer, out var awaited) && awaited == token:
-                Lose(peer, mayReturn: false, context);
+            case RemovalDue(var peer, var token) when _leaving.TryGet(peer, out var awaited) && awaited == token:
+                OnPeerGone(peer, mayReturn: false, context);
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
-                Lose(old, mayReturn: false, context);
-                Meet(node, context);
+                OnPeerGone(old, mayReturn: false, context);
+                AddPeer(node, context);
                 break;
-            case MembershipEffect.Announceable(var named) when named != Self:
+            case MembershipEffect.Announceable(var confirmed) when confirmed != Self:
                 // The handshake has raised the incarnation, but some peers may already have streams for the initial id.
-                Rename(named, context);
+                Reincarnate(confirmed, context);
                 break;
             case MembershipEffect.SelfRaised(_, var raised):
-                Rename(raised, context);
+                Reincarnate(raised, context);
                 break;
-            case MembershipEffect or LastMessagesOver:
+            case MembershipEffect or RemovalDue:
                 // Irrelevant to delivery, or a stale timer.
                 break;
             default:
@@ -74,13 +74,13 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
         }
     }
 
-    private void Rename(NodeId name, IPartContext context)
+    private void Reincarnate(NodeId id, IPartContext context)
     {
-        Self = name;
+        Self = id;
         Handle(new DeliveryInput.SelfRenamed(), context);
     }
 
-    private void Meet(NodeRecord node, IPartContext context)
+    private void AddPeer(NodeRecord node, IPartContext context)
     {
         if (!node.TakesMessages)
             return;
@@ -92,15 +92,15 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     }
 
     /// <summary>Removes the peer after the messages that are already in the mailbox, which may include its last ones.</summary>
-    private void Remove(NodeId peer, IPartContext context)
+    private void RemoveAfterQueuedMessages(NodeId peer, IPartContext context)
     {
-        Handle(new DeliveryInput.PeerDoubted(peer), context);
-        var over = new LastMessagesOver(peer, _tokens.Next());
-        _leaving[peer] = over.Token;
-        context.Tell(Part.Delivery, over);
+        Handle(new DeliveryInput.PeerSuspected(peer), context);
+        var removal = new RemovalDue(peer, _tokens.Next());
+        _leaving[peer] = removal.Token;
+        context.Tell(Part.Delivery, removal);
     }
 
-    private void Lose(NodeId peer, bool mayReturn, IPartContext context)
+    private void OnPeerGone(NodeId peer, bool mayReturn, IPartContext context)
     {
         _leaving.Remove(peer);
         Handle(new DeliveryInput.PeerGone(peer, mayReturn), context);
@@ -112,25 +112,25 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     {
         if (input is DeliveryInput.Flush)
         {
-            _willFlush = false;
+            _isFlushQueued = false;
         }
-        else if (!_willFlush && input is DeliveryInput.Send or DeliveryInput.Join or DeliveryInput.Find)
+        else if (!_isFlushQueued && input is DeliveryInput.Send or DeliveryInput.Join or DeliveryInput.Find)
         {
             // Requests that reach the mailbox before the flush are sent together.
-            _willFlush = true;
+            _isFlushQueued = true;
             context.Tell(Part.Delivery, new DeliveryInput.Flush());
         }
 
         Core.Handle(input, context.Now, _effects);
         foreach (var effect in _effects)
         {
-            Carry(effect, context);
+            Execute(effect, context);
         }
 
         _effects.Clear();
     }
 
-    private void Carry(DeliveryEffect effect, IPartContext context)
+    private void Execute(DeliveryEffect effect, IPartContext context)
     {
         switch (effect)
         {
@@ -152,7 +152,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     }
 
     /// <summary>The node has left, and its last messages have been handled.</summary>
-    private sealed record LastMessagesOver(NodeId Peer, ulong Token);
+    private sealed record RemovalDue(NodeId Peer, ulong Token);
 }
 
 /// <summary>Reports that a peer has become reachable or unreachable, for the callers that wait for its responses.</summary>

@@ -28,13 +28,13 @@ public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
         Core.Handle(input, context.Now, _effects);
         foreach (var effect in _effects)
         {
-            Carry(effect, context);
+            Execute(effect, context);
         }
 
         _effects.Clear();
     }
 
-    private void Carry(GossipEffect effect, IPartContext context)
+    private void Execute(GossipEffect effect, IPartContext context)
     {
         switch (effect)
         {
@@ -57,7 +57,7 @@ public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
                 }
 
                 break;
-            case GossipEffect.BecameSynced or GossipEffect.RootRests or GossipEffect.ReplicaHeardOf:
+            case GossipEffect.BecameSynced or GossipEffect.IdleRootChanged or GossipEffect.UnknownReplicaSeen:
                 context.Tell(Part.Coordinator, effect);
                 break;
             default:

@@ -15,9 +15,9 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 {
     private readonly LeaseCore _core = new(options, self.Incarnation.ProcessId);
     private readonly List<LeaseEffect> _effects = [];
-    private readonly LookupTable<ulong, Action<LeaseEffect.Settle>> _asked = new();
+    private readonly LookupTable<ulong, Action<LeaseEffect.Settle>> _callbacks = new();
     private ulong _lastNumber;
-    private bool _isCarrying;
+    private bool _isExecuting;
     private bool _haveShardsStarted;
 
     public void Receive(object message, IPartContext context)
@@ -30,8 +30,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             case ForwardedStep step:
                 Forward(step, context);
                 break;
-            case ShardServed served:
-                Take(served, context);
+            case ShardResult served:
+                OnShardResult(served, context);
                 break;
             case MembershipEffect effect:
                 _haveShardsStarted |= effect is MembershipEffect.Announceable;
@@ -60,24 +60,24 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private void Handle(LeaseInput input, IPartContext context)
     {
         _core.Handle(input, context.Now, _effects);
-        if (_isCarrying)
+        if (_isExecuting)
         {
             // Re-entrant call: the callback for a response has made another request. The loop below executes the new effects after the
             // earlier ones.
             return;
         }
 
-        _isCarrying = true;
+        _isExecuting = true;
         for (var i = 0; i < _effects.Count; i++)
         {
-            Carry(_effects[i], context);
+            Execute(_effects[i], context);
         }
 
         _effects.Clear();
-        _isCarrying = false;
+        _isExecuting = false;
     }
 
-    private void Carry(LeaseEffect effect, IPartContext context)
+    private void Execute(LeaseEffect effect, IPartContext context)
     {
         switch (effect)
         {
@@ -85,21 +85,24 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 context.Schedule(new LeaseInput.AnswerOverdue(token), after);
                 break;
             case LeaseEffect.Serve(var to, var token, var calls):
-                Serve(new Serving(to, [.. calls.Select(call => call.ToOperation(nextRef))], AnswerTo(to, token, context)), context);
+                Serve(
+                    new IncomingRequest(to, [.. calls.Select(call => call.ToOperation(nextRef))], ResponderFor(to, token, context)),
+                    context
+                );
                 break;
             case LeaseEffect.ServeHolder(var to, var token, var call):
                 context.Carry(effect);
-                Serve(to, call, AnswerTo(to, token, context), context);
+                Serve(to, call, ResponderFor(to, token, context), context);
                 break;
             case LeaseEffect.Settle settle:
                 context.Carry(settle);
-                _asked.Remove(settle.Number, out var settled);
-                settled!(settle);
+                _callbacks.Remove(settle.Number, out var onCompleted);
+                onCompleted!(settle);
                 break;
             case LeaseEffect.ForgetEnds(var ends):
                 foreach (var end in ends)
                 {
-                    context.Tell(Part.Shard0 + StableHash.ShardOf(end.Id.Topic, shardCount), new ReplicationInput.EndedLeaseLives(end));
+                    context.Tell(Part.Shard0 + StableHash.ShardOf(end.Id.Topic, shardCount), new ReplicationInput.EndedLeaseRenewed(end));
                 }
 
                 break;
@@ -109,32 +112,35 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         }
     }
 
-    private Action<ImmutableArray<TrackResult>> AnswerTo(NodeId to, ulong token, IPartContext context) =>
+    private Action<ImmutableArray<TrackResult>> ResponderFor(NodeId to, ulong token, IPartContext context) =>
         results => Handle(new LeaseInput.Served(to, token, results), context);
 
-    private void Ask(
+    private void SendRequest(
         NodeId holder,
         ImmutableArray<LeaseCall> calls,
-        HolderCall? order,
-        Action<LeaseEffect.Settle> settled,
+        HolderCall? holderCall,
+        Action<LeaseEffect.Settle> onCompleted,
         IPartContext context
     )
     {
-        order = order is null ? null : order with { Ids = [.. calls.Select(call => call.Id)] };
-        if (order is not null && holder.Address == self.Address)
+        holderCall = holderCall is null ? null : holderCall with { Ids = [.. calls.Select(call => call.Id)] };
+        if (holderCall is not null && holder.Address == self.Address)
         {
             Serve(
                 holder,
-                order,
-                results => settled(new LeaseEffect.Settle(0, results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered, results)),
+                holderCall,
+                results =>
+                    onCompleted(new LeaseEffect.Settle(0, results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered, results)),
                 context
             );
             return;
         }
 
-        _asked[++_lastNumber] = settled;
+        _callbacks[++_lastNumber] = onCompleted;
         Handle(
-            order is null ? new LeaseInput.Asked(_lastNumber, holder, calls) : new LeaseInput.HolderAsked(_lastNumber, holder, order),
+            holderCall is null
+                ? new LeaseInput.Asked(_lastNumber, holder, calls)
+                : new LeaseInput.HolderAsked(_lastNumber, holder, holderCall),
             context
         );
     }
@@ -147,7 +153,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     {
         var step = forwarded.Step;
         var byHolder = Enumerable.Range(0, step.Calls.Length).GroupBy(index => step.Calls[index].Holder).ToList();
-        var (waiting, isRefused) = (byHolder.Count, false);
+        var (waiting, isRejected) = (byHolder.Count, false);
         foreach (var ofHolder in byHolder)
         {
             // A call to this node needs no message, so it is not split. Each connection is then notified only once, after all of its
@@ -160,27 +166,27 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                         [.. calls],
                     ]
                     : LeaseCore.Split(calls, options);
-            AskNext(ofHolder.Key, new Queue<ImmutableArray<LeaseCall>>(messages), new Queue<int>(ofHolder));
+            SendNext(ofHolder.Key, new Queue<ImmutableArray<LeaseCall>>(messages), new Queue<int>(ofHolder));
         }
 
-        void AskNext(NodeId holder, Queue<ImmutableArray<LeaseCall>> messages, Queue<int> indexes)
+        void SendNext(NodeId holder, Queue<ImmutableArray<LeaseCall>> messages, Queue<int> indexes)
         {
             if (forwarded.IsAwaited && messages.TryDequeue(out var calls))
             {
-                Ask(holder, calls, step.Order, settle => Take(settle, holder, messages, indexes), context);
+                SendRequest(holder, calls, step.Order, settle => OnResponse(settle, holder, messages, indexes), context);
             }
             else if (--waiting == 0)
             {
-                if (isRefused)
+                if (isRejected)
                     forwarded.Refuse(options.OutstandingMax);
                 else
                     forwarded.Complete();
             }
         }
 
-        void Take(LeaseEffect.Settle settle, NodeId holder, Queue<ImmutableArray<LeaseCall>> messages, Queue<int> indexes)
+        void OnResponse(LeaseEffect.Settle settle, NodeId holder, Queue<ImmutableArray<LeaseCall>> messages, Queue<int> indexes)
         {
-            isRefused |= settle.Outcome == LeaseOutcome.Refused;
+            isRejected |= settle.Outcome == LeaseOutcome.Refused;
             if (settle.Outcome != LeaseOutcome.Answered)
             {
                 messages.Clear();
@@ -191,100 +197,107 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                     step.Answers[indexes.Dequeue()] = result;
             }
 
-            AskNext(holder, messages, indexes);
+            SendNext(holder, messages, indexes);
         }
     }
 
-    private void Serve(NodeId from, HolderCall call, Action<ImmutableArray<TrackResult>> answer, IPartContext context) =>
+    private void Serve(NodeId from, HolderCall call, Action<ImmutableArray<TrackResult>> respond, IPartContext context) =>
         Serve(
-            new Serving(from, call.ToOperations(nextRef), answer) { Disconnects = call.Action == HolderAction.Disconnect ? call : null },
+            new IncomingRequest(from, call.ToOperations(nextRef), respond)
+            {
+                DisconnectCall = call.Action == HolderAction.Disconnect ? call : null,
+            },
             context
         );
 
-    private void Serve(Serving serving, IPartContext context)
+    private void Serve(IncomingRequest request, IPartContext context)
     {
-        if (!_haveShardsStarted && serving.From.Address != self.Address)
+        if (!_haveShardsStarted && request.From.Address != self.Address)
         {
             // The sender mistakes this process for the previous one at this address. This response makes the sender track the lease
             // itself.
-            serving.Answer([.. serving.Operations.Select(_ => new TrackResult(TrackStatus.NotTracked, null))]);
+            request.Respond([.. request.Operations.Select(_ => new TrackResult(TrackStatus.NotTracked, null))]);
             return;
         }
 
         var byShard = Enumerable
-            .Range(0, serving.Operations.Length)
-            .GroupBy(index => StableHash.ShardOf(serving.Operations[index].Id.Topic, shardCount))
+            .Range(0, request.Operations.Length)
+            .GroupBy(index => StableHash.ShardOf(request.Operations[index].Id.Topic, shardCount))
             .ToList();
-        serving.Waiting = byShard.Count;
+        request.PendingShards = byShard.Count;
         foreach (var ofShard in byShard)
         {
-            context.Tell(Part.Shard0 + ofShard.Key, new ServedRequest(serving, [.. ofShard]));
+            context.Tell(Part.Shard0 + ofShard.Key, new PartialRequest(request, [.. ofShard]));
         }
     }
 
-    private void Take(ShardServed served, IPartContext context)
+    private void OnShardResult(ShardResult served, IPartContext context)
     {
-        var (serving, indexes, results, fault) = served;
+        var (request, indexes, results, fault) = served;
         for (var i = 0; fault is null && i < results.Length; i++)
         {
-            serving.Results[indexes[i]] = results[i].Result;
+            request.Results[indexes[i]] = results[i].Result;
         }
 
-        serving.Fault ??= fault;
-        if (--serving.Waiting > 0)
+        request.Fault ??= fault;
+        if (--request.PendingShards > 0)
             return;
 
-        if (serving.Fault is not null)
+        if (request.Fault is not null)
         {
-            context.Carry(new CallsUnserved(serving.From, serving.Results.Length, serving.Fault));
+            context.Carry(new CallsUnserved(request.From, request.Results.Length, request.Fault));
         }
-        else if (serving.Disconnects is { } call)
+        else if (request.DisconnectCall is { } call)
         {
             // Disconnect only after all shards have answered. Otherwise each connection would be notified of its own leave.
             context.Carry(new OwnersDisconnected(call));
         }
 
-        serving.Answer(serving.Fault is null ? [.. serving.Results] : default);
+        request.Respond(request.Fault is null ? [.. request.Results] : default);
     }
 
     /// <summary>A request that the shards of this node are executing.</summary>
     /// <param name="from">The node that made the request; this node if the caller is local.</param>
-    /// <param name="answer">Receives the results in the order of the operations, or default if a shard has failed.</param>
-    private sealed class Serving(NodeId from, ImmutableArray<WriteOperation> operations, Action<ImmutableArray<TrackResult>> answer)
+    /// <param name="respond">Receives the results in the order of the operations, or default if a shard has failed.</param>
+    private sealed class IncomingRequest(
+        NodeId from,
+        ImmutableArray<WriteOperation> operations,
+        Action<ImmutableArray<TrackResult>> respond
+    )
     {
         public NodeId From { get; } = from;
 
         public ImmutableArray<WriteOperation> Operations { get; } = operations;
 
-        public Action<ImmutableArray<TrackResult>> Answer { get; } = answer;
+        public Action<ImmutableArray<TrackResult>> Respond { get; } = respond;
 
         public TrackResult[] Results { get; } = new TrackResult[operations.Length];
 
         /// <summary>The call, if it also closes connections; otherwise null.</summary>
-        public HolderCall? Disconnects { get; init; }
+        public HolderCall? DisconnectCall { get; init; }
 
         /// <summary>How many shards have yet to answer.</summary>
-        public int Waiting { get; set; }
+        public int PendingShards { get; set; }
 
         public RequestFault? Fault { get; set; }
     }
 
     /// <summary>One shard's share of the operations of a request.</summary>
-    private sealed class ServedRequest(Serving serving, ImmutableArray<int> indexes)
-        : ShardRequest([.. indexes.Select(index => serving.Operations[index])], mayBeRefused: true)
+    private sealed class PartialRequest(IncomingRequest request, ImmutableArray<int> indexes)
+        : ShardRequest([.. indexes.Select(index => request.Operations[index])], mayBeRefused: true)
     {
         public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) =>
-            context.Tell(Part.Leases, new ShardServed(serving, indexes, results, Fault: null));
+            context.Tell(Part.Leases, new ShardResult(request, indexes, results, Fault: null));
 
         public override void Fail(RequestFault fault, IPartContext context)
         {
             if (fault is not RequestFault.NodeStopped)
-                context.Tell(Part.Leases, new ShardServed(serving, indexes, [], fault));
+                context.Tell(Part.Leases, new ShardResult(request, indexes, [], fault));
         }
     }
 
-    private sealed record ShardServed(
-        Serving Serving,
+    private sealed record ShardResult(
+        IncomingRequest Request,
         ImmutableArray<int> Indexes,
         ImmutableArray<WriteResult> Results,
         RequestFault? Fault

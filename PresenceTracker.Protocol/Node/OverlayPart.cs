@@ -49,13 +49,13 @@ public sealed class OverlayPart(
         Core.Handle(input, context.Now, _effects);
         foreach (var effect in _effects)
         {
-            Carry(effect, context);
+            Execute(effect, context);
         }
 
         _effects.Clear();
     }
 
-    private void Carry(TopologyEffect effect, IPartContext context)
+    private void Execute(TopologyEffect effect, IPartContext context)
     {
         switch (effect)
         {

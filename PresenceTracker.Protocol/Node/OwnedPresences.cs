@@ -12,19 +12,19 @@ internal sealed class OwnedPresences(int shardCount)
     // A slot holds all presences of one owner in one shard: usually a single presence, otherwise a MultiSlot. The table reads owner and
     // shard from the presence, so nothing is stored twice. The key is the owner's id, because a lease may be renewed with a different
     // duration. There may be millions of presences, so a presence is wrapped in an OwnedPresence only if it needs extra state.
-    private readonly LookupSet<object> _places = new(new PlaceComparer());
+    private readonly LookupSet<object> _slots = new(new SlotComparer());
 
-    public bool Has(string owner) => Enumerable.Range(0, shardCount).Any(shard => At(new Place(owner, shard)) is not null);
+    public bool Has(string owner) => Enumerable.Range(0, shardCount).Any(shard => FindSlot(new SlotKey(owner, shard)) is not null);
 
     /// <summary>
     /// Returns the presences in the order in which the shard tracked or updated them. Some are temporary wrappers, so changes to them may
     /// be lost.
     /// </summary>
     public List<OwnedPresence> OfShard(int shard) =>
-        _places.Sorted(place => PlaceOf(place).Shard == shard ? AllIn(place).Select(Owned) : [], owned => Order(owned.Presence));
+        _slots.Sorted(slot => KeyOf(slot).Shard == shard ? EntriesIn(slot).Select(Wrap) : [], owned => Order(owned.Presence));
 
     public List<PresenceId> Of(string owner, int shard) =>
-        At(new Place(owner, shard)) is { } place ? [.. AllIn(place).Select(known => PresenceOf(known).Id)] : [];
+        FindSlot(new SlotKey(owner, shard)) is { } slot ? [.. EntriesIn(slot).Select(stored => PresenceOf(stored).Id)] : [];
 
     public List<PresenceId> Of(string owner) => [.. Enumerable.Range(0, shardCount).SelectMany(shard => Of(owner, shard))];
 
@@ -32,41 +32,41 @@ internal sealed class OwnedPresences(int shardCount)
     public void Put(Presence presence)
     {
         // Usually the owner has no presence yet, so one lookup is enough.
-        if (_places.Add(presence))
+        if (_slots.Add(presence))
             return;
 
-        var place = At(PlaceOf(presence));
-        Store(place, Find(place, (presence.Topic, presence.Key)), presence);
+        var slot = FindSlot(KeyOf(presence));
+        Store(slot, Find(slot, (presence.Topic, presence.Key)), presence);
     }
 
     /// <summary>Adds or replaces a presence, and keeps its extra state.</summary>
     /// <param name="actor">See <see cref="OwnedPresence.Actor"/>.</param>
     public OwnedPresence Put(Presence presence, object? actor)
     {
-        var place = At(PlaceOf(presence));
-        var known = Find(place, (presence.Topic, presence.Key));
-        if (known is OwnedPresence owned)
+        var slot = FindSlot(KeyOf(presence));
+        var stored = Find(slot, (presence.Topic, presence.Key));
+        if (stored is OwnedPresence owned)
         {
             owned.Presence = presence;
             return owned;
         }
 
         owned = new OwnedPresence(presence, actor);
-        Store(place, known, owned);
+        Store(slot, stored, owned);
         return owned;
     }
 
     /// <summary>Replaces the presence with its new version, if it is still stored.</summary>
     public void Update(Presence presence)
     {
-        var place = At(PlaceOf(presence));
-        switch (Find(place, (presence.Topic, presence.Key)))
+        var slot = FindSlot(KeyOf(presence));
+        switch (Find(slot, (presence.Topic, presence.Key)))
         {
             case OwnedPresence owned:
                 owned.Presence = presence;
                 break;
-            case { } known:
-                Store(place, known, presence);
+            case { } stored:
+                Store(slot, stored, presence);
                 break;
         }
     }
@@ -77,103 +77,103 @@ internal sealed class OwnedPresences(int shardCount)
     /// </summary>
     public OwnedPresence Get(PresenceId id)
     {
-        var place = At(PlaceOf(id));
-        var known = Find(place, (id.Topic, id.Key))!;
-        var owned = Owned(known);
-        Store(place, known, owned);
+        var slot = FindSlot(KeyOf(id));
+        var stored = Find(slot, (id.Topic, id.Key))!;
+        var owned = Wrap(stored);
+        Store(slot, stored, owned);
         return owned;
     }
 
     /// <returns>Null if the presence was not stored or had no extra state.</returns>
     public OwnedPresence? Remove(PresenceId id)
     {
-        var place = At(PlaceOf(id));
-        var known = Find(place, (id.Topic, id.Key));
-        if (known is not null && !(place is Several several && several.All.Remove(known) && several.All.Count > 0))
+        var slot = FindSlot(KeyOf(id));
+        var stored = Find(slot, (id.Topic, id.Key));
+        if (stored is not null && !(slot is MultiSlot multi && multi.All.Remove(stored) && multi.All.Count > 0))
         {
-            _places.Remove(place!);
+            _slots.Remove(slot!);
         }
 
-        return known as OwnedPresence;
+        return stored as OwnedPresence;
     }
 
-    private static object? Find(object? place, (string Topic, string Key) name) =>
-        place switch
+    private static object? Find(object? slot, (string Topic, string Key) name) =>
+        slot switch
         {
             null => null,
-            Several several => several.All.TryGet(name, out var known) ? known : null,
-            _ => PresenceOf(place) is var presence && presence.Topic == name.Topic && presence.Key == name.Key ? place : null,
+            MultiSlot multi => multi.All.TryGet(name, out var stored) ? stored : null,
+            _ => PresenceOf(slot) is var presence && presence.Topic == name.Topic && presence.Key == name.Key ? slot : null,
         };
 
-    private static List<object> AllIn(object place) =>
-        place is Several several ? several.All.Sorted<object, (int, ulong)>(known => [known], known => Order(PresenceOf(known))) : [place];
+    private static List<object> EntriesIn(object slot) =>
+        slot is MultiSlot multi ? multi.All.Sorted<object, (int, ulong)>(stored => [stored], stored => Order(PresenceOf(stored))) : [slot];
 
     private static (int Epoch, ulong Dot) Order(Presence presence) => (presence.Replica.Epoch, presence.Dot);
 
-    private static Presence PresenceOf(object known) => known as Presence ?? ((OwnedPresence)known).Presence;
+    private static Presence PresenceOf(object stored) => stored as Presence ?? ((OwnedPresence)stored).Presence;
 
-    private static OwnedPresence Owned(object known) => known as OwnedPresence ?? new OwnedPresence((Presence)known, actor: null);
+    private static OwnedPresence Wrap(object stored) => stored as OwnedPresence ?? new OwnedPresence((Presence)stored, actor: null);
 
-    private static Place PlaceOf(object place) => place is Several several ? several.Place : PlaceOf(PresenceOf(place));
+    private static SlotKey KeyOf(object slot) => slot is MultiSlot multi ? multi.Key : KeyOf(PresenceOf(slot));
 
-    private static Place PlaceOf(Presence presence) => new(presence.OwnerUtf8, presence.Replica.Shard);
+    private static SlotKey KeyOf(Presence presence) => new(presence.OwnerUtf8, presence.Replica.Shard);
 
-    private Place PlaceOf(PresenceId id) => new(id.Owner, StableHash.ShardOf(id.Topic, shardCount));
+    private SlotKey KeyOf(PresenceId id) => new(id.Owner, StableHash.ShardOf(id.Topic, shardCount));
 
-    private object? At(Place place) => _places.TryGet(place, out var found) ? found : null;
+    private object? FindSlot(SlotKey key) => _slots.TryGet(key, out var found) ? found : null;
 
-    /// <param name="known">The existing entry with the same topic and key; null if there is none.</param>
-    private void Store(object? place, object? known, object entry)
+    /// <param name="stored">The existing entry with the same topic and key; null if there is none.</param>
+    private void Store(object? slot, object? stored, object entry)
     {
-        if (ReferenceEquals(known, entry))
+        if (ReferenceEquals(stored, entry))
         {
             return;
         }
 
-        if (place is Several several)
+        if (slot is MultiSlot multi)
         {
-            if (known is not null)
-                several.All.Remove(known);
-            several.All.Add(entry);
+            if (stored is not null)
+                multi.All.Remove(stored);
+            multi.All.Add(entry);
             return;
         }
 
-        if (place is not null)
-            _places.Remove(place);
-        _places.Add(place is null || known is not null ? entry : new Several(place, entry));
+        if (slot is not null)
+            _slots.Remove(slot);
+        _slots.Add(slot is null || stored is not null ? entry : new MultiSlot(slot, entry));
     }
 
-    private readonly record struct Place(ReadOnlyMemory<byte> Owner, int Shard)
+    private readonly record struct SlotKey(ReadOnlyMemory<byte> Owner, int Shard)
     {
-        public Place(string owner, int shard)
+        public SlotKey(string owner, int shard)
             : this(Encoding.UTF8.GetBytes(owner), shard) { }
     }
 
-    private sealed class Several
+    private sealed class MultiSlot
     {
-        public Several(object first, object second)
+        public MultiSlot(object first, object second)
         {
-            var (owner, shard) = PlaceOf(first);
-            Place = new Place(owner.ToArray(), shard);
+            var (owner, shard) = KeyOf(first);
+            Key = new SlotKey(owner.ToArray(), shard);
             All.Add(first);
             All.Add(second);
         }
 
-        public Place Place { get; }
+        public SlotKey Key { get; }
 
-        public LookupSet<object> All { get; } = new(new KnownComparer());
+        public LookupSet<object> All { get; } = new(new EntryComparer());
     }
 
     /// <summary>Compares the entries of one slot by topic and key.</summary>
-    private sealed class KnownComparer : IEqualityComparer<object>, IAlternateEqualityComparer<(string Topic, string Key), object>
+    private sealed class EntryComparer : IEqualityComparer<object>, IAlternateEqualityComparer<(string Topic, string Key), object>
     {
         public new bool Equals(object? left, object? right) =>
             ReferenceEquals(left, right)
             || (left is not null && right is not null && PresenceOf(left) is var presence && Equals((presence.Topic, presence.Key), right));
 
-        public bool Equals((string Topic, string Key) name, object known) => Find(known, name) is not null;
+        public bool Equals((string Topic, string Key) name, object stored) => Find(stored, name) is not null;
 
-        public int GetHashCode(object known) => PresenceOf(known) is var presence ? HashOf(presence.Topic, presence.KeyHash) : 0;
+        public int GetHashCode(object stored) => PresenceOf(stored) is var presence ? HashOf(presence.Topic, presence.KeyHash) : 0;
 
         public int GetHashCode((string Topic, string Key) name) => HashOf(name.Topic, StringComparer.Ordinal.GetHashCode(name.Key));
 
@@ -183,22 +183,22 @@ internal sealed class OwnedPresences(int shardCount)
         private static int HashOf(string topic, int keyHash) => unchecked((StringComparer.Ordinal.GetHashCode(topic) * 31) + keyHash);
     }
 
-    private sealed class PlaceComparer : IEqualityComparer<object>, IAlternateEqualityComparer<Place, object>
+    private sealed class SlotComparer : IEqualityComparer<object>, IAlternateEqualityComparer<SlotKey, object>
     {
         // The seed differs in each process, so an attacker cannot choose owner names that collide.
-        private static readonly long Seed = (long)StringComparer.Ordinal.GetHashCode(nameof(Place)) << 32;
+        private static readonly long Seed = (long)StringComparer.Ordinal.GetHashCode(nameof(SlotKey)) << 32;
 
         public new bool Equals(object? left, object? right) =>
-            ReferenceEquals(left, right) || (left is not null && right is not null && Equals(PlaceOf(left), right));
+            ReferenceEquals(left, right) || (left is not null && right is not null && Equals(KeyOf(left), right));
 
-        public bool Equals(Place place, object other) =>
-            PlaceOf(other) is var (owner, shard) && place.Shard == shard && place.Owner.Span.SequenceEqual(owner.Span);
+        public bool Equals(SlotKey key, object other) =>
+            KeyOf(other) is var (owner, shard) && key.Shard == shard && key.Owner.Span.SequenceEqual(owner.Span);
 
-        public int GetHashCode(object place) => GetHashCode(PlaceOf(place));
+        public int GetHashCode(object slot) => GetHashCode(KeyOf(slot));
 
-        public int GetHashCode(Place place) => (int)XxHash3.HashToUInt64(place.Owner.Span, Seed + place.Shard);
+        public int GetHashCode(SlotKey key) => (int)XxHash3.HashToUInt64(key.Owner.Span, Seed + key.Shard);
 
-        public object Create(Place place) => throw new NotSupportedException("An entry cannot be created for an owner without a presence.");
+        public object Create(SlotKey key) => throw new NotSupportedException("An entry cannot be created for an owner without a presence.");
     }
 }
 

@@ -31,7 +31,7 @@ public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operati
 
 /// <summary>
 /// Tells a shard that an owner is gone. The shard passes this notice to <see cref="OwnersPart"/> after all earlier requests, including
-/// those whose callers gave up. <see cref="OwnersPart"/> answers with an <see cref="OwnerLoss"/>, which lists the owner's presences in this
+/// those whose callers gave up. <see cref="OwnersPart"/> answers with an <see cref="OwnerCleanup"/>, which lists the owner's presences in this
 /// shard.
 /// </summary>
 /// <param name="owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
@@ -68,14 +68,14 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
 
 /// <summary>Answers <see cref="OwnerGone"/>: the shard ends or holds these presences of the owner.</summary>
 /// <param name="total">How many presences the owner had, if this is the last batch; otherwise null.</param>
-internal sealed class OwnerLoss(OwnerGone notice, ImmutableArray<WriteOperation> operations, int? total) : ShardRequest(operations)
+internal sealed class OwnerCleanup(OwnerGone notice, ImmutableArray<WriteOperation> operations, int? total) : ShardRequest(operations)
 {
     public OwnerGone Notice { get; } = notice;
 
     public bool IsLast => total is not null;
 
-    public OwnerLoss Without(Func<PresenceId, bool> isLeftOut) =>
-        new(Notice, Operations.RemoveAll(operation => isLeftOut(operation.Id)), total);
+    public OwnerCleanup Without(Func<PresenceId, bool> isExcluded) =>
+        new(Notice, Operations.RemoveAll(operation => isExcluded(operation.Id)), total);
 
     public override void Complete(ImmutableArray<WriteResult> results, IPartContext context)
     {

@@ -25,13 +25,13 @@ public sealed class OwnersPart(int shardCount)
         switch (message)
         {
             case OwnerMessage.Changes(var changes):
-                Take(changes, context);
+                Apply(changes, context);
                 break;
             case OwnerMessage.ReplayRequested(var shard, var epoch):
                 Replay(shard, epoch, context);
                 break;
             case OwnerGone notice:
-                Answer(notice, context);
+                OnOwnerGone(notice, context);
                 break;
             case OwnerMessage.ActorStopped(var owner):
                 End(_owned.Of(owner), id => new WriteOperation.Untrack(id, RemovalCause.OwnerDied), context);
@@ -49,7 +49,7 @@ public sealed class OwnersPart(int shardCount)
         }
     }
 
-    private void Take(IReadOnlyList<OwnerChange> changes, IPartContext context)
+    private void Apply(IReadOnlyList<OwnerChange> changes, IPartContext context)
     {
         // All leases of a batch start at the same time, so that leases of equal duration expire together.
         var now = context.Now;
@@ -57,14 +57,14 @@ public sealed class OwnersPart(int shardCount)
         {
             for (var i = 0; i < results.Length; i++)
             {
-                Take(operations[i], results[i], now, context);
+                Apply(operations[i], results[i], now, context);
             }
         }
 
         ScheduleLeases(context);
     }
 
-    private void Take(WriteOperation operation, WriteResult result, MonotonicTime now, IPartContext context)
+    private void Apply(WriteOperation operation, WriteResult result, MonotonicTime now, IPartContext context)
     {
         switch (operation)
         {
@@ -126,14 +126,14 @@ public sealed class OwnersPart(int shardCount)
 
     private void Replay(int shard, int epoch, IPartContext context)
     {
-        var lost = _owned.OfShard(shard).ToLookup(owned => owned.IsEnding);
-        foreach (var ending in lost[true])
+        var byIsEnding = _owned.OfShard(shard).ToLookup(owned => owned.IsEnding);
+        foreach (var ending in byIsEnding[true])
         {
             // The crashed epoch was told to end this presence, so the next epoch must not list it again.
             Remove(ending.Presence.Id, context);
         }
 
-        foreach (var (batch, isLast) in Batches(lost[false]))
+        foreach (var (batch, isLast) in Batches(byIsEnding[false]))
         {
             context.Tell(
                 Part.Shard0 + shard,
@@ -146,7 +146,7 @@ public sealed class OwnersPart(int shardCount)
         }
     }
 
-    private void Answer(OwnerGone notice, IPartContext context)
+    private void OnOwnerGone(OwnerGone notice, IPartContext context)
     {
         // The shard answers even if there is nothing to end. After a crash, its readers may still see presences that have ended here.
         var ids = _owned.Of(notice.Owner, notice.Shard);
@@ -162,7 +162,7 @@ public sealed class OwnersPart(int shardCount)
                     )
                 ),
             ];
-            context.Tell(Part.Shard0 + notice.Shard, new OwnerLoss(notice, operations, isLast ? ids.Count : null));
+            context.Tell(Part.Shard0 + notice.Shard, new OwnerCleanup(notice, operations, isLast ? ids.Count : null));
         }
     }
 

@@ -23,7 +23,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     private readonly List<ReplicationEffect> _effects = [];
     private ShardRequests _requests = new();
     private List<ShardRequest> _unanswered = [];
-    private object? _inHand;
+    private object? _currentMessage;
     private bool _isHandling;
 
     /// <summary>The core of the current epoch; null before the first epoch, and once the shard stays down.</summary>
@@ -51,19 +51,19 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         Handle(new ReplicationInput.Started(), context);
 
         // If the epoch crashes before this line, these requests wait for the next epoch.
-        TakeUnanswered().ForEach(request => Gather(request, context));
+        TakeUnanswered().ForEach(request => AddToBatch(request, context));
     }
 
     public void Receive(object message, IPartContext context)
     {
         if (identity.IsDown)
         {
-            Settle(message, new RequestFault.StaysDown(identity.Shard), context);
+            FailMessage(message, new RequestFault.StaysDown(identity.Shard), context);
             return;
         }
 
-        _inHand = message;
-        if (message is not ShardRequest or OwnerLoss)
+        _currentMessage = message;
+        if (message is not ShardRequest or OwnerCleanup)
         {
             // Requests that came earlier must take effect before this message.
             WriteBatch(context);
@@ -72,11 +72,11 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         switch (message)
         {
             case ShardRequest request:
-                Gather(request, context);
+                AddToBatch(request, context);
                 if (_requests.IsFull)
                     WriteBatch(context);
                 break;
-            case BatchEnds:
+            case EndOfBatch:
                 break;
             case GossipEffect effect:
                 Handle(new ReplicationInput.FromGossip(effect), context);
@@ -91,7 +91,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 throw InvariantViolationException.UnknownMessage(this, message);
         }
 
-        _inHand = null;
+        _currentMessage = null;
     }
 
     /// <summary>Ends the epoch, because it threw this exception or because the node has raised its incarnation.</summary>
@@ -101,25 +101,25 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             return;
 
         var fault = new RequestFault.Crashed(identity.Shard, cause);
-        if (!_isHandling || Core.Writing is not null)
+        if (!_isHandling || Core.CurrentWrite is not null)
         {
             // The unanswered requests have not taken effect, so they go to the next epoch. If the epoch crashed on a request, only that
             // request fails.
-            _unanswered.AddRange(_requests.TakeBack(except: Core.Writing));
+            _unanswered.AddRange(_requests.TakePending(except: Core.CurrentWrite));
         }
 
-        Settle(_inHand, fault, context);
+        FailMessage(_currentMessage, fault, context);
 
         // OwnersPart must learn of every answered request, because the next epoch gets its presences back from OwnersPart.
-        TellOwners(context);
-        End(fault, context);
+        NotifyOwners(context);
+        EndEpoch(fault, context);
     }
 
     /// <summary>Fails all pending requests, because the node is stopping.</summary>
     public void Stop(IPartContext context)
     {
         if (!identity.IsDown)
-            End(new RequestFault.NodeStopped(), context);
+            EndEpoch(new RequestFault.NodeStopped(), context);
     }
 
     internal ShardRequest RequestOf(ReplicationEffect.Written written) => _requests.Get(written.Token);
@@ -131,9 +131,9 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         return unanswered;
     }
 
-    private void End(RequestFault fault, IPartContext context)
+    private void EndEpoch(RequestFault fault, IPartContext context)
     {
-        _requests.TakeBack().ForEach(request => request.Fail(fault, context));
+        _requests.TakePending().ForEach(request => request.Fail(fault, context));
 
         // The core reports a removed replica only once. Without that report, the gossip core would keep the replica in its digests
         // forever.
@@ -143,16 +143,16 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             )
         )
         {
-            Carry(gone, context);
+            Execute(gone, context);
         }
 
         _effects.Clear();
-        _inHand = null;
+        _currentMessage = null;
         Handle(new ReplicationInput.Ended(), context);
     }
 
     /// <summary>Answers the sender of a message that the shard will not handle, if the sender waits for a response.</summary>
-    private static void Settle(object? message, RequestFault fault, IPartContext context)
+    private static void FailMessage(object? message, RequestFault fault, IPartContext context)
     {
         switch (message)
         {
@@ -167,14 +167,14 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     }
 
     /// <summary>
-    /// Adds the request to the batch, which the shard executes in one batch. The first request puts <see cref="BatchEnds"/> at the end of
+    /// Adds the request to the batch, which the shard executes in one batch. The first request puts <see cref="EndOfBatch"/> at the end of
     /// the mailbox. So the batch collects the requests that have already arrived, and a single request does not wait.
     /// </summary>
-    private void Gather(ShardRequest request, IPartContext context)
+    private void AddToBatch(ShardRequest request, IPartContext context)
     {
         if (_requests.Add(request))
-            context.Tell(Part.Shard0 + identity.Shard, BatchEnds.Instance);
-        _inHand = null;
+            context.Tell(Part.Shard0 + identity.Shard, EndOfBatch.Instance);
+        _currentMessage = null;
     }
 
     private void WriteBatch(IPartContext context)
@@ -191,15 +191,15 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         BatchEnding?.Invoke(_effects);
         foreach (var effect in _effects)
         {
-            Carry(effect, context);
+            Execute(effect, context);
         }
 
         _effects.Clear();
-        TellOwners(context);
+        NotifyOwners(context);
         _isHandling = false;
     }
 
-    private void Carry(ReplicationEffect effect, IPartContext context)
+    private void Execute(ReplicationEffect effect, IPartContext context)
     {
         switch (effect)
         {
@@ -209,14 +209,14 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ReplicationEffect.Written written:
                 var request = _requests.Complete(written);
                 if (request is OwnerGone)
-                    TellOwners(context);
+                    NotifyOwners(context);
                 request.Complete(written.Results, context);
                 break;
-            case ReplicationEffect.WriteRefused(var token):
-                _requests.Refuse(token).Fail(new RequestFault.TooManyWait(options.WaitingOperationsMax), context);
+            case ReplicationEffect.WriteRejected(var token):
+                _requests.Reject(token).Fail(new RequestFault.TooManyWait(options.WaitingOperationsMax), context);
                 break;
             case ReplicationEffect.OwnEnded(var id):
-                _requests.Ended(id);
+                _requests.RecordEnded(id);
                 break;
             case ReplicationEffect.RepeatEnds(var holder, var ends):
                 context.Tell(Part.Leases, new Leases.LeaseInput.RepeatEnds(holder, ends));
@@ -242,14 +242,14 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         }
     }
 
-    private void TellOwners(IPartContext context)
+    private void NotifyOwners(IPartContext context)
     {
         if (_requests.TryTakeChanges(out var changes))
             context.Tell(Part.Owners, changes);
     }
 
-    private sealed record BatchEnds
+    private sealed record EndOfBatch
     {
-        public static readonly BatchEnds Instance = new();
+        public static readonly EndOfBatch Instance = new();
     }
 }

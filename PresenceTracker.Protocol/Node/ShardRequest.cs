@@ -13,7 +13,7 @@ public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeR
 {
     public ImmutableArray<WriteOperation> Operations { get; } = operations;
 
-    public bool MayBeRefused { get; } = mayBeRefused;
+    public bool MayBeRejected { get; } = mayBeRefused;
 
     /// <param name="results">In the order of the operations.</param>
     /// <param name="context">The shard's context.</param>

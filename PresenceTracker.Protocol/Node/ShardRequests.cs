@@ -14,7 +14,7 @@ internal sealed class ShardRequests
     private const int OperationsMax = 256;
 
     private readonly LookupTable<ulong, ShardRequest> _pending = new();
-    private readonly TrackedSince _since = new();
+    private readonly TracksAfterOwnerGone _laterTracks = new();
     private readonly List<ReplicationInput.Write> _batch = [];
     private readonly List<OwnerChange> _changes = [];
     private int _operations;
@@ -28,11 +28,11 @@ internal sealed class ShardRequests
     /// <returns>Whether the request is the first of that batch.</returns>
     public bool Add(ShardRequest request)
     {
-        request = _since.Begin(request);
+        request = _laterTracks.Filter(request);
         if (_pending.Count == 0)
             _firstToken = _lastToken + 1;
         _pending[++_lastToken] = request;
-        _batch.Add(new ReplicationInput.Write(_lastToken, request.Operations, request.MayBeRefused));
+        _batch.Add(new ReplicationInput.Write(_lastToken, request.Operations, request.MayBeRejected));
         _operations += Math.Max(1, request.Operations.Length);
         return _batch.Count == 1;
     }
@@ -62,16 +62,16 @@ internal sealed class ShardRequests
     }
 
     /// <summary>Removes and returns a request that the core has rejected.</summary>
-    public ShardRequest Refuse(ulong token)
+    public ShardRequest Reject(ulong token)
     {
         var request = Get(token);
         _pending.Remove(token);
-        _since.Refuse(request);
+        _laterTracks.Reject(request);
         return request;
     }
 
     /// <summary>Removes and returns the unanswered requests in arrival order, except the one with the given token.</summary>
-    public List<ShardRequest> TakeBack(ulong? except = null)
+    public List<ShardRequest> TakePending(ulong? except = null)
     {
         List<ShardRequest> requests = [];
         for (var token = _firstToken; token <= _lastToken; token++)
@@ -84,7 +84,7 @@ internal sealed class ShardRequests
     }
 
     /// <summary>Records that the shard no longer lists the presence, as if a caller had untracked it.</summary>
-    public void Ended(PresenceId id) =>
+    public void RecordEnded(PresenceId id) =>
         _changes.Add(
             new OwnerChange(
                 [new WriteOperation.Untrack(id, RemovalCause.Untracked)],

@@ -22,25 +22,25 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         if (WriteStep.AtHolders.Of(RenewalsOf(operations)) is { } renewals)
         {
             yield return renewals;
-            renewals.Take((index, answer) => results[index] = answer is { Status: not TrackStatus.NotTracked } ? answer : null);
+            renewals.ForEachAnswer((index, answer) => results[index] = answer is { Status: not TrackStatus.NotTracked } ? answer : null);
         }
 
         // The remaining operations run in one step, so that the changes to a topic form one diff.
-        var left = Enumerable.Range(0, operations.Count).Where(index => results[index] is null).ToList();
-        if (left.Count > 0)
+        var remaining = Enumerable.Range(0, operations.Count).Where(index => results[index] is null).ToList();
+        if (remaining.Count > 0)
         {
-            var here = new WriteStep.Here([.. left.Select(index => operations[index])]);
-            yield return here;
-            for (var i = 0; i < left.Count; i++)
-                results[left[i]] = here.Results[i];
+            var local = new WriteStep.Here([.. remaining.Select(index => operations[index])]);
+            yield return local;
+            for (var i = 0; i < remaining.Count; i++)
+                results[remaining[i]] = local.Results[i];
         }
 
         // This must follow the local step, which records the ended leases. Holders that are listed now are notified here. The shard
         // notifies any holder that appears later.
-        if (WriteStep.AtHolders.Of(RestOf(operations, results)) is { } rest)
+        if (WriteStep.AtHolders.Of(RemoteEndsAndUpdatesOf(operations, results)) is { } remote)
         {
-            yield return rest;
-            rest.Take((index, answer) => results[index] = Combine(results[index]!.Value, answer));
+            yield return remote;
+            remote.ForEachAnswer((index, answer) => results[index] = Combine(results[index]!.Value, answer));
         }
     }
 
@@ -48,33 +48,33 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
     /// Asks the nodes that hold the presences, including this node, to remove or refresh them, regardless of their owner.
     /// </summary>
     /// <param name="presences">The presences as readers of this node see them.</param>
-    /// <param name="order">The action to request. Leave its ids empty.</param>
+    /// <param name="holderCall">The action to request. Leave its ids empty.</param>
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
-    public IEnumerable<WriteStep> Order(HolderCall order, IReadOnlyList<Presence> presences, TrackResult?[] results)
+    public IEnumerable<WriteStep> Order(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
         if (
-            WriteStep.AtHolders.Of(presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id))), order)
-            is not { } ordered
+            WriteStep.AtHolders.Of(presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id))), holderCall)
+            is not { } atHolders
         )
             yield break;
 
-        yield return ordered;
-        ordered.Take((index, answer) => results[index] = answer);
-        if (order.Action == HolderAction.Refresh)
+        yield return atHolders;
+        atHolders.ForEachAnswer((index, answer) => results[index] = answer);
+        if (holderCall.Action == HolderAction.Refresh)
             yield break;
 
         // A holder that runs the previous release understands only lease requests, so end the unanswered leases that way. This node's
         // shards remember these ends, and send them to a disconnected holder when it returns.
         var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id)).ToList();
-        var silent = Enumerable
+        var unanswered = Enumerable
             .Range(0, ends.Count)
             .Where(index => results[index] is null && ends[index] is WriteOperation.EndLease)
             .ToList();
-        var ended = new TrackResult?[silent.Count];
-        foreach (var step in Write([.. silent.Select(index => ends[index])], ended))
+        var ended = new TrackResult?[unanswered.Count];
+        foreach (var step in Write([.. unanswered.Select(index => ends[index])], ended))
             yield return step;
         for (var i = 0; i < ended.Length; i++)
-            results[silent[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
+            results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
     }
 
     private IEnumerable<(int, NodeId, LeaseCall)> RenewalsOf(IReadOnlyList<WriteOperation> operations)
@@ -89,7 +89,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         }
     }
 
-    private IEnumerable<(int, NodeId, LeaseCall)> RestOf(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
+    private IEnumerable<(int, NodeId, LeaseCall)> RemoteEndsAndUpdatesOf(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
     {
         for (var index = 0; index < operations.Count; index++)
         {
@@ -155,7 +155,8 @@ public abstract class WriteStep
     }
 
     /// <summary>A step that <see cref="LeasesPart"/> forwards to the nodes that hold the presences.</summary>
-    public sealed class AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? order = null) : WriteStep
+    public sealed class AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null)
+        : WriteStep
     {
         /// <summary>At least one call. Each has the index of the caller's operation.</summary>
         public ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls { get; } = calls;
@@ -163,7 +164,7 @@ public abstract class WriteStep
         /// <summary>
         /// If set, the holders apply this action to the presences, regardless of their owner. If null, they execute the calls.
         /// </summary>
-        public HolderCall? Order { get; } = order;
+        public HolderCall? Order { get; } = holderCall;
 
         /// <summary>
         /// The responses, in the order of the calls. A response is null if the holder has not answered; the holder may still execute the
@@ -171,16 +172,16 @@ public abstract class WriteStep
         /// </summary>
         public TrackResult?[] Answers { get; } = new TrackResult?[calls.Length];
 
-        internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? order = null)
+        internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null)
         {
             ImmutableArray<(int, NodeId, LeaseCall)> all = [.. calls];
-            return all.IsEmpty ? null : new AtHolders(all, order);
+            return all.IsEmpty ? null : new AtHolders(all, holderCall);
         }
 
-        internal void Take(Action<int, TrackResult?> take)
+        internal void ForEachAnswer(Action<int, TrackResult?> action)
         {
             for (var i = 0; i < Answers.Length; i++)
-                take(Calls[i].Index, Answers[i]);
+                action(Calls[i].Index, Answers[i]);
         }
     }
 }

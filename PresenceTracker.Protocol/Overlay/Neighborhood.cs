@@ -33,34 +33,34 @@ internal sealed class Neighborhood
     public PassiveView Passive { get; }
 
     /// <summary>Asks the peer for a link. If the peer grants it, this node drops another neighbor if it needs the room.</summary>
-    public void Ask(NodeId peer, OverlayStep step)
+    public void RequestLink(NodeId peer, OverlayStep step)
     {
         if (!Active.Contains(peer))
             Request(peer, makesRoom: true, step);
     }
 
-    /// <summary>Like <see cref="Ask"/>, but sends a join request, which starts the random walks that find more neighbors.</summary>
+    /// <summary>Like <see cref="RequestLink"/>, but sends a join request, which starts the random walks that find more neighbors.</summary>
     public void Join(NodeId contact, OverlayStep step)
     {
         if (Active.Contains(contact))
             return;
 
         var token = _tokens.Next();
-        Await(contact, new PendingRequest(token, IsUrgent: true, MakesRoom: true), new OverlayMessage.Join(token), step);
+        SendRequest(contact, new PendingRequest(token, IsUrgent: true, MakesRoom: true), new OverlayMessage.Join(token), step);
     }
 
     /// <summary>
     /// Asks the newcomer whose walk ends here for a link. If too many requests are outstanding, only adds it to the passive view.
     /// </summary>
-    public void Welcome(NodeId newcomer, OverlayStep step)
+    public void OnWalkEnded(NodeId newcomer, OverlayStep step)
     {
         if (_requests.Count < _options.RequestsMax)
         {
-            Ask(newcomer, step);
+            RequestLink(newcomer, step);
         }
         else
         {
-            Passive.Learn(newcomer, []);
+            Passive.Add(newcomer, []);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class Neighborhood
         else
         {
             // The peer is alive and has room, so keep it as a candidate.
-            Passive.Learn(peer, []);
+            Passive.Add(peer, []);
         }
     }
 
@@ -109,7 +109,7 @@ internal sealed class Neighborhood
         _requests.Remove(peer);
         if (!reply.IsGranted)
         {
-            OnRefusal(peer, request);
+            OnRejected(peer, request);
         }
         else if (request.MakesRoom || !Active.IsFull || Active.Contains(peer))
         {
@@ -144,10 +144,10 @@ internal sealed class Neighborhood
             return;
 
         step.Emit(new OverlayEffect.NeighborDown(peer));
-        Passive.Learn(peer, []);
+        Passive.Add(peer, []);
 
         // The peer has just dropped this node to make room for another, so it would reject a request.
-        Passive.NoteRefusal(peer);
+        Passive.RecordRejection(peer);
     }
 
     public void OnKeepLink(NodeId peer, OverlayStep step)
@@ -162,7 +162,7 @@ internal sealed class Neighborhood
     }
 
     /// <summary>Removes the node from the active and the passive view.</summary>
-    public void Lose(NodeId peer, OverlayStep step)
+    public void Remove(NodeId peer, OverlayStep step)
     {
         GiveUpRequest(peer);
         Passive.Remove(peer);
@@ -175,17 +175,17 @@ internal sealed class Neighborhood
         // then lost all their neighbors. They receive nothing, and notice nothing until they send. So this node sends one message to each
         // node in its passive view, and each receiver checks its own neighbors.
         if (++_recentlyLost == (_options.ActiveMax / 2) + 1)
-            KeepLinks(Passive.Nodes, step);
+            SendKeepLink(Passive.Nodes, step);
     }
 
-    public void LoseAt(string address, OverlayStep step)
+    public void RemoveAt(string address, OverlayStep step)
     {
         if ((Active.At(address) ?? _requests.Keys.FirstOrDefault(asked => asked.Address == address)) is { } peer)
-            Lose(peer, step);
+            Remove(peer, step);
     }
 
     /// <summary>Ends every link, and every request.</summary>
-    public void Dissolve(OverlayStep step)
+    public void DisconnectAll(OverlayStep step)
     {
         foreach (var peer in _requests.Keys.Where(peer => !Active.Contains(peer)))
         {
@@ -200,13 +200,13 @@ internal sealed class Neighborhood
     }
 
     /// <summary>Starts a new shuffle period: confirms the links, and allows new requests to nodes that had no room before.</summary>
-    public void Renew(OverlayStep step)
+    public void BeginPeriod(OverlayStep step)
     {
-        Passive.ForgetRefusals();
+        Passive.ClearRejections();
         _isContactWanted = false;
         _contactsLost = 0;
         _recentlyLost = 0;
-        KeepLinks(Active.Nodes, step);
+        SendKeepLink(Active.Nodes, step);
     }
 
     /// <summary>
@@ -217,14 +217,14 @@ internal sealed class Neighborhood
     public void Refill(OverlayStep step)
     {
         var isAlone = Active.Count == 0;
-        var places = isAlone ? 1 : _options.ActiveMax - Active.Count;
-        while (_requests.Count < places && Passive.PickCandidate(_requests.ContainsKey) is { } candidate)
+        var freeSlots = isAlone ? 1 : _options.ActiveMax - Active.Count;
+        while (_requests.Count < freeSlots && Passive.PickCandidate(_requests.ContainsKey) is { } candidate)
         {
             Request(candidate, makesRoom: false, step);
         }
 
         // A small group of nodes that know only each other is as isolated as a single node.
-        if (places > 0 && _requests.Count == 0 && !_isContactWanted && (isAlone || Passive.Nodes.Count == 0))
+        if (freeSlots > 0 && _requests.Count == 0 && !_isContactWanted && (isAlone || Passive.Nodes.Count == 0))
         {
             _isContactWanted = true;
             step.Emit(new OverlayEffect.ContactWanted());
@@ -236,10 +236,10 @@ internal sealed class Neighborhood
         var token = _tokens.Next();
         var isUrgent = Active.Count == 0;
         var priority = isUrgent ? NeighborPriority.High : NeighborPriority.Low;
-        Await(peer, new PendingRequest(token, isUrgent, makesRoom), new OverlayMessage.NeighborRequest(token, priority), step);
+        SendRequest(peer, new PendingRequest(token, isUrgent, makesRoom), new OverlayMessage.NeighborRequest(token, priority), step);
     }
 
-    private void Await(NodeId peer, PendingRequest request, OverlayMessage message, OverlayStep step)
+    private void SendRequest(NodeId peer, PendingRequest request, OverlayMessage message, OverlayStep step)
     {
         _requests[peer] = request;
         step.Send(peer, message);
@@ -259,7 +259,7 @@ internal sealed class Neighborhood
             _isContactWanted = false;
     }
 
-    private void OnRefusal(NodeId peer, PendingRequest request)
+    private void OnRejected(NodeId peer, PendingRequest request)
     {
         if (request.IsUrgent)
         {
@@ -269,7 +269,7 @@ internal sealed class Neighborhood
         else if (Active.Count > 0)
         {
             // A node without neighbors skips this, and asks the peer again immediately with high priority.
-            Passive.NoteRefusal(peer);
+            Passive.RecordRejection(peer);
         }
     }
 
@@ -284,10 +284,10 @@ internal sealed class Neighborhood
             return;
 
         _linksCheckedAt = step.Now;
-        KeepLinks(Active.Nodes, step);
+        SendKeepLink(Active.Nodes, step);
     }
 
-    private static void KeepLinks(IReadOnlyList<NodeId> peers, OverlayStep step)
+    private static void SendKeepLink(IReadOnlyList<NodeId> peers, OverlayStep step)
     {
         foreach (var peer in peers)
         {
@@ -313,7 +313,7 @@ internal sealed class Neighborhood
         Active.Remove(peer);
         step.Send(peer, Disconnect);
         step.Emit(new OverlayEffect.NeighborDown(peer));
-        Passive.Learn(peer, []);
+        Passive.Add(peer, []);
     }
 }
 

@@ -58,14 +58,14 @@ public sealed class OverlayCore
                 _neighborhood.Join(contact, step);
                 break;
             case OverlayInput.PeerLost lost:
-                _neighborhood.Lose(lost.Peer, step);
+                _neighborhood.Remove(lost.Peer, step);
                 break;
             case OverlayInput.PeerUnreachable unreachable:
-                _neighborhood.LoseAt(unreachable.Address, step);
+                _neighborhood.RemoveAt(unreachable.Address, step);
                 break;
             case OverlayInput.Left:
                 _shuffleDue = null;
-                _neighborhood.Dissolve(step);
+                _neighborhood.DisconnectAll(step);
                 break;
             case OverlayInput.MessageReceived received:
                 Receive(received.From, received.Message, step);
@@ -84,7 +84,7 @@ public sealed class OverlayCore
         switch (timer)
         {
             case OverlayTimer.ShuffleDue due when due.Token == _shuffleDue:
-                _neighborhood.Renew(step);
+                _neighborhood.BeginPeriod(step);
                 _shuffler.Begin(step);
                 var jitter = 1 + (JitterShare * ((2 * _prng.NextDouble()) - 1));
                 ScheduleShuffle(_options.ShufflePeriod * jitter, step);
@@ -107,21 +107,21 @@ public sealed class OverlayCore
         {
             step.Report(OverlayViolation.Malformed, from);
         }
-        else if (from.Address == _self.Address || !IsLatestLife(from, step))
+        else if (from.Address == _self.Address || !CheckIncarnation(from, step))
         {
             step.Report(OverlayViolation.Superseded, from);
         }
         else if (!IsRunning)
         {
-            Refuse(from, message, step);
+            Reject(from, message, step);
         }
         else
         {
-            Take(from, message, step);
+            Dispatch(from, message, step);
         }
     }
 
-    private void Take(NodeId from, OverlayMessage message, OverlayStep step)
+    private void Dispatch(NodeId from, OverlayMessage message, OverlayStep step)
     {
         switch (message)
         {
@@ -186,17 +186,17 @@ public sealed class OverlayCore
         if (walk.HopsLeft > 0 && _neighborhood.Active.Pick(node => node != from && node.Address != newcomer.Address) is { } next)
         {
             if (walk.HopsLeft == _options.PassiveWalkLength)
-                _neighborhood.Passive.Learn(newcomer, []);
+                _neighborhood.Passive.Add(newcomer, []);
 
             step.Send(next, walk with { HopsLeft = walk.HopsLeft - 1 });
         }
         else
         {
-            _neighborhood.Welcome(newcomer, step);
+            _neighborhood.OnWalkEnded(newcomer, step);
         }
     }
 
-    private static void Refuse(NodeId from, OverlayMessage message, OverlayStep step)
+    private static void Reject(NodeId from, OverlayMessage message, OverlayStep step)
     {
         switch (message)
         {
@@ -215,7 +215,7 @@ public sealed class OverlayCore
     /// <summary>
     /// Whether the sender is the latest known incarnation at its address. If so, removes earlier incarnations from both views.
     /// </summary>
-    private bool IsLatestLife(NodeId from, OverlayStep step)
+    private bool CheckIncarnation(NodeId from, OverlayStep step)
     {
         // A neighbor needs no further check. A later incarnation that other nodes report replaces it only when that incarnation sends a
         // message itself.
@@ -228,10 +228,10 @@ public sealed class OverlayCore
             return false;
 
         if (neighbor is not null)
-            _neighborhood.Lose(neighbor, step);
+            _neighborhood.Remove(neighbor, step);
 
         if (candidate is not null && candidate != from)
-            _neighborhood.Lose(candidate, step);
+            _neighborhood.Remove(candidate, step);
 
         return true;
     }

@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Overlay;
 internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialView active, Prng prng)
 {
     private readonly PartialView _nodes = new(options.PassiveMax, prng);
-    private readonly SortedSet<NodeId> _refusers = [];
+    private readonly SortedSet<NodeId> _rejectedBy = [];
 
     public IReadOnlyList<NodeId> Nodes => _nodes.Nodes;
 
@@ -13,19 +13,19 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
 
     /// <summary>
     /// Adds the node, unless it is this node, a neighbor, or an earlier incarnation of a known node. If the view is full, it evicts a
-    /// node from <paramref name="expendable"/>, or else a random node.
+    /// node from <paramref name="evictFirst"/>, or else a random node.
     /// </summary>
-    public void Learn(NodeId node, ImmutableArray<NodeId> expendable)
+    public void Add(NodeId node, ImmutableArray<NodeId> evictFirst)
     {
         // Earlier incarnations of this node are not peers either.
-        if (node.Address == self.Address || IsKnownInThisOrALaterLife(node))
+        if (node.Address == self.Address || KnowsSameOrLaterIncarnation(node))
             return;
 
         if (_nodes.At(node.Address) is { } earlier)
             Remove(earlier);
 
         if (_nodes.IsFull)
-            Remove(Expendable(expendable));
+            Remove(ChooseEvicted(evictFirst));
 
         _nodes.Add(node);
     }
@@ -33,33 +33,33 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
     public void Remove(NodeId node)
     {
         _nodes.Remove(node);
-        _refusers.Remove(node);
+        _rejectedBy.Remove(node);
     }
 
-    /// <summary>Records that the node has no room. This node does not ask it again until <see cref="ForgetRefusals"/>.</summary>
-    public void NoteRefusal(NodeId node)
+    /// <summary>Records that the node has no room. This node does not ask it again until <see cref="ClearRejections"/>.</summary>
+    public void RecordRejection(NodeId node)
     {
         if (_nodes.Contains(node))
-            _refusers.Add(node);
+            _rejectedBy.Add(node);
     }
 
-    public void ForgetRefusals() => _refusers.Clear();
+    public void ClearRejections() => _rejectedBy.Clear();
 
     /// <summary>Picks the node to ask next; null if there is none.</summary>
     /// <param name="isAsked">Whether a request to that node is already outstanding.</param>
-    public NodeId? PickCandidate(Func<NodeId, bool> isAsked) => _nodes.Pick(node => !_refusers.Contains(node) && !isAsked(node));
+    public NodeId? PickCandidate(Func<NodeId, bool> isAsked) => _nodes.Pick(node => !_rejectedBy.Contains(node) && !isAsked(node));
 
     /// <summary>Distinct random nodes, at most that many.</summary>
     public IEnumerable<NodeId> Sample(int count) => _nodes.Sample(count);
 
-    private bool IsKnownInThisOrALaterLife(NodeId node) =>
+    private bool KnowsSameOrLaterIncarnation(NodeId node) =>
         active.At(node.Address) is { } neighbor && neighbor.Incarnation >= node.Incarnation
         || _nodes.At(node.Address) is { } known && known.Incarnation >= node.Incarnation;
 
     // As in the paper, evict the nodes that were sent in the shuffle first, because the receiver now remembers them.
-    private NodeId Expendable(ImmutableArray<NodeId> expendable)
+    private NodeId ChooseEvicted(ImmutableArray<NodeId> evictFirst)
     {
-        foreach (var node in expendable)
+        foreach (var node in evictFirst)
         {
             if (_nodes.Contains(node))
                 return node;

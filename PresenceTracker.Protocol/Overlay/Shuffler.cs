@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// </summary>
 internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood neighborhood, TokenSource tokens)
 {
-    private ulong? _awaited;
+    private ulong? _pendingToken;
     private ImmutableArray<NodeId> _sent = [];
 
     /// <summary>
@@ -18,13 +18,13 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
         if (neighborhood.Active.Pick(_ => true) is not { } first)
             return;
 
-        _awaited = tokens.Next();
+        _pendingToken = tokens.Next();
         _sent =
         [
             .. neighborhood.Active.Sample(options.ShuffleActive).Where(node => node != first),
             .. neighborhood.Passive.Sample(options.ShufflePassive),
         ];
-        step.Send(first, new OverlayMessage.Shuffle(self, _awaited.Value, options.WalkLength - 1, _sent));
+        step.Send(first, new OverlayMessage.Shuffle(self, _pendingToken.Value, options.WalkLength - 1, _sent));
     }
 
     /// <summary>
@@ -45,26 +45,26 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
 
         ImmutableArray<NodeId> answer = [.. neighborhood.Passive.Sample(shuffle.Nodes.Length + 1).Where(node => node != shuffle.Origin)];
         step.Send(shuffle.Origin, new OverlayMessage.ShuffleReply(shuffle.Token, answer));
-        Learn(shuffle.Nodes.Add(shuffle.Origin), expendable: answer);
+        AddToPassiveView(shuffle.Nodes.Add(shuffle.Origin), evictFirst: answer);
     }
 
     public void OnReply(NodeId from, OverlayMessage.ShuffleReply reply, OverlayStep step)
     {
-        if (reply.Token != _awaited)
+        if (reply.Token != _pendingToken)
         {
             step.Report(OverlayViolation.UnawaitedReply, from);
             return;
         }
 
-        _awaited = null;
-        Learn(reply.Nodes, expendable: _sent);
+        _pendingToken = null;
+        AddToPassiveView(reply.Nodes, evictFirst: _sent);
     }
 
-    private void Learn(ImmutableArray<NodeId> nodes, ImmutableArray<NodeId> expendable)
+    private void AddToPassiveView(ImmutableArray<NodeId> nodes, ImmutableArray<NodeId> evictFirst)
     {
         foreach (var node in nodes)
         {
-            neighborhood.Passive.Learn(node, expendable);
+            neighborhood.Passive.Add(node, evictFirst);
         }
     }
 }

@@ -19,7 +19,7 @@ internal ref struct MemberNames(ReadOnlySpan<byte> json, Span<MemberNames.Name> 
     /// <summary>Whether the text is an object without duplicate or reserved members. Also false if the check is unsure.</summary>
     public readonly bool ArePlain => !_needsFullCheck;
 
-    public void Take(ref readonly Utf8JsonReader reader)
+    public void Visit(ref readonly Utf8JsonReader reader)
     {
         if (reader.CurrentDepth == 0 && reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.EndObject))
         {

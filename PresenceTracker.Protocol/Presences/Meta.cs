@@ -43,14 +43,14 @@ public sealed class Meta
     {
         try
         {
-            error = TokenFaultOf(utf8, out var hasPlainNames);
+            error = FindTokenError(utf8, out var hasPlainNames);
             if (error is not null)
             {
                 return null;
             }
 
             var bytes = utf8.ToArray();
-            error = hasPlainNames ? null : NameFaultOf(bytes);
+            error = hasPlainNames ? null : FindNameError(bytes);
             return error is null ? new Meta(bytes) : null;
         }
         catch (JsonException malformed)
@@ -106,7 +106,7 @@ public sealed class Meta
             : $"at byte {malformed.BytePositionInLine} of line {malformed.LineNumber} (zero-based)";
 
     // Finds errors that the parser accepts, but that would make every later comparison or read of the value throw.
-    private static string? TokenFaultOf(ReadOnlySpan<byte> utf8, out bool hasPlainNames)
+    private static string? FindTokenError(ReadOnlySpan<byte> utf8, out bool hasPlainNames)
     {
         hasPlainNames = false;
         if (!System.Text.Unicode.Utf8.IsValid(utf8))
@@ -118,8 +118,8 @@ public sealed class Meta
         var reader = new Utf8JsonReader(utf8, new JsonReaderOptions { MaxDepth = DepthMax });
         while (reader.Read())
         {
-            names.Take(in reader);
-            if (reader.ValueIsEscaped && !IsText(in reader))
+            names.Visit(in reader);
+            if (reader.ValueIsEscaped && !IsValidString(in reader))
             {
                 return "it contains an escaped unpaired surrogate";
             }
@@ -138,7 +138,7 @@ public sealed class Meta
         return null;
     }
 
-    private static string? NameFaultOf(byte[] json)
+    private static string? FindNameError(byte[] json)
     {
         try
         {
@@ -160,7 +160,7 @@ public sealed class Meta
         }
     }
 
-    private static bool IsText(in Utf8JsonReader reader)
+    private static bool IsValidString(in Utf8JsonReader reader)
     {
         // Copies into a pooled buffer, because we only need to know whether the copy succeeds.
         var text = ArrayPool<byte>.Shared.Rent(reader.ValueSpan.Length);

@@ -186,7 +186,7 @@ public sealed class Presence
     /// <summary>
     /// Whether both presences look the same to readers. A new epoch of a shard rewrites the dots, but nothing that a reader sees.
     /// </summary>
-    internal bool ReadsLike(Presence other) =>
+    internal bool LooksSameToReaders(Presence other) =>
         RefUtf8.Span.SequenceEqual(other.RefUtf8.Span) && IsSameAs(other) && Meta.StructurallyEquals(other.Meta);
 
     /// <summary>

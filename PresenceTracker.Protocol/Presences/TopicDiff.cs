@@ -51,10 +51,10 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
 
             // Matches presences by ref first, because an owner may be listed twice, under an old and a new incarnation.
             var (oldByRef, nowByRef) = (ByRef(old), ByRef(now));
-            var gone = old.Where(o => !nowByRef[o.Ref].Any(o.ReadsLike)).ToList();
+            var gone = old.Where(o => !nowByRef[o.Ref].Any(o.LooksSameToReaders)).ToList();
             foreach (var presence in now)
             {
-                if (oldByRef[presence.Ref].Any(presence.ReadsLike))
+                if (oldByRef[presence.Ref].Any(presence.LooksSameToReaders))
                 {
                     exchanged.Add(presence);
                     continue;

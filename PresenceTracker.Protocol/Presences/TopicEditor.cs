@@ -8,12 +8,12 @@ internal sealed class TopicEditor
     private int _metaCount;
 
     /// <summary>Starts editing another view.</summary>
-    /// <param name="mark">Passed on to <see cref="SortedTreeEditor{TValue}.Begin"/>.</param>
-    public void Begin(TopicView view, object? mark = null)
+    /// <param name="editToken">Passed on to <see cref="SortedTreeEditor{TValue}.Begin"/>.</param>
+    public void Begin(TopicView view, object? editToken = null)
     {
         _topic = view.Topic;
         _metaCount = view.MetaCount;
-        _keys.Begin(view.Tree, mark);
+        _keys.Begin(view.Tree, editToken);
     }
 
     /// <summary>The presences of one key, the changes included; empty if it is not here.</summary>

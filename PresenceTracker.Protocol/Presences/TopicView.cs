@@ -60,12 +60,12 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     public TopicView? After(IEnumerable<PresenceEvent> events)
     {
         var editor = Edit();
-        foreach (var told in events)
+        foreach (var change in events)
         {
-            if (told.Kind != PresenceEventKind.Joined)
+            if (change.Kind != PresenceEventKind.Joined)
             {
                 // Matches by id and ref, as readers do, because the presence's replica may have another id by now.
-                var gone = told.Previous ?? told.Presence;
+                var gone = change.Previous ?? change.Presence;
                 if (
                     editor
                         .GetByKey(gone.Key)
@@ -79,9 +79,9 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
                 editor.Remove(listed);
             }
 
-            if (told.Kind != PresenceEventKind.Left)
+            if (change.Kind != PresenceEventKind.Left)
             {
-                editor.Add(told.Presence);
+                editor.Add(change.Presence);
             }
         }
 

@@ -18,7 +18,7 @@ internal sealed class Departures
     public void Await(Presence presence, ulong dot, bool isShown) => Add(new Departure(presence, dot, IsAwaited: true, isShown));
 
     /// <summary>Remembers that every dot of the presence below <paramref name="dot"/> is dead.</summary>
-    public void Bury(Presence presence, ulong dot) => Add(new Departure(presence, dot, IsAwaited: false, IsShown: false));
+    public void MarkDead(Presence presence, ulong dot) => Add(new Departure(presence, dot, IsAwaited: false, IsShown: false));
 
     /// <summary>Whether a later dot of the same id is known.</summary>
     public bool IsDead(Presence entry) => _dots.TryGet(entry, out var known) && entry.Dot < known;
@@ -26,9 +26,9 @@ internal sealed class Departures
     /// <summary>
     /// Removes the departure with the same id as this presence, because its next dot has arrived. Returns it only if it was awaited.
     /// </summary>
-    public Departure? Take(Presence like)
+    public Departure? Take(Presence presence)
     {
-        if (!_dots.Remove(like, out var dot) || !_byDot.Remove(dot, out var departure))
+        if (!_dots.Remove(presence, out var dot) || !_byDot.Remove(dot, out var departure))
         {
             return null;
         }
@@ -51,7 +51,7 @@ internal sealed class Departures
         var shown = _byDot.Values.Where(departure => departure.IsShown).ToList();
         foreach (var departure in shown)
         {
-            Bury(departure.Presence, departure.Dot);
+            MarkDead(departure.Presence, departure.Dot);
         }
 
         return [.. shown.Select(departure => departure.Presence)];

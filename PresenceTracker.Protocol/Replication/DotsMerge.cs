@@ -23,7 +23,7 @@ internal static class DotsMerge
 
         ApplyInOrder(replica, dots, fresh, listing, now);
         replica.Known.Cover(dots.From, dots.To, dots.AsOf, dots.IsDelta);
-        MoveLog(replica, dots, contextBefore);
+        AdvanceLog(replica, dots, contextBefore);
         if (replica.IsSettled)
         {
             Settle(replica, listing);
@@ -96,14 +96,14 @@ internal static class DotsMerge
 
         if (isShown && removal.Cause == RemovalCause.Replaced && now is not null)
         {
-            listing.LeaveForSuccessor(presence, now.Value);
+            listing.LeaveOrAwaitSuccessor(presence, now.Value);
         }
         else if (isShown || listing.IsHeld(presence))
         {
             VisibilityWalk.Leave(replica, listing, presence, (LeaveReason)removal.Cause, removal.Text);
         }
 
-        replica.Departures.Bury(presence, removal.Sequence);
+        replica.Departures.MarkDead(presence, removal.Sequence);
     }
 
     private static void ApplyEntry(ReplicaState replica, Presence entry, Listing listing)
@@ -113,16 +113,16 @@ internal static class DotsMerge
             return;
         }
 
-        if (replica.Get(entry) is { } held)
+        if (replica.Get(entry) is { } stored)
         {
-            if (held.Dot > entry.Dot)
+            if (stored.Dot > entry.Dot)
             {
                 // An id has one live dot at a time, so a dot below the stored dot is dead.
                 return;
             }
 
-            var isShown = Drop(replica, held);
-            Supersede(replica, held, isShown, entry, listing);
+            var isShown = Drop(replica, stored);
+            Supersede(replica, stored, isShown, entry, listing);
         }
         else if (replica.Departures.IsDead(entry))
         {
@@ -163,23 +163,23 @@ internal static class DotsMerge
     /// </summary>
     private static void DropMissing(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh)
     {
-        var named = 0;
+        var index = 0;
         foreach (var (from, to) in fresh)
         {
-            foreach (var held in replica.Between(from, to).ToImmutableArray())
+            foreach (var stored in replica.Between(from, to).ToImmutableArray())
             {
-                while (named < dots.Entries.Length && dots.Entries[named].Dot < held.Dot)
+                while (index < dots.Entries.Length && dots.Entries[index].Dot < stored.Dot)
                 {
-                    named++;
+                    index++;
                 }
 
-                if (named < dots.Entries.Length && dots.Entries[named].Dot == held.Dot)
+                if (index < dots.Entries.Length && dots.Entries[index].Dot == stored.Dot)
                 {
                     continue;
                 }
 
-                var isShown = Drop(replica, held);
-                replica.Departures.Await(held, held.Dot, isShown);
+                var isShown = Drop(replica, stored);
+                replica.Departures.Await(stored, stored.Dot, isShown);
             }
         }
     }
@@ -196,7 +196,7 @@ internal static class DotsMerge
     /// The log stays contiguous up to the context only if a delta moved the context exactly to the delta's end. Otherwise the log restarts
     /// at the context.
     /// </summary>
-    private static void MoveLog(ReplicaState replica, Dots dots, ulong contextBefore)
+    private static void AdvanceLog(ReplicaState replica, Dots dots, ulong contextBefore)
     {
         var context = replica.Context;
         if (context == contextBefore)

@@ -12,26 +12,26 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     private readonly SortedDictionary<ReplicaId, ulong> _targets = [];
     private readonly Queue<ReplicationInput.Write> _waiting = [];
     private int _operationsWaiting;
-    private bool _isOver = true;
+    private bool _isFinished = true;
 
     /// <summary>Whether a write must wait, either for the rebuild or behind earlier writes that still wait.</summary>
-    public bool MustWait => !_isOver || _waiting.Count > 0;
+    public bool MustWait => !_isFinished || _waiting.Count > 0;
 
     /// <summary>The shard has been notified of every node that is up.</summary>
-    public bool IsIntroduced { get; set; }
+    public bool KnowsLiveNodes { get; set; }
 
     /// <summary>The shard has all local presences.</summary>
     public bool IsReplayed { get; set; }
 
     /// <summary>The rebuild has timed out.</summary>
-    public bool IsDue { get; set; }
+    public bool HasTimedOut { get; set; }
 
     /// <summary>Whether this epoch has everything that the previous epoch published, or the rebuild has timed out.</summary>
-    public bool IsComplete => !_isOver && (IsDue || (IsIntroduced && IsReplayed && set.LiveReplicas.All(HasReachedTarget)));
+    public bool IsComplete => !_isFinished && (HasTimedOut || (KnowsLiveNodes && IsReplayed && set.LiveReplicas.All(HasReachedTarget)));
 
     public void Start(PublishedState before)
     {
-        _isOver = false;
+        _isFinished = false;
         foreach (var (replica, context) in before.Contexts)
         {
             _targets[replica] = context;
@@ -42,9 +42,9 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     /// Notes the current record of a node that is up. If its shard has begun a new epoch since readers saw it, the rebuild must reach at
     /// least the context with which that epoch was announced.
     /// </summary>
-    public void Introduce(NodeRecord node)
+    public void OnNodeUp(NodeRecord node)
     {
-        if (!_isOver && node.EpochOf(set.Self.Shard) is { Epoch: > 0 } epoch)
+        if (!_isFinished && node.EpochOf(set.Self.Shard) is { Epoch: > 0 } epoch)
         {
             var replica = node.ReplicaOf(epoch.Shard);
             _targets[replica] = Math.Max(_targets.GetValueOrDefault(replica), epoch.CompleteAt);
@@ -52,9 +52,9 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     }
 
     /// <returns>True if the write was queued; false if the queue has no room for its operations.</returns>
-    public bool TryWait(ReplicationInput.Write write)
+    public bool TryEnqueue(ReplicationInput.Write write)
     {
-        if (write.MayBeRefused)
+        if (write.MayBeRejected)
         {
             if (write.Operations.Length > operationsWaitingMax - _operationsWaiting)
             {
@@ -70,19 +70,19 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
 
     public void Finish()
     {
-        _isOver = true;
+        _isFinished = true;
         _targets.Clear();
     }
 
     /// <summary>Dequeues the next waiting write.</summary>
-    public bool TryTake(out ReplicationInput.Write write)
+    public bool TryDequeue(out ReplicationInput.Write write)
     {
         if (!_waiting.TryDequeue(out write))
         {
             return false;
         }
 
-        _operationsWaiting -= write.MayBeRefused ? write.Operations.Length : 0;
+        _operationsWaiting -= write.MayBeRejected ? write.Operations.Length : 0;
         return true;
     }
 

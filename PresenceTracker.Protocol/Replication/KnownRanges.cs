@@ -83,7 +83,7 @@ internal sealed class KnownRanges
         foreach (var range in _ranges)
         {
             // A delta carries every removal of (from, V]. So a range that was known as of `from` or later is now known as of V.
-            var lifted = isDelta && range.AsOf >= from ? range with { AsOf = Math.Max(range.AsOf, asOf) } : range;
+            var advanced = isDelta && range.AsOf >= from ? range with { AsOf = Math.Max(range.AsOf, asOf) } : range;
             var overlapFrom = Math.Max(range.From, from);
             var overlapTo = Math.Min(range.To, to);
             if (overlapFrom >= overlapTo)
@@ -94,20 +94,20 @@ internal sealed class KnownRanges
                     position = Math.Max(position, to);
                 }
 
-                Append(ranges, lifted);
+                Append(ranges, advanced);
                 continue;
             }
 
-            Append(ranges, lifted with { To = overlapFrom });
+            Append(ranges, advanced with { To = overlapFrom });
             Append(ranges, new KnownRange(position, overlapFrom, asOf));
-            Append(ranges, new KnownRange(overlapFrom, overlapTo, Math.Max(lifted.AsOf, asOf)));
-            Append(ranges, lifted with { From = overlapTo });
+            Append(ranges, new KnownRange(overlapFrom, overlapTo, Math.Max(advanced.AsOf, asOf)));
+            Append(ranges, advanced with { From = overlapTo });
             position = overlapTo;
         }
 
         Append(ranges, new KnownRange(position, to, asOf));
         _ranges = ranges;
-        Measure();
+        UpdatePosition();
     }
 
     private static void Append(List<KnownRange> ranges, KnownRange range)
@@ -137,7 +137,7 @@ internal sealed class KnownRanges
         return i;
     }
 
-    private void Measure()
+    private void UpdatePosition()
     {
         Context = 0;
         ContiguousTo = 0;

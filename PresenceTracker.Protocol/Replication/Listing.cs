@@ -40,7 +40,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             JoinInPlaceOfHeld(presence);
         }
 
-        YieldTo(presence);
+        ResolveLeaseConflict(presence);
     }
 
     /// <param name="text">The reason text for <see cref="LeaveReason.Removed"/>.</param>
@@ -55,7 +55,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// Another node has ended its presence in favor of a successor. The successor may come from a third node and arrive later, so the
     /// last presence of a key waits for it.
     /// </summary>
-    public void LeaveForSuccessor(Presence presence, MonotonicTime now)
+    public void LeaveOrAwaitSuccessor(Presence presence, MonotonicTime now)
     {
         if (_readable.GetByKey(presence.Topic, presence.Key).Count == 1 && !_superseded.Contains(presence))
         {
@@ -75,7 +75,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     {
         if (Release(presence))
         {
-            YieldTo(presence);
+            ResolveLeaseConflict(presence);
         }
         else
         {
@@ -96,7 +96,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         _holds.Remove(previous, out _);
         _superseded.Remove(previous);
         _readable.Exchange(previous, presence);
-        YieldTo(presence);
+        ResolveLeaseConflict(presence);
     }
 
     /// <summary>Returns the highest lease term for this id, or 0 if no lease with this id is known.</summary>
@@ -197,7 +197,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// nodes' older presences as superseded. An older presence that is only held leaves immediately, because its holder is gone and
     /// cannot end it.
     /// </summary>
-    private void YieldTo(Presence presence)
+    private void ResolveLeaseConflict(Presence presence)
     {
         if (presence.Term == 0)
         {
@@ -232,12 +232,12 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>Returns the newest listed presence of the same lease, or null if there is none.</summary>
-    private Presence? NewestOf(Presence like)
+    private Presence? NewestOf(Presence lease)
     {
         Presence? newest = null;
-        foreach (var present in _readable.GetByKey(like.Topic, like.Key))
+        foreach (var present in _readable.GetByKey(lease.Topic, lease.Key))
         {
-            if (present.Term > 0 && present.IsSameAs(like) && (newest is null || present.IsNewerThan(newest)))
+            if (present.Term > 0 && present.IsSameAs(lease) && (newest is null || present.IsNewerThan(newest)))
             {
                 newest = present;
             }

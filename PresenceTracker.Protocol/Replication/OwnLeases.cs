@@ -24,7 +24,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
         _renewedAt[track.Id] = now;
-        if (set.Own(track.Id) is null)
+        if (set.GetLocal(track.Id) is null)
         {
             // A remembered end still applies to a holder that is partitioned and whose presence is older than the new one.
             var term = set.NextTerm(track.Id);
@@ -37,7 +37,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     }
 
     public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now) =>
-        set.Own(renew.Id) is { } own && !(now > renew.Until)
+        set.GetLocal(renew.Id) is { } own && !(now > renew.Until)
             ? Track(
                 new WriteOperation.Track(
                     renew.Id,
@@ -52,7 +52,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             : new TrackResult(TrackStatus.NotTracked, null);
 
     public TrackResult Expire(WriteOperation.Expire expire) =>
-        set.Own(expire.Id) is { } own && RenewedAt(expire.Id) > expire.RenewedAt
+        set.GetLocal(expire.Id) is { } own && RenewedAt(expire.Id) > expire.RenewedAt
             ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
             : set.Untrack(expire.Id, RemovalCause.LeaseExpired);
 
@@ -70,7 +70,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     public void ForgetEnd(LeaseEnd end) => _ended.Forget(end);
 
     public TrackResult EndAgain(WriteOperation.EndLeaseAgain end) =>
-        set.Own(end.Id) is { } own && RenewedAt(end.Id) >= end.UnrenewedSince
+        set.GetLocal(end.Id) is { } own && RenewedAt(end.Id) >= end.UnrenewedSince
             ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
             : set.Untrack(end.Id, RemovalCause.Untracked);
 
@@ -92,7 +92,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     {
         // The check avoids about 10 ms of JIT compilation for the query when the first peer joins.
         if (!_ended.IsEmpty)
-            Repeat(holder, set.HeldAt(holder.Address, _ended.Ids(now)), now, effects);
+            ResendEnds(holder, set.HeldAt(holder.Address, _ended.Ids(now)), now, effects);
     }
 
     /// <summary>
@@ -113,7 +113,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
                 .Select(change => change.Presence);
             foreach (var ofHolder in listed.GroupBy(presence => presence.Node))
             {
-                Repeat(ofHolder.Key, ofHolder, now, effects);
+                ResendEnds(ofHolder.Key, ofHolder, now, effects);
             }
         }
 
@@ -124,7 +124,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         }
     }
 
-    private void Repeat(NodeId holder, IEnumerable<Presence> held, MonotonicTime now, List<ReplicationEffect> effects)
+    private void ResendEnds(NodeId holder, IEnumerable<Presence> held, MonotonicTime now, List<ReplicationEffect> effects)
     {
         ImmutableArray<LeaseEnd> ends =
         [

@@ -74,7 +74,7 @@ public sealed class PresenceSet
     public bool HasAllSince(ReplicaId replica, ulong version) => _replicas.Get(replica) is { } state && state.HasAllSince(version);
 
     /// <summary>Returns the local presence with this id, even if it is in its leave grace.</summary>
-    public Presence? Own(PresenceId id) => _self.Get(id);
+    public Presence? GetLocal(PresenceId id) => _self.Get(id);
 
     /// <summary>
     /// Returns the presences with these ids that the node at this address holds, including hidden ones. All incarnations at the address
@@ -258,7 +258,7 @@ public sealed class PresenceSet
     public void NodeReturned(NodeRecord node) => _replicas.NodeReturned(node);
 
     /// <summary>Shows the replica of a returned node once it reaches this context, which comes from the node's first digest.</summary>
-    public void ShowOnceAt(ReplicaId replica, ulong context) => _replicas.ShowOnceAt(replica, context);
+    public void ShowWhenCaughtUp(ReplicaId replica, ulong context) => _replicas.ShowWhenCaughtUp(replica, context);
 
     /// <summary>Shows the known presences of a returned node whose time to catch up is over.</summary>
     public void ShowReturned(NodeId node) => _replicas.ShowReturned(node);

@@ -9,11 +9,11 @@ namespace PresenceTracker.Protocol.Replication;
 internal sealed class ReadableState(ulong version)
 {
     // Few batches change more topics than this, or have more events in one topic. Memory beyond this limit is not kept for reuse.
-    private const int KeptMax = 1_000;
+    private const int PooledMax = 1_000;
 
-    // The event list capacity that is kept for reuse. The first topic of a batch keeps up to KeptMax instead, because a busy topic often
+    // The event list capacity that is kept for reuse. The first topic of a batch keeps up to PooledMax instead, because a busy topic often
     // fills a whole batch.
-    private const int EventsKeptMax = 16;
+    private const int PooledEventsMax = 16;
 
     // A TopicView, or a TopicBatch while this batch changes the topic. One table, because each lookup hashes the name again.
     private readonly LookupTable<string, object> _topics = new();
@@ -22,7 +22,7 @@ internal sealed class ReadableState(ulong version)
     // no new ones.
     private readonly List<TopicBatch> _batches = [];
     private int _batchCount;
-    private object _mark = new();
+    private object _editToken = new();
 
     public ulong Version { get; private set; } = version;
 
@@ -55,7 +55,7 @@ internal sealed class ReadableState(ulong version)
         var batch = BatchOf(presence.Topic);
         batch.Topic.Remove(previous);
         batch.Topic.Add(presence);
-        if (presence.ReadsLike(previous))
+        if (presence.LooksSameToReaders(previous))
         {
             (batch.Exchanged ??= []).Add(presence);
         }
@@ -88,32 +88,32 @@ internal sealed class ReadableState(ulong version)
         }
 
         _batchCount = 0;
-        _mark = new object();
-        if (_batches.Count > KeptMax)
-            _batches.RemoveRange(KeptMax, _batches.Count - KeptMax);
+        _editToken = new object();
+        if (_batches.Count > PooledMax)
+            _batches.RemoveRange(PooledMax, _batches.Count - PooledMax);
         return new Turn(Version, ImmutableCollectionsMarshal.AsImmutableArray(diffs));
     }
 
     private TopicBatch BatchOf(string topic)
     {
         ref var known = ref _topics.PlaceOf(topic);
-        if (known is TopicBatch begun)
-            return begun;
+        if (known is TopicBatch existing)
+            return existing;
 
         if (_batchCount == _batches.Count)
-            _batches.Add(new TopicBatch(_batchCount == 0 ? KeptMax : EventsKeptMax));
+            _batches.Add(new TopicBatch(_batchCount == 0 ? PooledMax : PooledEventsMax));
         var batch = _batches[_batchCount++];
-        batch.Begin((TopicView?)known ?? TopicView.Empty(topic, Version), _mark);
+        batch.Begin((TopicView?)known ?? TopicView.Empty(topic, Version), _editToken);
         known = batch;
         return batch;
     }
 
     /// <summary>The changes of one batch in one topic. Later batches reuse the object.</summary>
-    private sealed class TopicBatch(int eventsKeptMax)
+    private sealed class TopicBatch(int pooledEventsMax)
     {
-        private static readonly TopicView Nothing = TopicView.Empty("");
+        private static readonly TopicView EmptyView = TopicView.Empty("");
 
-        private TopicView _before = Nothing;
+        private TopicView _before = EmptyView;
 
         public TopicEditor Topic { get; } = new();
 
@@ -122,19 +122,19 @@ internal sealed class ReadableState(ulong version)
         /// <summary>The presences that replaced an identical-looking one without an event. Usually null.</summary>
         public List<Presence>? Exchanged { get; set; }
 
-        public void Begin(TopicView before, object? mark)
+        public void Begin(TopicView before, object? editToken)
         {
             _before = before;
-            Topic.Begin(before, mark);
+            Topic.Begin(before, editToken);
         }
 
         public TopicDiff Complete(ulong version)
         {
             var diff = new TopicDiff(_before, Topic.Complete(version), [.. Events]) { Exchanged = Exchanged is null ? [] : [.. Exchanged] };
-            Begin(Nothing, mark: null);
+            Begin(EmptyView, editToken: null);
             Exchanged = null;
             Events.Clear();
-            if (Events.Capacity > eventsKeptMax)
+            if (Events.Capacity > pooledEventsMax)
                 Events.Capacity = 0;
             return diff;
         }

@@ -21,7 +21,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
             if (_reported.Remove(gone))
             {
                 publication.ForgetContext(gone, effects);
-                Tell(new GossipInput.ReplicaRemoved(gone), effects);
+                NotifyGossip(new GossipInput.ReplicaRemoved(gone), effects);
             }
         }
 
@@ -36,7 +36,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
             var position = set.PositionOf(replica)!.Value;
             _reported.Add(replica, position);
             publication.PublishContext(replica, position.Context, effects);
-            Tell(new GossipInput.ReplicaAdded(replica, position), effects);
+            NotifyGossip(new GossipInput.ReplicaAdded(replica, position), effects);
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         {
             _reported[replica] = position;
             publication.PublishContext(replica, position.Context, effects);
-            Tell(new GossipInput.ContextMoved(replica, position), effects);
+            NotifyGossip(new GossipInput.ContextMoved(replica, position), effects);
         }
     }
 
@@ -60,11 +60,12 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
     {
         foreach (var replica in _reported.Keys)
         {
-            Tell(new GossipInput.ReplicaRemoved(replica), effects);
+            NotifyGossip(new GossipInput.ReplicaRemoved(replica), effects);
         }
 
         _reported.Clear();
     }
 
-    private static void Tell(GossipInput input, List<ReplicationEffect> effects) => effects.Add(new ReplicationEffect.TellGossip(input));
+    private static void NotifyGossip(GossipInput input, List<ReplicationEffect> effects) =>
+        effects.Add(new ReplicationEffect.TellGossip(input));
 }

@@ -23,7 +23,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// The presences of this process that were in their leave grace when it returned. If one is still held after the replica is complete
     /// and shown, it left while the node was away.
     /// </summary>
-    public ImmutableArray<Presence> HeldBefore { get; set; } = [];
+    public ImmutableArray<Presence> HeldAtReturn { get; set; } = [];
 
     /// <summary>Presences that have left but stay listed until the replica is shown. All replicas of a process share one list.</summary>
     public List<(Presence Presence, LeaveReason Reason, string? Text)> Leaving { get; init; } = [];
@@ -62,7 +62,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
         : null;
 
     /// <summary>The entry with the same id.</summary>
-    public Presence? Get(Presence like) => _byId.TryGet(like, out var presence) ? presence : null;
+    public Presence? Get(Presence sameId) => _byId.TryGet(sameId, out var presence) ? presence : null;
 
     public Presence? Get(ulong dot) => _entries.Get(dot);
 

@@ -58,22 +58,22 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public IEnumerable<Presence> HeldAt(string address, IEnumerable<PresenceId> ids)
     {
-        var replicas = At(address);
+        var replicas = AtAddress(address);
         return ids.SelectMany(id => replicas.Select(replica => replica.Get(id)).OfType<Presence>());
     }
 
     public void NodeUp(NodeRecord node)
     {
         // If the node was removed a moment ago and is already back, the purge reverses from its current position.
-        if (ComeBack(node) is { } known && ReplacedBy(known) is null)
+        if (Reactivate(node) is { } known && PredecessorOf(known) is null)
         {
             Show(known);
         }
     }
 
-    public void NodeReturned(NodeRecord node) => ComeBack(node);
+    public void NodeReturned(NodeRecord node) => Reactivate(node);
 
-    public void ShowOnceAt(ReplicaId id, ulong context)
+    public void ShowWhenCaughtUp(ReplicaId id, ulong context)
     {
         // A digest may arrive after its node was declared down or removed. It must not bring the node back.
         if (Get(id) is { } replica && _liveNodes.Contains(id.Node))
@@ -90,7 +90,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             return;
         }
 
-        foreach (var replica in OfNode(node).Where(replica => ReplacedBy(replica) is null))
+        foreach (var replica in OfNode(node).Where(replica => PredecessorOf(replica) is null))
         {
             Show(replica);
         }
@@ -102,7 +102,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         foreach (var replica in OfNode(node))
         {
             Hide(replica, reason, isPurge, now);
-            if (ReplacedBy(replica) is { } old)
+            if (PredecessorOf(replica) is { } old)
             {
                 // Also purges the older replica that is still shown in place of this one.
                 Hide(old, reason, isPurge: true, now);
@@ -116,7 +116,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         SetLive(node.Node, isLive: true);
         if (OfNode(old).LastOrDefault() is { } latest)
         {
-            AddReplacing(latest, node);
+            AddSuccessor(latest, node);
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         // A node that is away reports its epochs when it returns.
         if (epoch.Shard == self.Id.Shard && _liveNodes.Contains(node) && OfNode(node).LastOrDefault() is { } latest)
         {
-            AddReplacing(latest, new NodeRecord(node, 0, [epoch]));
+            AddSuccessor(latest, new NodeRecord(node, 0, [epoch]));
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     public void ContextMoved(ReplicaState replica)
     {
         var visibility = replica.Visibility;
-        if (ReplacedBy(replica) is { } old)
+        if (PredecessorOf(replica) is { } old)
         {
             // If nothing of the old replica ever arrived, there is nothing to keep visible, so replace it now. This covers a process that
             // raised its counter before its shards started: it never announces when the new replica is complete.
@@ -160,7 +160,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         {
             var replica = _replicas[_walking.Min!];
             left -= VisibilityWalk.RunSlice(replica, listing, left, now);
-            NoteWalk(replica);
+            UpdateWalking(replica);
             if (replica.Visibility.Walk == WalkDirection.None && replica.Visibility.IsPurge)
             {
                 Drop(replica);
@@ -186,7 +186,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     private void Add(ReplicaState replica)
     {
         _replicas.Add(replica.Id, replica);
-        _byAddress[replica.Id.Node.Address] = [.. At(replica.Id.Node.Address).Append(replica).OrderBy(other => other.Id)];
+        _byAddress[replica.Id.Node.Address] = [.. AtAddress(replica.Id.Node.Address).Append(replica).OrderBy(other => other.Id)];
         _changed.Add(replica.Id);
     }
 
@@ -202,7 +202,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     {
         replica.Log.RestartAt(replica.Context);
         _replicas.Remove(replica.Id);
-        if (At(replica.Id.Node.Address).FindAll(other => other != replica) is { Count: > 0 } left)
+        if (AtAddress(replica.Id.Node.Address).FindAll(other => other != replica) is { Count: > 0 } left)
         {
             _byAddress[replica.Id.Node.Address] = left;
         }
@@ -219,16 +219,16 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     {
         replica.Visibility.StartHiding(reason, isPurge, replica.HighestDot);
         VisibilityWalk.HideDepartures(replica, listing, now);
-        NoteWalk(replica);
+        UpdateWalking(replica);
     }
 
     private void Show(ReplicaState replica)
     {
         replica.Visibility.StartShowing();
-        NoteWalk(replica);
+        UpdateWalking(replica);
     }
 
-    private void NoteWalk(ReplicaState replica)
+    private void UpdateWalking(ReplicaState replica)
     {
         if (replica.Visibility.Walk == WalkDirection.None)
         {
@@ -242,49 +242,49 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     /// <summary>Stops hiding and purging the node's replicas, however far the walks have got.</summary>
     /// <returns>The node's replica if some replica of the process was known before; null if none was.</returns>
-    private ReplicaState? ComeBack(NodeRecord node)
+    private ReplicaState? Reactivate(NodeRecord node)
     {
         SetLive(node.Node, isLive: true);
         var id = node.ReplicaOf(self.Id.Shard);
 
         // The node may have raised its own incarnation while it was away.
         if (
-            At(node.Node.Address).FindLast(replica => replica.Id.Node.Incarnation.ProcessId == node.Node.Incarnation.ProcessId)
+            AtAddress(node.Node.Address).FindLast(replica => replica.Id.Node.Incarnation.ProcessId == node.Node.Incarnation.ProcessId)
             is not { } latest
         )
         {
-            var added = new ReplicaState(id, budget, isShown: true) { HeldBefore = listing.HeldOf(node.Node) };
+            var added = new ReplicaState(id, budget, isShown: true) { HeldAtReturn = listing.HeldOf(node.Node) };
             added.Visibility.CompleteAt = node.EpochOf(id.Shard).CompleteAt;
             Add(added);
             return null;
         }
 
-        latest.HeldBefore = listing.HeldOf(node.Node);
-        Return(latest);
-        if (ReplacedBy(latest) is { } old)
+        latest.HeldAtReturn = listing.HeldOf(node.Node);
+        StopHiding(latest);
+        if (PredecessorOf(latest) is { } old)
         {
-            Return(old);
+            StopHiding(old);
             ContextMoved(latest);
         }
 
-        AddReplacing(latest, node);
+        AddSuccessor(latest, node);
         return Get(id);
     }
 
-    private void Return(ReplicaState replica)
+    private void StopHiding(ReplicaState replica)
     {
-        replica.Visibility.Return();
-        NoteWalk(replica);
+        replica.Visibility.StopHiding();
+        UpdateWalking(replica);
     }
 
     /// <summary>Returns the older replica that is still shown in place of this replica; null if there is none.</summary>
-    private ReplicaState? ReplacedBy(ReplicaState replica) => replica.Visibility.Replaces is { } old ? Get(old) : null;
+    private ReplicaState? PredecessorOf(ReplicaState replica) => replica.Visibility.Replaces is { } old ? Get(old) : null;
 
     /// <summary>
     /// Adds the replica that takes over from <paramref name="latest"/>, hidden until it is complete. Does nothing unless that replica is
     /// newer.
     /// </summary>
-    private void AddReplacing(ReplicaState latest, NodeRecord node)
+    private void AddSuccessor(ReplicaState latest, NodeRecord node)
     {
         var id = node.ReplicaOf(self.Id.Shard);
         if (id.CompareTo(latest.Id) <= 0)
@@ -292,12 +292,12 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             return;
         }
 
-        var replica = new ReplicaState(id, budget, isShown: false) { HeldBefore = latest.HeldBefore, Leaving = latest.Leaving };
+        var replica = new ReplicaState(id, budget, isShown: false) { HeldAtReturn = latest.HeldAtReturn, Leaving = latest.Leaving };
 
         // If only the incarnation changed, the shard's next epoch follows and announces when it is complete.
         replica.Visibility.CompleteAt = id.Epoch > latest.Id.Epoch ? node.EpochOf(id.Shard).CompleteAt : null;
         replica.Visibility.Replaces = latest.Id;
-        if (ReplacedBy(latest) is { } stillShown)
+        if (PredecessorOf(latest) is { } stillShown)
         {
             // The replica in between was never complete, so it was never shown.
             replica.Visibility.Replaces = stillShown.Id;
@@ -308,7 +308,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         ContextMoved(replica);
     }
 
-    private List<ReplicaState> OfNode(NodeId node) => At(node.Address).FindAll(replica => replica.Id.Node == node);
+    private List<ReplicaState> OfNode(NodeId node) => AtAddress(node.Address).FindAll(replica => replica.Id.Node == node);
 
-    private List<ReplicaState> At(string address) => _byAddress.TryGet(address, out var replicas) ? replicas : [];
+    private List<ReplicaState> AtAddress(string address) => _byAddress.TryGet(address, out var replicas) ? replicas : [];
 }

@@ -20,12 +20,12 @@ public sealed class ReplicationCore
     private readonly ReplicaReports _reports;
     private readonly FlushWindow _flush;
     private readonly EpochRebuild _rebuild;
-    private readonly SortedDictionary<NodeId, ulong> _shows = [];
+    private readonly SortedDictionary<NodeId, ulong> _showTimers = [];
     private readonly OwnLeases _leases;
-    private ulong? _walk;
-    private ulong? _waiting;
-    private ulong? _rebuildDue;
-    private (MonotonicTime Due, ulong Token)? _hold;
+    private ulong? _walkTimer;
+    private ulong? _queuedWritesTimer;
+    private ulong? _rebuildTimer;
+    private (MonotonicTime Due, ulong Token)? _holdTimer;
 
     /// <param name="self">The replica that this epoch writes.</param>
     /// <param name="before">The state of the previous epoch that readers see; empty for epoch 0.</param>
@@ -52,7 +52,7 @@ public sealed class ReplicationCore
     /// <summary>
     /// The token of the write in progress, or null. Code that catches an exception reads it to find the write that caused it.
     /// </summary>
-    public ulong? Writing { get; private set; }
+    public ulong? CurrentWrite { get; private set; }
 
     /// <summary>All stored replicas, hidden ones too. A simulator checks that no replica of a dead node is kept.</summary>
     internal IEnumerable<ReplicaId> Replicas => _set.Replicas;
@@ -82,7 +82,7 @@ public sealed class ReplicationCore
                 Replay(replayed, now, effects);
                 break;
             case ReplicationInput.Introduced:
-                _rebuild.IsIntroduced = true;
+                _rebuild.KnowsLiveNodes = true;
                 break;
             case ReplicationInput.FromGossip(var effect):
                 Handle(effect, now, effects);
@@ -91,11 +91,11 @@ public sealed class ReplicationCore
                 Handle(effect, now, effects);
                 CompleteBatch(now, effects);
                 break;
-            case ReplicationInput.EndedLeaseLives(var end):
+            case ReplicationInput.EndedLeaseRenewed(var end):
                 _leases.ForgetEnd(end);
                 break;
             case ReplicationInput.TimerFired(var timer):
-                Fire(timer, now, effects);
+                OnTimer(timer, now, effects);
                 break;
         }
 
@@ -104,7 +104,7 @@ public sealed class ReplicationCore
             // The new state replaces the state that the previous epoch published, and the writes resume.
             _rebuild.Finish();
             _publication.Release(_set.Version, effects);
-            WriteWaiting(now, effects);
+            ExecuteQueuedWrites(now, effects);
         }
     }
 
@@ -129,9 +129,9 @@ public sealed class ReplicationCore
             return;
         }
 
-        foreach (var write in writes.Where(write => !_rebuild.TryWait(write)))
+        foreach (var write in writes.Where(write => !_rebuild.TryEnqueue(write)))
         {
-            effects.Add(new ReplicationEffect.WriteRefused(write.Token));
+            effects.Add(new ReplicationEffect.WriteRejected(write.Token));
         }
     }
 
@@ -140,11 +140,11 @@ public sealed class ReplicationCore
         var answers = new ReplicationEffect[writes.Count];
         for (var i = 0; i < answers.Length; i++)
         {
-            Writing = writes[i].Token;
+            CurrentWrite = writes[i].Token;
             answers[i] = new ReplicationEffect.Written(writes[i].Token, Write(writes[i], now));
         }
 
-        Writing = null;
+        CurrentWrite = null;
         CompleteBatch(now, effects, answers);
     }
 
@@ -164,7 +164,7 @@ public sealed class ReplicationCore
     private WriteResult ResultOf(WriteOperation operation, TrackResult result)
     {
         // A presence that has just ended needs no lookup.
-        if (result.Status == TrackStatus.Untracked || _set.Own(operation.Id) is not { } own)
+        if (result.Status == TrackStatus.Untracked || _set.GetLocal(operation.Id) is not { } own)
         {
             _leases.Forget(operation.Id);
             return new WriteResult(result, null, default);
@@ -221,19 +221,19 @@ public sealed class ReplicationCore
         {
             effects.Add(new ReplicationEffect.AnnounceEpoch(new ShardEpoch(Self.Shard, Self.Epoch, _set.Context)));
             _rebuild.IsReplayed = true;
-            _rebuildDue = _tokens.Next();
-            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.RebuildDue(_rebuildDue.Value), _options.RebuildMax));
+            _rebuildTimer = _tokens.Next();
+            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.RebuildDue(_rebuildTimer.Value), _options.RebuildMax));
         }
     }
 
     /// <summary>
     /// Executes the next slice of the waiting writes. Each slice has its own batch, so that other inputs do not wait for all of them.
     /// </summary>
-    private void WriteWaiting(MonotonicTime now, List<ReplicationEffect> effects)
+    private void ExecuteQueuedWrites(MonotonicTime now, List<ReplicationEffect> effects)
     {
-        var left = _options.WaitingOperationsPerTurn;
+        var left = _options.WaitingOperationsPerBatch;
         var slice = new List<ReplicationInput.Write>();
-        while (left > 0 && _rebuild.TryTake(out var write))
+        while (left > 0 && _rebuild.TryDequeue(out var write))
         {
             slice.Add(write);
             left -= Math.Max(1, write.Operations.Length);
@@ -241,11 +241,11 @@ public sealed class ReplicationCore
 
         Write(slice, now, effects);
 
-        _waiting = null;
+        _queuedWritesTimer = null;
         if (_rebuild.MustWait)
         {
-            _waiting = _tokens.Next();
-            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.WaitingDue(_waiting.Value), TimeSpan.Zero));
+            _queuedWritesTimer = _tokens.Next();
+            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.QueuedWritesDue(_queuedWritesTimer.Value), TimeSpan.Zero));
         }
     }
 
@@ -263,7 +263,7 @@ public sealed class ReplicationCore
             case GossipEffect.ShowTarget target:
                 foreach (var (replica, context) in target.Contexts.Where(entry => entry.Replica.Shard == Self.Shard))
                 {
-                    _set.ShowOnceAt(replica, context);
+                    _set.ShowWhenCaughtUp(replica, context);
                 }
 
                 CompleteBatch(now, effects);
@@ -308,7 +308,7 @@ public sealed class ReplicationCore
             case MembershipEffect.NodeUp(var node):
                 _set.NodeUp(node);
                 _leases.HolderReturned(node.Node, now, effects);
-                _rebuild.Introduce(node);
+                _rebuild.OnNodeUp(node);
                 break;
             case MembershipEffect.NodeDown(var node):
                 _set.NodeDown(node, now);
@@ -316,10 +316,10 @@ public sealed class ReplicationCore
             case MembershipEffect.NodeReturned(var node):
                 _set.NodeReturned(node);
                 _leases.HolderReturned(node.Node, now, effects);
-                _shows[node.Node] = _tokens.Next();
+                _showTimers[node.Node] = _tokens.Next();
                 effects.Add(
                     new ReplicationEffect.ScheduleTimer(
-                        new ReplicationTimer.ShowDue(node.Node, _shows[node.Node]),
+                        new ReplicationTimer.ShowDue(node.Node, _showTimers[node.Node]),
                         _options.ShowReturnedAfter
                     )
                 );
@@ -337,33 +337,33 @@ public sealed class ReplicationCore
         }
     }
 
-    private void Fire(ReplicationTimer timer, MonotonicTime now, List<ReplicationEffect> effects)
+    private void OnTimer(ReplicationTimer timer, MonotonicTime now, List<ReplicationEffect> effects)
     {
         switch (timer)
         {
             case ReplicationTimer.FlushDue flush:
                 _flush.TimerFired(flush.Token, now, effects);
                 break;
-            case ReplicationTimer.WalkDue walk when walk.Token == _walk:
-                _walk = null;
+            case ReplicationTimer.WalkDue walk when walk.Token == _walkTimer:
+                _walkTimer = null;
                 _set.RunWalks(now);
                 CompleteBatch(now, effects);
                 break;
-            case ReplicationTimer.WaitingDue due when due.Token == _waiting:
-                WriteWaiting(now, effects);
+            case ReplicationTimer.QueuedWritesDue due when due.Token == _queuedWritesTimer:
+                ExecuteQueuedWrites(now, effects);
                 break;
-            case ReplicationTimer.HoldDue hold when hold.Token == _hold?.Token:
-                _hold = null;
+            case ReplicationTimer.HoldDue hold when hold.Token == _holdTimer?.Token:
+                _holdTimer = null;
                 _set.ExpireHolds(now);
                 CompleteBatch(now, effects);
                 break;
-            case ReplicationTimer.ShowDue show when _shows.TryGetValue(show.Node, out var token) && token == show.Token:
-                _shows.Remove(show.Node);
+            case ReplicationTimer.ShowDue show when _showTimers.TryGetValue(show.Node, out var token) && token == show.Token:
+                _showTimers.Remove(show.Node);
                 _set.ShowReturned(show.Node);
                 CompleteBatch(now, effects);
                 break;
-            case ReplicationTimer.RebuildDue due when due.Token == _rebuildDue:
-                _rebuild.IsDue = true;
+            case ReplicationTimer.RebuildDue due when due.Token == _rebuildTimer:
+                _rebuild.HasTimedOut = true;
                 break;
         }
     }
@@ -378,19 +378,19 @@ public sealed class ReplicationCore
 
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);
-        if (_set.HasWalks && _walk is null)
+        if (_set.HasWalks && _walkTimer is null)
         {
-            _walk = _tokens.Next();
-            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.WalkDue(_walk.Value), TimeSpan.Zero));
+            _walkTimer = _tokens.Next();
+            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.WalkDue(_walkTimer.Value), TimeSpan.Zero));
         }
 
-        if (_set.NextHoldDeadline is { } deadline && (_hold is null || deadline < _hold.Value.Due))
+        if (_set.NextHoldDeadline is { } deadline && (_holdTimer is null || deadline < _holdTimer.Value.Due))
         {
-            _hold = (deadline, _tokens.Next());
+            _holdTimer = (deadline, _tokens.Next());
             var after = deadline - now;
             effects.Add(
                 new ReplicationEffect.ScheduleTimer(
-                    new ReplicationTimer.HoldDue(_hold.Value.Token),
+                    new ReplicationTimer.HoldDue(_holdTimer.Value.Token),
                     after > TimeSpan.Zero ? after : TimeSpan.Zero
                 )
             );
@@ -402,7 +402,7 @@ public sealed class ReplicationCore
         // has not ended.
         foreach (var id in batch.OwnEnded)
         {
-            if (_set.Own(id) is not null)
+            if (_set.GetLocal(id) is not null)
                 continue;
 
             _leases.Forget(id);

@@ -11,7 +11,7 @@ public abstract record ReplicationEffect
     private ReplicationEffect() { }
 
     /// <summary>Publishes the new topic views to readers, atomically for each topic, and then sends the diffs to subscribers.</summary>
-    public sealed record Publish(Turn Turn) : ReplicationEffect;
+    public sealed record Publish(Turn Batch) : ReplicationEffect;
 
     /// <summary>Readers see this replica up to that context.</summary>
     public sealed record PublishContext(ReplicaId Replica, ulong Context) : ReplicationEffect;
@@ -27,7 +27,7 @@ public abstract record ReplicationEffect
     public sealed record Written(ulong Token, ImmutableArray<WriteResult> Results) : ReplicationEffect;
 
     /// <summary>A write was rejected, because too many operations already wait for the epoch's rebuild. Nothing changed.</summary>
-    public sealed record WriteRefused(ulong Token) : ReplicationEffect;
+    public sealed record WriteRejected(ulong Token) : ReplicationEffect;
 
     /// <summary>A local presence ended without a caller's request, because its hold ended or its lease moved to another node.</summary>
     public sealed record OwnEnded(PresenceId Id) : ReplicationEffect;
@@ -78,7 +78,7 @@ public abstract record ReplicationTimer(ulong Token)
     public sealed record ShowDue(NodeId Node, ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The next slice of the writes that waited for the rebuild is due.</summary>
-    public sealed record WaitingDue(ulong Token) : ReplicationTimer(Token);
+    public sealed record QueuedWritesDue(ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The recovery after a crash has timed out, so the shard resumes with the state that it has.</summary>
     public sealed record RebuildDue(ulong Token) : ReplicationTimer(Token);

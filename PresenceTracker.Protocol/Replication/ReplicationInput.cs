@@ -30,11 +30,11 @@ public abstract record ReplicationInput
     /// <param name="Operations">
     /// May be empty. The response then only says that the epoch has everything that readers saw of the previous epoch.
     /// </param>
-    /// <param name="MayBeRefused">
-    /// Whether the core may answer with <see cref="ReplicationEffect.WriteRefused"/>. False for the end of a presence whose owner is
+    /// <param name="MayBeRejected">
+    /// Whether the core may answer with <see cref="ReplicationEffect.WriteRejected"/>. False for the end of a presence whose owner is
     /// gone, because no caller would retry it.
     /// </param>
-    public readonly record struct Write(ulong Token, ImmutableArray<WriteOperation> Operations, bool MayBeRefused);
+    public readonly record struct Write(ulong Token, ImmutableArray<WriteOperation> Operations, bool MayBeRejected);
 
     /// <summary>Local presences of the previous epoch, in response to <see cref="ReplicationEffect.RequestReplay"/>.</summary>
     /// <param name="Epoch">
@@ -55,7 +55,7 @@ public abstract record ReplicationInput
     public sealed record FromMembership(MembershipEffect Effect) : ReplicationInput;
 
     /// <summary>The lease core has found that a holder has tracked or renewed the lease since it was ended through this node.</summary>
-    public sealed record EndedLeaseLives(LeaseEnd End) : ReplicationInput;
+    public sealed record EndedLeaseRenewed(LeaseEnd End) : ReplicationInput;
 
     /// <summary>A timer of <see cref="ReplicationEffect.ScheduleTimer"/> is due.</summary>
     public sealed record TimerFired(ReplicationTimer Timer) : ReplicationInput;

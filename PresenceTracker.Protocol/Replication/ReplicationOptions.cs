@@ -37,7 +37,7 @@ public sealed record ReplicationOptions
     public int WaitingOperationsMax { get; init; } = 10_000;
 
     /// <summary>How many waiting operations the shard executes per batch. Default 1,000: the largest batch of one caller.</summary>
-    public int WaitingOperationsPerTurn { get; init; } = 1_000;
+    public int WaitingOperationsPerBatch { get; init; } = 1_000;
 
     /// <summary>
     /// How many lease ends the shard remembers, to repeat them to holders that return. The default of 1,024 is an estimate. It takes 0.2

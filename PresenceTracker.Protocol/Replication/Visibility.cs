@@ -57,7 +57,7 @@ internal sealed class Visibility(bool isShown)
     public void Forget(ulong dot) => _shownAbove.Remove(dot);
 
     /// <summary>Handles the node's return: the hiding walk stops at its current position until the replica may be shown.</summary>
-    public void Return()
+    public void StopHiding()
     {
         _isAway = false;
         IsPurge = false;

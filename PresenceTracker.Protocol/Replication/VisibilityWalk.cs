@@ -39,15 +39,15 @@ internal static class VisibilityWalk
             return;
 
         EndLeaving(replica, listing);
-        if (replica.HeldBefore.IsEmpty || !replica.HasAllSince(replica.Visibility.CompleteAt))
+        if (replica.HeldAtReturn.IsEmpty || !replica.HasAllSince(replica.Visibility.CompleteAt))
             return;
 
-        foreach (var presence in replica.HeldBefore.Where(listing.IsHeld))
+        foreach (var presence in replica.HeldAtReturn.Where(listing.IsHeld))
         {
             listing.Leave(presence, LeaveReason.Unobserved);
         }
 
-        replica.HeldBefore = [];
+        replica.HeldAtReturn = [];
     }
 
     /// <summary>Hides the presences whose dot is dead but which readers still see, because their replica is being hidden.</summary>

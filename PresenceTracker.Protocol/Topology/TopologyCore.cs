@@ -29,7 +29,7 @@ public sealed class TopologyCore
     private bool _isSettled;
     private ulong? _settleDue;
     private ulong? _leaveDue;
-    private MonotonicTime? _metAt;
+    private MonotonicTime? _lastJoinAt;
     private ImmutableArray<NodeId>? _neighbors;
 
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>
@@ -61,62 +61,62 @@ public sealed class TopologyCore
         switch (input)
         {
             case TopologyInput.FromMembership(var effect):
-                Take(effect, now, effects);
+                OnMembershipChange(effect, now, effects);
                 break;
             case TopologyInput.PeerUnreachable(var address):
-                Give(new OverlayInput.PeerUnreachable(address), now, effects);
+                Dispatch(new OverlayInput.PeerUnreachable(address), now, effects);
                 break;
             case TopologyInput.Publish publish:
-                Give(new BroadcastInput.Publish(publish.Payload), now, effects);
+                Dispatch(new BroadcastInput.Publish(publish.Payload), now, effects);
                 break;
             case TopologyInput.OverlayReceived(var from, var message):
                 if (IsMember(from, effects))
-                    Give(new OverlayInput.MessageReceived(from, message), now, effects);
+                    Dispatch(new OverlayInput.MessageReceived(from, message), now, effects);
                 break;
             case TopologyInput.BroadcastReceived(var from, var message):
                 if (IsMember(from, effects))
-                    Give(new BroadcastInput.MessageReceived(from, message), now, effects);
+                    Dispatch(new BroadcastInput.MessageReceived(from, message), now, effects);
                 break;
             case TopologyInput.TimerFired(var timer):
-                Fire(timer, now, effects);
+                OnTimer(timer, now, effects);
                 break;
         }
 
-        Review(now, effects);
+        UpdateMode(now, effects);
     }
 
-    private void Take(MembershipEffect effect, MonotonicTime now, List<TopologyEffect> effects)
+    private void OnMembershipChange(MembershipEffect effect, MonotonicTime now, List<TopologyEffect> effects)
     {
         switch (effect)
         {
             case MembershipEffect.NodeUp(var record):
-                Meet(record.Node, now, effects);
+                AddMember(record.Node, now, effects);
                 break;
             case MembershipEffect.NodeReturned(var record):
-                Meet(record.Node, now, effects);
+                AddMember(record.Node, now, effects);
                 break;
             case MembershipEffect.NodeSuspected(var node):
-                Give(new BroadcastInput.Doubted(node, IsSuspect: true), now, effects);
+                Dispatch(new BroadcastInput.SuspicionChanged(node, IsSuspect: true), now, effects);
                 break;
             case MembershipEffect.NodeTrusted(var node):
-                Give(new BroadcastInput.Doubted(node, IsSuspect: false), now, effects);
+                Dispatch(new BroadcastInput.SuspicionChanged(node, IsSuspect: false), now, effects);
                 break;
             case MembershipEffect.NodeDown(var node):
-                Lose(node, now, effects);
+                RemoveMember(node, now, effects);
                 break;
             case MembershipEffect.NodeRemoved(var node, _):
-                Lose(node, now, effects);
+                RemoveMember(node, now, effects);
                 break;
             case MembershipEffect.NodeRenamed(var old, var record):
-                Lose(old, now, effects);
+                RemoveMember(old, now, effects);
                 _members.Add(record.Node);
                 break;
             case MembershipEffect.RootDiffers(var node) when _isRunning && _members.Contains(node):
                 // Both nodes are idle, yet their states differ. The overlay may have no path between them.
-                Give(new OverlayInput.JoinVia(node), now, effects);
+                Dispatch(new OverlayInput.JoinVia(node), now, effects);
                 break;
             case MembershipEffect.SelfRaised(_, var self):
-                BecomeAnother(self);
+                Reincarnate(self);
                 break;
         }
     }
@@ -126,27 +126,27 @@ public sealed class TopologyCore
     /// active views, so HyParView alone would never merge them. The probability is chosen so that the member gets about as many requests
     /// as it can have neighbors, at any cluster size. Each node sends at most one such request per shuffle period.
     /// </summary>
-    private void Meet(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
+    private void AddMember(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
     {
         _members.Add(node);
         var isChosen = _prng.NextDouble() * _members.Count < _options.Overlay.ActiveMax;
-        if (!_isRunning || !isChosen || _metAt is { } last && now - last < _options.Overlay.ShufflePeriod)
+        if (!_isRunning || !isChosen || _lastJoinAt is { } last && now - last < _options.Overlay.ShufflePeriod)
             return;
 
-        _metAt = now;
-        Give(new OverlayInput.JoinVia(node), now, effects);
+        _lastJoinAt = now;
+        Dispatch(new OverlayInput.JoinVia(node), now, effects);
     }
 
-    private void Lose(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
+    private void RemoveMember(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
     {
         _members.Remove(node);
-        Give(new OverlayInput.PeerLost(node), now, effects);
+        Dispatch(new OverlayInput.PeerLost(node), now, effects);
     }
 
     /// <summary>
     /// Restarts both cores under the new incarnation, because the other nodes have dropped the old incarnation and its links.
     /// </summary>
-    private void BecomeAnother(NodeId self)
+    private void Reincarnate(NodeId self)
     {
         Self = self;
         _overlay = new OverlayCore(_options.Overlay, self, new Prng(_prng.NextUInt64()));
@@ -163,15 +163,15 @@ public sealed class TopologyCore
         return false;
     }
 
-    private void Fire(TopologyTimer timer, MonotonicTime now, List<TopologyEffect> effects)
+    private void OnTimer(TopologyTimer timer, MonotonicTime now, List<TopologyEffect> effects)
     {
         switch (timer)
         {
             case TopologyTimer.OfOverlay(var counter, var inner) when counter == Self.Incarnation.Counter:
-                Give(new OverlayInput.TimerFired(inner), now, effects);
+                Dispatch(new OverlayInput.TimerFired(inner), now, effects);
                 break;
             case TopologyTimer.OfBroadcast(var counter, var inner) when counter == Self.Incarnation.Counter:
-                Give(new BroadcastInput.TimerFired(inner), now, effects);
+                Dispatch(new BroadcastInput.TimerFired(inner), now, effects);
                 break;
             case TopologyTimer.SettleDue(var token) when token == _settleDue:
                 _isSettled = true;
@@ -179,7 +179,7 @@ public sealed class TopologyCore
             case TopologyTimer.LeaveDue(var token) when token == _leaveDue:
                 _leaveDue = null;
                 _isRunning = false;
-                Give(new OverlayInput.Left(), now, effects);
+                Dispatch(new OverlayInput.Left(), now, effects);
                 break;
         }
     }
@@ -188,10 +188,10 @@ public sealed class TopologyCore
     /// Runs after each input. Starts or leaves the overlay as the cluster size requires, and reports changed neighbors to gossip and
     /// membership.
     /// </summary>
-    private void Review(MonotonicTime now, List<TopologyEffect> effects)
+    private void UpdateMode(MonotonicTime now, List<TopologyEffect> effects)
     {
         var nodes = _members.Count + 1;
-        if (_options.IsWithin(nodes))
+        if (_options.CanLeaveOverlay(nodes))
         {
             _isLarge = false;
             if (_isRunning)
@@ -201,19 +201,19 @@ public sealed class TopologyCore
         {
             // The overlay runs between the two size thresholds too. Other nodes may have seen a larger cluster and still talk only to
             // their neighbors, so this node must be a neighbor to receive their broadcasts.
-            _isLarge |= _options.IsBeyond(nodes);
+            _isLarge |= _options.NeedsOverlay(nodes);
             _leaveDue = null;
             if (!_isRunning)
             {
                 _isRunning = true;
-                Give(new OverlayInput.Started(), now, effects);
+                Dispatch(new OverlayInput.Started(), now, effects);
             }
         }
 
-        ReviewNeighbors(effects);
+        UpdateNeighbors(effects);
     }
 
-    private void ReviewNeighbors(List<TopologyEffect> effects)
+    private void UpdateNeighbors(List<TopologyEffect> effects)
     {
         if (!_isLarge || _overlay.ActiveView.Count == 0)
         {
@@ -240,7 +240,7 @@ public sealed class TopologyCore
         return token;
     }
 
-    private void Give(OverlayInput input, MonotonicTime now, List<TopologyEffect> effects)
+    private void Dispatch(OverlayInput input, MonotonicTime now, List<TopologyEffect> effects)
     {
         _pending.Enqueue(input);
         while (_pending.TryDequeue(out var next))
@@ -248,14 +248,14 @@ public sealed class TopologyCore
             _overlay.Handle(next, now, _overlayEffects);
             foreach (var effect in _overlayEffects)
             {
-                Carry(effect, now, effects);
+                Execute(effect, now, effects);
             }
 
             _overlayEffects.Clear();
         }
     }
 
-    private void Carry(OverlayEffect effect, MonotonicTime now, List<TopologyEffect> effects)
+    private void Execute(OverlayEffect effect, MonotonicTime now, List<TopologyEffect> effects)
     {
         switch (effect)
         {
@@ -271,10 +271,10 @@ public sealed class TopologyCore
                 effects.Add(new TopologyEffect.ScheduleTimer(new TopologyTimer.OfOverlay(Self.Incarnation.Counter, timer), after));
                 break;
             case OverlayEffect.NeighborUp(var peer):
-                Give(new BroadcastInput.NeighborUp(peer), now, effects);
+                Dispatch(new BroadcastInput.NeighborUp(peer), now, effects);
                 break;
             case OverlayEffect.NeighborDown(var peer):
-                Give(new BroadcastInput.NeighborDown(peer), now, effects);
+                Dispatch(new BroadcastInput.NeighborDown(peer), now, effects);
                 break;
             case OverlayEffect.ContactWanted:
                 FindContact();
@@ -287,12 +287,12 @@ public sealed class TopologyCore
 
     private void FindContact()
     {
-        var strangers = _members.Except(_overlay.ActiveView).ToList();
-        if (strangers.Count > 0)
-            _pending.Enqueue(new OverlayInput.JoinVia(strangers[_prng.Next(strangers.Count)]));
+        var candidates = _members.Except(_overlay.ActiveView).ToList();
+        if (candidates.Count > 0)
+            _pending.Enqueue(new OverlayInput.JoinVia(candidates[_prng.Next(candidates.Count)]));
     }
 
-    private void Give(BroadcastInput input, MonotonicTime now, List<TopologyEffect> effects)
+    private void Dispatch(BroadcastInput input, MonotonicTime now, List<TopologyEffect> effects)
     {
         _broadcast.Handle(input, now, _broadcastEffects);
         foreach (var effect in _broadcastEffects)

@@ -42,11 +42,11 @@ public sealed record TopologyOptions
     }
 
     /// <summary>Whether that many nodes, including this one, are too many for a full mesh.</summary>
-    internal bool IsBeyond(int nodes) => nodes > FullMeshLimit;
+    internal bool NeedsOverlay(int nodes) => nodes > FullMeshLimit;
 
     /// <summary>
     /// Whether that many nodes are few enough to need no overlay. Between the two bounds, each node takes part in the overlay but keeps its
     /// current mode, so that one restart does not make all nodes switch twice.
     /// </summary>
-    internal bool IsWithin(int nodes) => nodes * 5 < FullMeshLimit * 4;
+    internal bool CanLeaveOverlay(int nodes) => nodes * 5 < FullMeshLimit * 4;
 }

@@ -190,15 +190,15 @@ public sealed class BroadcastCoreTests
     public void A_suspect_is_told_what_there_is_and_sent_only_what_it_asks_for_until_it_is_trusted_again()
     {
         _node.Connect(Ann, Bob);
-        _node.Give(new BroadcastInput.Doubted(Ann, IsSuspect: true));
-        _node.Give(new BroadcastInput.Doubted(Cid, IsSuspect: true));
+        _node.Give(new BroadcastInput.SuspicionChanged(Ann, IsSuspect: true));
+        _node.Give(new BroadcastInput.SuspicionChanged(Cid, IsSuspect: true));
 
         var (first, second) = (Payload(Self, 1), Payload(Self, 2));
         Assert.Equal([Sent(Bob, first)], _node.Publish(first.Payload).Beside(out var due));
         Assert.Equal([new Announcement(first.Id, 1)], AnnouncedTo(Ann, _node.Fire(due)));
         Assert.Equal([Sent(Ann, first)], _node.Receive(Ann, Graft(first.Id)));
 
-        _node.Give(new BroadcastInput.Doubted(Ann, IsSuspect: false));
+        _node.Give(new BroadcastInput.SuspicionChanged(Ann, IsSuspect: false));
         Assert.Equal([Sent(Ann, second), Sent(Bob, second)], _node.Publish(second.Payload));
     }
 

@@ -49,10 +49,10 @@ internal sealed class BroadcastDriver(BroadcastOptions? options = null)
         _forget = effects
             .OfType<BroadcastEffect.ScheduleTimer>()
             .Select(schedule => schedule.Timer)
-            .OfType<BroadcastTimer.ForgetDue>()
+            .OfType<BroadcastTimer.ExpiryDue>()
             .SingleOrDefault()
             ?? _forget;
-        return effects.FindAll(effect => effect is not BroadcastEffect.ScheduleTimer { Timer: BroadcastTimer.ForgetDue });
+        return effects.FindAll(effect => effect is not BroadcastEffect.ScheduleTimer { Timer: BroadcastTimer.ExpiryDue });
     }
 
     public List<BroadcastEffect> Receive(NodeId from, BroadcastMessage message) => Give(new BroadcastInput.MessageReceived(from, message));

@@ -101,12 +101,12 @@ public sealed class DigestRoundTests
     {
         var core = Holding(Replica(B), 0, B, C, D);
         core.Give(new GossipInput.ContextMoved(Replica(B), At(1)));
-        var root = Assert.Single(core.Advance(2.3 * Second).OfType<GossipEffect.RootRests>()).Root;
+        var root = Assert.Single(core.Advance(2.3 * Second).OfType<GossipEffect.IdleRootChanged>()).Root;
 
         Assert.NotNull(root);
         Assert.Empty(core.Advance(30 * Second).OfType<GossipEffect.SendMessage>());
-        Assert.Null(Assert.Single(core.Give(new GossipInput.ContextMoved(Replica(B), At(2))).OfType<GossipEffect.RootRests>()).Root);
-        Assert.NotEqual(root, Assert.Single(core.Advance(2.5 * Second).OfType<GossipEffect.RootRests>()).Root);
+        Assert.Null(Assert.Single(core.Give(new GossipInput.ContextMoved(Replica(B), At(2))).OfType<GossipEffect.IdleRootChanged>()).Root);
+        Assert.NotEqual(root, Assert.Single(core.Advance(2.5 * Second).OfType<GossipEffect.IdleRootChanged>()).Root);
     }
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class DigestTests
             )
         );
 
-        Assert.Equal([new GossipEffect.ReplicaHeardOf(next)], effects.OfType<GossipEffect.ReplicaHeardOf>());
+        Assert.Equal([new GossipEffect.UnknownReplicaSeen(next)], effects.OfType<GossipEffect.UnknownReplicaSeen>());
     }
 
     [Fact]

@@ -31,7 +31,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
             ClusterName = "test",
             ShardCount = 8,
             Seeds = [.. seeds],
-            GreetingInterval = TimeSpan.FromSeconds(1),
+            ContactInterval = TimeSpan.FromSeconds(1),
         };
 
     /// <summary>A node whose process id follows from its address and counter, unless given.</summary>

@@ -38,7 +38,7 @@ public sealed class PeerContactTests
         Assert.Empty(HeardOf(B, epoch: 1));
 
         List<MembershipEffect> HeardOf(NodeId node, int epoch) =>
-            driver.Give(new MembershipInput.ReplicaHeardOf(new ReplicaId(node, 3, epoch)));
+            driver.Give(new MembershipInput.UnknownReplicaSeen(new ReplicaId(node, 3, epoch)));
     }
 
     [Fact]

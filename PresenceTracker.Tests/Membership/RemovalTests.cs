@@ -129,7 +129,7 @@ public sealed class RemovalTests
     public void A_record_that_reaches_less_far_does_not_replace_one_that_reaches_further()
     {
         var records = new RemovalRecords(3, TimeSpan.FromHours(24));
-        var left = new RemovalRecord(Node("a:1", 2), RemovalRecord.NeverAgain, LeaveReason.NodeLeft, new MonotonicTime(1));
+        var left = new RemovalRecord(Node("a:1", 2), RemovalRecord.Permanent, LeaveReason.NodeLeft, new MonotonicTime(1));
         records.Add(left);
 
         records.Add(new RemovalRecord(Node("a:1", 2), 7, LeaveReason.NodeDown, new MonotonicTime(2)));

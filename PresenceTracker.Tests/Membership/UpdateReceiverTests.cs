@@ -18,7 +18,7 @@ public sealed class UpdateReceiverTests
         var driver = With(B);
         Assert.Null(driver.Ping(B, root: 7).Root);
 
-        driver.Give(new MembershipInput.RootRests(7));
+        driver.Give(new MembershipInput.IdleRootChanged(7));
         Assert.Equal(7UL, driver.Ping(B, root: 7).Root);
         Assert.Equal(7UL, driver.Ping(B).Root);
 
@@ -249,7 +249,7 @@ public sealed class UpdateReceiverTests
             new MembershipTimer.ProbeOverdue(99),
             new MembershipTimer.RelayOverdue(99),
             new MembershipTimer.SuspicionOver(99, B),
-            new MembershipTimer.GreetingDue(99),
+            new MembershipTimer.ContactDue(99),
             new MembershipTimer.FirstContactOver(99),
         ];
 

@@ -33,7 +33,7 @@ public sealed class PresenceTests
             Assert.False(presence.IsOwnedBy(owner[..^1] + "?"));
         }
 
-        Assert.True(ofStrings.ReadsLike(ofBytes));
+        Assert.True(ofStrings.LooksSameToReaders(ofBytes));
     }
 
     [Theory]

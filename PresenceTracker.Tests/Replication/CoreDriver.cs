@@ -34,7 +34,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
     }
 
     public static List<TopicDiff> Diffs(IEnumerable<ReplicationEffect> effects) =>
-        [.. effects.OfType<ReplicationEffect.Publish>().SelectMany(publish => publish.Turn.Diffs)];
+        [.. effects.OfType<ReplicationEffect.Publish>().SelectMany(publish => publish.Batch.Diffs)];
 
     public List<ReplicationEffect> Give(MembershipEffect effect) => Give(new ReplicationInput.FromMembership(effect));
 
@@ -44,7 +44,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
         Write(new WriteOperation.Track(Id(key), $"ref of {key}", Meta.Empty, leaveGrace, OrUpdate: false));
 
     public List<ReplicationEffect> Write(params WriteOperation[] operations) =>
-        Give(new ReplicationInput.Writes([new ReplicationInput.Write(++_token, [.. operations], MayBeRefused: true)]));
+        Give(new ReplicationInput.Writes([new ReplicationInput.Write(++_token, [.. operations], MayBeRejected: true)]));
 
     public static PresenceId Id(string key) => new(Room, key, "connection:c1");
 

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Replication;
 /// <summary>What waits while a shard begins an epoch after a crash.</summary>
 public sealed class EpochRebuildTests
 {
-    private static readonly ReplicationOptions Options = new() { WaitingOperationsMax = 4, WaitingOperationsPerTurn = 2 };
+    private static readonly ReplicationOptions Options = new() { WaitingOperationsMax = 4, WaitingOperationsPerBatch = 2 };
 
     [Fact]
     public void What_has_waited_is_carried_out_in_its_order_a_slice_in_each_turn()
@@ -24,7 +24,7 @@ public sealed class EpochRebuildTests
         var rest = core.Advance(TimeSpan.Zero);
         Assert.Equal([10UL, 3UL, 4UL], Tokens(rest));
         Assert.Equal(["alice"], Diffs(rest).SelectMany(diff => diff.KeysLeft));
-        Assert.Single(rest.OfType<ReplicationEffect.ScheduleTimer>(), schedule => schedule.Timer is ReplicationTimer.WaitingDue);
+        Assert.Single(rest.OfType<ReplicationEffect.ScheduleTimer>(), schedule => schedule.Timer is ReplicationTimer.QueuedWritesDue);
         Assert.Equal([5UL], Tokens(core.Track("frank")));
     }
 
@@ -34,9 +34,9 @@ public sealed class EpochRebuildTests
         var core = new CoreDriver(epoch: 1, options: Options);
         Assert.Empty(core.Write(Track("alice"), Track("bob"), Track("carol")));
 
-        Assert.Equal([new ReplicationEffect.WriteRefused(2)], core.Write(Track("dave"), Track("erin")));
+        Assert.Equal([new ReplicationEffect.WriteRejected(2)], core.Write(Track("dave"), Track("erin")));
         Assert.Empty(core.Write(Track("dave")));
-        Assert.Equal([new ReplicationEffect.WriteRefused(4)], core.Write(Track("erin")));
+        Assert.Equal([new ReplicationEffect.WriteRejected(4)], core.Write(Track("erin")));
         Assert.Empty(core.Give(Disconnect(10, "alice")));
 
         Assert.Equal([1UL], Tokens(Complete(core)));
@@ -65,7 +65,7 @@ public sealed class EpochRebuildTests
         new WriteOperation.Track(Id(key), $"ref of {key}", Meta.Empty, TimeSpan.Zero, OrUpdate: false);
 
     private static ReplicationInput Disconnect(ulong token, string key) =>
-        new ReplicationInput.Writes([new ReplicationInput.Write(token, [new WriteOperation.Disconnect(Id(key))], MayBeRefused: false)]);
+        new ReplicationInput.Writes([new ReplicationInput.Write(token, [new WriteOperation.Disconnect(Id(key))], MayBeRejected: false)]);
 
     private static List<ReplicationEffect> Complete(CoreDriver core)
     {

@@ -189,7 +189,7 @@ public sealed class ReplicationCoreTests
         core.Give(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
         var published = core.Advance(TimeSpan.Zero).OfType<ReplicationEffect.Publish>().ToList();
 
-        Assert.Equal([1_000, 1_000, 500], published.Select(effect => effect.Turn.Diffs.Sum(diff => diff.Leaves.Count())));
+        Assert.Equal([1_000, 1_000, 500], published.Select(effect => effect.Batch.Diffs.Sum(diff => diff.Leaves.Count())));
     }
 
     [Fact]
@@ -282,7 +282,7 @@ public sealed class ReplicationCoreTests
         var core = new CoreDriver(epoch: 1, before);
         core.Give(new ReplicationInput.Introduced());
 
-        var turn = Assert.Single(core.Give(new ReplicationInput.Replayed(1, [], IsLast: true)).OfType<ReplicationEffect.Publish>()).Turn;
+        var turn = Assert.Single(core.Give(new ReplicationInput.Replayed(1, [], IsLast: true)).OfType<ReplicationEffect.Publish>()).Batch;
 
         Assert.Equal(["alice", "peer's 1"], turn.Diffs.SelectMany(diff => diff.KeysLeft).Order());
         Assert.True(turn.Version > before.Version, $"{turn.Version} after {before.Version}: who watches a key takes it for old news");
@@ -318,7 +318,7 @@ public sealed class ReplicationCoreTests
         var complete = core.Give(new GossipEffect.DeliverDots(new Dots(next, 0, 1, 1, 1, [presence], []), Other, PushNumber: 1));
 
         var published = Assert.Single(complete.OfType<ReplicationEffect.Publish>());
-        Assert.Empty(published.Turn.Diffs.SelectMany(diff => diff.Events));
+        Assert.Empty(published.Batch.Diffs.SelectMany(diff => diff.Events));
     }
 
     [Fact]
@@ -369,7 +369,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
         core.Track("alice");
-        var turn = Assert.Single(core.Give(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Turn;
+        var turn = Assert.Single(core.Give(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
         return new PublishedState(turn.Version, [turn.Diffs[0].After], [new(new ReplicaId(Self, 0, 0), 1), new(PeerReplica, 1)]);
     }
 

@@ -27,7 +27,7 @@ public sealed class SharedBatchTests
             (answers[0].Results[0].Result, $"{answers[0].Results[0].Presence!.Meta}")
         );
         Assert.Equal(new WriteResult(new TrackResult(TrackStatus.Untracked, null), null, default), answers[1].Results[0]);
-        var diff = Assert.Single(Assert.Single(effects.OfType<ReplicationEffect.Publish>()).Turn.Diffs);
+        var diff = Assert.Single(Assert.Single(effects.OfType<ReplicationEffect.Publish>()).Batch.Diffs);
         Assert.Equal([PresenceEventKind.Updated, PresenceEventKind.Left], diff.Events.Select(change => change.Kind));
         Assert.Empty(diff.After);
     }
@@ -48,7 +48,7 @@ public sealed class SharedBatchTests
     private static List<ReplicationEffect> Share(CoreDriver core, params WriteOperation[] operations) =>
         core.Give(
             new ReplicationInput.Writes([
-                .. operations.Select((operation, i) => new ReplicationInput.Write((ulong)i + 1, [operation], MayBeRefused: true)),
+                .. operations.Select((operation, i) => new ReplicationInput.Write((ulong)i + 1, [operation], MayBeRejected: true)),
             ])
         );
 

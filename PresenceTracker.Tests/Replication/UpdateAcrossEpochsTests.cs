@@ -41,7 +41,7 @@ public sealed class UpdateAcrossEpochsTests
     private static PublishedState BeforeTheCrash()
     {
         var core = WithPeer();
-        var turn = Assert.Single(core.Give(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Turn;
+        var turn = Assert.Single(core.Give(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
         return new PublishedState(turn.Version, [turn.Diffs[0].After], [new(PeerReplica, 1)]);
     }
 

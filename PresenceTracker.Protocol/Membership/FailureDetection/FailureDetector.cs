@@ -13,14 +13,14 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// </remarks>
 internal sealed class FailureDetector(MembershipState state, Dissemination dissemination, Suspicions suspicions)
 {
-    private const int FarPeriods = 10;
+    private const int ExtraProbePeriods = 10;
 
     private readonly ProbeSchedule _schedule = new(state.Members, state.Prng);
     private readonly List<ProbeRound> _rounds = [];
-    private ulong _period;
-    private long _periods;
-    private long _lastDeath = -FarPeriods;
-    private bool _hasJumped;
+    private ulong _periodTimer;
+    private long _periodCount;
+    private long _lastFailurePeriod = -ExtraProbePeriods;
+    private bool _hasProbedEarly;
 
     /// <summary>When the current period ends.</summary>
     public MonotonicTime Due { get; private set; }
@@ -32,16 +32,16 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     public void OnPeriodOver(ulong token, MembershipStep step)
     {
-        if (token != _period)
+        if (token != _periodTimer)
             return;
 
         foreach (var round in _rounds.Where(round => !round.IsAcknowledged))
         {
-            Conclude(round, step);
+            OnProbeFailed(round, step);
         }
 
-        _hasJumped = false;
-        Begin(step);
+        _hasProbedEarly = false;
+        BeginPeriod(step);
     }
 
     // Repeats the direct probe, because the connection may just have broken, and Akka.Remote then drops messages to that address for a
@@ -54,7 +54,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         SendPing(round, step);
         foreach (var helper in ChooseHelpers(round.Target.Address))
         {
-            round.AskedForHelp(helper);
+            round.AddHelper(helper);
             step.Send(
                 helper,
                 new MembershipMessage.PingRequest(round.Token, state.Self.Record, round.Target, dissemination.UpdatesFor(helper))
@@ -68,7 +68,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
             state.Health.Improve();
     }
 
-    public void OnNack(MembershipMessage.Nack nack) => _rounds.ForEach(round => round.Nacked(nack.Token, nack.Self.Node.Address));
+    public void OnNack(MembershipMessage.Nack nack) => _rounds.ForEach(round => round.OnNack(nack.Token, nack.Self.Node.Address));
 
     /// <summary>
     /// A connection to the member was refused or has closed, which does not prove a failure. This node probes the member next, and
@@ -84,21 +84,21 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
             return;
 
         _schedule.ProbeNext(address);
-        if (_hasJumped || inFlight.Count > 0 || state.Neighbors is not null)
+        if (_hasProbedEarly || inFlight.Count > 0 || state.Neighbors is not null)
             return;
-        _hasJumped = true;
-        Begin(step);
+        _hasProbedEarly = true;
+        BeginPeriod(step);
     }
 
     /// <summary>The member is up, for the first time or again.</summary>
     public void OnUp(string address) => _schedule.Add(address);
 
-    public void OnDeath() => _lastDeath = _periods;
+    public void OnMemberDown() => _lastFailurePeriod = _periodCount;
 
     /// <summary>
     /// This node was paused, so a missing response proves nothing. Drops the current probes and repeats the unanswered ones.
     /// </summary>
-    public void Abandon(MonotonicTime now)
+    public void AbandonProbes(MonotonicTime now)
     {
         foreach (var round in _rounds.Where(round => !round.IsAcknowledged))
         {
@@ -109,11 +109,11 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         Due = now;
     }
 
-    private void Begin(MembershipStep step)
+    private void BeginPeriod(MembershipStep step)
     {
         SchedulePeriod(Swim.ProtocolPeriod * state.Health.Factor, step);
         _rounds.Clear();
-        _periods++;
+        _periodCount++;
         foreach (var target in Targets())
         {
             var round = new ProbeRound(state.Tokens.Next(), target.Node);
@@ -131,22 +131,22 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         var targets = new SortedDictionary<string, Member>(StringComparer.Ordinal);
         foreach (var neighbor in neighbors)
         {
-            if (_schedule.Probed(neighbor) is { } member)
+            if (_schedule.FindLive(neighbor) is { } member)
                 targets[neighbor] = member;
         }
 
-        while (_schedule.NextJumping() is { } jumping)
+        while (_schedule.NextUrgent() is { } urgent)
         {
-            targets[jumping.Address] = jumping;
+            targets[urgent.Address] = urgent;
         }
 
-        var isFar = _periods % FarPeriods == 0 || _periods - _lastDeath <= FarPeriods;
-        if (isFar && _schedule.Next() is { } far)
-            targets[far.Address] = far;
+        var isExtraProbeDue = _periodCount % ExtraProbePeriods == 0 || _periodCount - _lastFailurePeriod <= ExtraProbePeriods;
+        if (isExtraProbeDue && _schedule.Next() is { } extra)
+            targets[extra.Address] = extra;
         return targets.Values;
     }
 
-    private void Conclude(ProbeRound round, MembershipStep step)
+    private void OnProbeFailed(ProbeRound round, MembershipStep step)
     {
         // Deviation from Lifeguard §IV-A, as in memberlist: a failed probe counts against this node's health only if it had no helpers,
         // or once for each helper that stayed silent. In the paper every failed probe counts, so the failure of one node slows down all
@@ -158,8 +158,8 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     private IReadOnlyList<string> ChooseHelpers(string target)
     {
-        var named = state.Neighbors is not null && state.Members.TryGet(target, out var suspect) ? suspect.Neighbors : [];
-        var neighbors = Choose(member => named.Contains(member.Address));
+        var targetNeighbors = state.Neighbors is not null && state.Members.TryGet(target, out var suspect) ? suspect.Neighbors : [];
+        var neighbors = Choose(member => targetNeighbors.Contains(member.Address));
         return neighbors.Count > 0 || Swim.IndirectProbes == 0 ? neighbors : Choose(_ => true);
 
         IReadOnlyList<string> Choose(Func<Member, bool> condition) =>
@@ -178,8 +178,8 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     private void SchedulePeriod(TimeSpan after, MembershipStep step)
     {
-        _period = state.Tokens.Next();
+        _periodTimer = state.Tokens.Next();
         Due = step.Now + after;
-        step.Schedule(new MembershipTimer.PeriodOver(_period), after);
+        step.Schedule(new MembershipTimer.PeriodOver(_periodTimer), after);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
         // This node probes only members, so that a requester cannot make it send to an arbitrary address.
         if (!state.Members.TryGet(target.Address, out var member) || member.Node != target)
         {
-            Refuse(request.Token, requester, target, step);
+            SendNack(request.Token, requester, target, step);
             return;
         }
 
@@ -41,15 +41,18 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
             return;
 
         Forget(relay);
-        var news = new MemberUpdate(relay.Target, ack.Self.Refutation, UpdateKind.Alive);
-        step.Send(relay.Requester.Address, new MembershipMessage.Ack(relay.Asked, state.Self.Record, dissemination.UpdatesWith(news)));
+        var alive = new MemberUpdate(relay.Target, ack.Self.Refutation, UpdateKind.Alive);
+        step.Send(
+            relay.Requester.Address,
+            new MembershipMessage.Ack(relay.RequestToken, state.Self.Record, dissemination.UpdatesWith(alive))
+        );
     }
 
     /// <summary>Sends the requester a nack. A response that arrives later is still forwarded.</summary>
     public void OnOverdue(ulong token, MembershipStep step)
     {
         if (Find(token) is { } relay)
-            Refuse(relay.Asked, relay.Requester, relay.Target, step);
+            SendNack(relay.RequestToken, relay.Requester, relay.Target, step);
     }
 
     // Also drops the relays whose requester is no longer a member. The search is cheap, because there are seldom any relays.
@@ -65,12 +68,12 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
 
     private void Forget(Relay relay) => _relays.Remove((relay.Requester, relay.Target));
 
-    private void Refuse(ulong asked, NodeId requester, NodeId target, MembershipStep step)
+    private void SendNack(ulong requestToken, NodeId requester, NodeId target, MembershipStep step)
     {
         var isDown = state.Members.TryGet(target.Address, out var member) && member.Node == target && member.State == MemberState.Down;
         var updates = isDown ? dissemination.UpdatesWith(dissemination.Accusation(member!)) : dissemination.UpdatesFor(requester.Address);
-        step.Send(requester.Address, new MembershipMessage.Nack(asked, state.Self.Record, updates));
+        step.Send(requester.Address, new MembershipMessage.Nack(requestToken, state.Self.Record, updates));
     }
 
-    private sealed record Relay(ulong Token, NodeId Requester, ulong Asked, NodeId Target);
+    private sealed record Relay(ulong Token, NodeId Requester, ulong RequestToken, NodeId Target);
 }

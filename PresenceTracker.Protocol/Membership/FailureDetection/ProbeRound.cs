@@ -18,19 +18,19 @@ internal sealed class ProbeRound(ulong token, NodeId target)
     /// <summary>How many helpers have sent no nack.</summary>
     public int MissedNacks => _helpers.Count - _nacks.Count;
 
-    public void AskedForHelp(string address) => _helpers.Add(address);
+    public void AddHelper(string address) => _helpers.Add(address);
 
     /// <summary>Records an acknowledgement. Returns true if it is the first response to this probe.</summary>
-    public bool Acknowledge(ulong answered, NodeId by)
+    public bool Acknowledge(ulong replyToken, NodeId sender)
     {
-        var isAnswer = !IsAcknowledged && answered == Token && (by == Target || _helpers.Contains(by.Address));
+        var isAnswer = !IsAcknowledged && replyToken == Token && (sender == Target || _helpers.Contains(sender.Address));
         IsAcknowledged |= isAnswer;
         return isAnswer;
     }
 
-    public void Nacked(ulong answered, string by)
+    public void OnNack(ulong replyToken, string sender)
     {
-        if (answered == Token && _helpers.Contains(by))
-            _nacks.Add(by);
+        if (replyToken == Token && _helpers.Contains(sender))
+            _nacks.Add(sender);
     }
 }

@@ -9,7 +9,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
 {
     private readonly List<string> _round = [];
     private readonly SortedSet<string> _listed = new(StringComparer.Ordinal);
-    private readonly SortedSet<string> _jumping = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _urgent = new(StringComparer.Ordinal);
     private int _next;
 
     public void Add(string address)
@@ -17,22 +17,22 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
         if (!_listed.Add(address))
             return;
 
-        var place = prng.Next(_round.Count + 1);
-        _round.Insert(place, address);
-        if (place < _next)
+        var index = prng.Next(_round.Count + 1);
+        _round.Insert(index, address);
+        if (index < _next)
             _next++;
     }
 
     /// <summary>Moves the member to the front of the queue.</summary>
-    public void ProbeNext(string address) => _jumping.Add(address);
+    public void ProbeNext(string address) => _urgent.Add(address);
 
     /// <summary>Removes and returns the next member that jumps the queue and is up or suspect; null if there is none.</summary>
-    public Member? NextJumping()
+    public Member? NextUrgent()
     {
-        while (_jumping.Min is { } jumping)
+        while (_urgent.Min is { } urgent)
         {
-            _jumping.Remove(jumping);
-            if (Probed(jumping) is { } member)
+            _urgent.Remove(urgent);
+            if (FindLive(urgent) is { } member)
                 return member;
         }
 
@@ -42,14 +42,14 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
     /// <summary>Returns the next member to probe, among those that are up or suspect; null if there is none.</summary>
     public Member? Next()
     {
-        if (NextJumping() is { } first)
+        if (NextUrgent() is { } first)
             return first;
 
         while (_round.Count > 0)
         {
             if (_next == _round.Count)
                 Shuffle();
-            if (Probed(_round[_next]) is { } member)
+            if (FindLive(_round[_next]) is { } member)
             {
                 _next++;
                 return member;
@@ -63,7 +63,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
     }
 
     /// <summary>Returns the member at the address if it is up or suspect; otherwise null.</summary>
-    public Member? Probed(string address) => members.TryGet(address, out var member) && member.State != MemberState.Down ? member : null;
+    public Member? FindLive(string address) => members.TryGet(address, out var member) && member.State != MemberState.Down ? member : null;
 
     private void Shuffle()
     {

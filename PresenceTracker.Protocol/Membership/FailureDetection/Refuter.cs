@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, PeerContacts contacts)
 {
     private MonotonicTime? _supplantedAt;
-    private MonotonicTime _lastHeard;
+    private MonotonicTime _lastMessageAt;
 
     /// <summary>
     /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number, and others forward the new number. Deviation:
@@ -33,7 +33,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     }
 
     /// <summary>Records that a message has arrived from any member.</summary>
-    public void Heard(MonotonicTime now) => _lastHeard = now;
+    public void OnMemberMessage(MonotonicTime now) => _lastMessageAt = now;
 
     /// <summary>
     /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number and announces it. Deviation: any node that
@@ -41,17 +41,17 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     /// </summary>
     public void OnNotice(MembershipMessage.RemovalNotice notice, string from, MembershipStep step)
     {
-        var named = notice.Node;
-        if (named.Address != state.Self.Address || !RecordCheck.IsNode(named))
+        var subject = notice.Node;
+        if (subject.Address != state.Self.Address || !RecordCheck.IsValidNode(subject))
         {
-            step.Report(MembershipViolationKind.MisaddressedNotice, from, $"a notice about {named}, but this node is {state.Self.Node}");
+            step.Report(MembershipViolationKind.MisaddressedNotice, from, $"a notice about {subject}, but this node is {state.Self.Node}");
         }
-        else if (named.Incarnation > state.Self.Node.Incarnation)
+        else if (subject.Incarnation > state.Self.Node.Incarnation)
         {
-            if (TryRiseAbove(named, step))
+            if (TryRaiseCounterAbove(subject, step))
                 ContactAgain(from, step);
         }
-        else if (named.Incarnation == state.Self.Node.Incarnation && notice.Refutation >= state.Self.Record.Refutation)
+        else if (subject.Incarnation == state.Self.Node.Incarnation && notice.Refutation >= state.Self.Record.Refutation)
         {
             Refute(notice, from, step);
         }
@@ -62,7 +62,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     {
         step.Report(MembershipViolationKind.AddressClaimed, rival.Address, $"{rival} claims the address of {state.Self.Node}");
         if (rival.Incarnation > state.Self.Node.Incarnation)
-            TryRiseAbove(rival, step);
+            TryRaiseCounterAbove(rival, step);
     }
 
     /// <summary>
@@ -75,16 +75,16 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     /// Runs with every contact attempt. Stops this node if the transport has reported another process at its address, and all members have
     /// since been silent for the given time. The report alone proves nothing, because any process can claim our address.
     /// </summary>
-    public void ReviewSupplanting(TimeSpan silenceMax, MembershipStep step)
+    public void StopIfSupplanted(TimeSpan silenceMax, MembershipStep step)
     {
         if (_supplantedAt is not { } supplantedAt || state.Members.Count == 0)
             return;
 
-        if (step.Now - (_lastHeard > supplantedAt ? _lastHeard : supplantedAt) >= silenceMax)
+        if (step.Now - (_lastMessageAt > supplantedAt ? _lastMessageAt : supplantedAt) >= silenceMax)
         {
-            YieldAddress(step);
+            StopForAddressConflict(step);
         }
-        else if (_lastHeard - supplantedAt >= silenceMax)
+        else if (_lastMessageAt - supplantedAt >= silenceMax)
         {
             _supplantedAt = null;
         }
@@ -95,7 +95,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     {
         var old = state.Self.Node;
         state.Self.RaiseCounterAbove(counter);
-        if (state.Self.IsAnnounceable)
+        if (state.Self.IsConfirmed)
             step.Emit(new MembershipEffect.SelfRaised(old, state.Self.Node));
         dissemination.AnnounceToAll(step);
     }
@@ -117,7 +117,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         state.Self.RefuteAbove(refutation);
         var alive = new MemberUpdate(state.Self.Node, state.Self.Record.Refutation, UpdateKind.Alive);
         state.Updates.Add(alive);
-        state.Updates.Urge(alive);
+        state.Updates.MarkUrgent(alive);
     }
 
     private void ReportFalseLeave(string from, MembershipStep step) =>
@@ -133,12 +133,12 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     // A higher incarnation that is reported at startup is an earlier run of this node, and the handshake raises our counter above it. One
     // that is reported later is either dead and remembered by partitioned nodes, so that one raise is enough, or a live process, which
     // keeps raising its own counter.
-    private bool TryRiseAbove(NodeId rival, MembershipStep step)
+    private bool TryRaiseCounterAbove(NodeId rival, MembershipStep step)
     {
         var isOther = rival.Incarnation.ProcessId != state.Self.Node.Incarnation.ProcessId;
-        if (isOther && state.Self.IsForcedTooOften(rival.Incarnation.ProcessId, step.Now))
+        if (isOther && state.Self.RecordForcedRaise(rival.Incarnation.ProcessId, step.Now))
         {
-            YieldAddress(step);
+            StopForAddressConflict(step);
             return false;
         }
 
@@ -146,6 +146,6 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         return true;
     }
 
-    private void YieldAddress(MembershipStep step) =>
+    private void StopForAddressConflict(MembershipStep step) =>
         step.Emit(new MembershipEffect.StopNode(new StopCause.AddressTaken(state.Self.Address)));
 }

@@ -22,7 +22,7 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     public ulong Token { get; set; }
 
     /// <summary>Whether this node has notified the suspect directly, which it does shortly before the shortest timeout.</summary>
-    public bool HasAskedMember { get; set; }
+    public bool HasNotifiedSuspect { get; set; }
 
     /// <summary>When the shortest timeout ends.</summary>
     public MonotonicTime EarliestDeadline => _since + min;
@@ -46,7 +46,7 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     /// <summary>Reduces the timeout to the shortest, because another node has declared the member down.</summary>
     public void ReportedDown() => _isReportedDown = true;
 
-    public bool IsBy(string address) => _accusers.Contains(address);
+    public bool HasAccuser(string address) => _accusers.Contains(address);
 
     /// <summary>
     /// Whether the shortest timeout has passed. A member that is really gone would be down by now, because others would have accused it

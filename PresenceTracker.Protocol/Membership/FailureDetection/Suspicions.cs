@@ -7,16 +7,16 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 internal sealed class Suspicions(MembershipState state, Dissemination dissemination)
 {
     /// <summary>The members that are down, the latest first.</summary>
-    private IEnumerable<Member> Dead =>
+    private IEnumerable<Member> DownMembers =>
         state.Members.All.Where(member => member.State == MemberState.Down).OrderByDescending(member => member.Since);
 
     /// <summary>Begins or confirms a suspicion, because this node's own probe of the member failed.</summary>
     public void Accuse(Member member, MembershipStep step)
     {
-        var isNew = !IsAccused(member);
-        Hear(member, member.Record.Refutation, state.Self.Address, step);
-        if (isNew && IsAccused(member))
-            state.Updates.Urge(member.SuspicionOrDown! with { Accuser = state.Self.Address });
+        var isNew = !IsAccusedByThisNode(member);
+        OnSuspectUpdate(member, member.Record.Refutation, state.Self.Address, step);
+        if (isNew && IsAccusedByThisNode(member))
+            state.Updates.MarkUrgent(member.SuspicionOrDown! with { Accuser = state.Self.Address });
 
         // Deviation: SWIM relies on dissemination to tell the suspect in time. Here the accuser tells the suspect directly, now and with
         // each contact attempt. So once the link to the suspect works again, the suspicion ends within a second and does not wait for some
@@ -25,14 +25,14 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>Handles an accuser's report that the member did not answer a probe.</summary>
-    public void Hear(Member member, ulong refutation, string accuser, MembershipStep step)
+    public void OnSuspectUpdate(Member member, ulong refutation, string accuser, MembershipStep step)
     {
         var known = member.Record.Refutation;
         if (refutation < known || (refutation == known && member.State == MemberState.Down))
             return;
 
         // A member that is suspected at a higher number has refuted every suspicion at a lower one.
-        state.Members.HearAlive(member, refutation, step);
+        state.Members.ApplyAlive(member, refutation, step);
         if (member.Suspicion is { } suspicion)
         {
             Confirm(member, suspicion, accuser, step);
@@ -48,27 +48,27 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// network partition reports every node on the other side as down. So unless this node's own probe has failed too, the report only
     /// counts as a fully confirmed suspicion, which the member can refute. memberlist does the same when it merges another node's state.
     /// </summary>
-    public void HearDown(Member member, ulong refutation, string reporter, MembershipStep step)
+    public void OnDownUpdate(Member member, ulong refutation, string reporter, MembershipStep step)
     {
         if (refutation < member.Record.Refutation)
             return;
 
-        if (member.State == MemberState.Down || IsAccused(member))
+        if (member.State == MemberState.Down || IsAccusedByThisNode(member))
         {
             DeclareDown(member, refutation, step);
             return;
         }
 
-        Hear(member, refutation, reporter, step);
+        OnSuspectUpdate(member, refutation, reporter, step);
         member.Suspicion!.ReportedDown();
-        Review(member, member.Suspicion, step);
+        CheckDeadline(member, member.Suspicion, step);
     }
 
-    public void OnOver(MembershipTimer.SuspicionOver timer, MembershipStep step)
+    public void OnTimer(MembershipTimer.SuspicionOver timer, MembershipStep step)
     {
         if (state.Members.TryGet(timer.Node.Address, out var member) && member.Suspicion?.Token == timer.Token)
         {
-            Review(member, member.Suspicion, step);
+            CheckDeadline(member, member.Suspicion, step);
         }
     }
 
@@ -76,10 +76,12 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// Runs with every contact attempt. Tells a member of its suspicion if this node accuses it, or if others have accused it for longer
     /// than it takes to confirm a failure. A live member answers with its refutation, which must have been lost on its way here.
     /// </summary>
-    public void TellSuspects(MembershipStep step)
+    public void NotifySuspects(MembershipStep step)
     {
         foreach (
-            var member in state.Members.All.Where(member => IsAccused(member) || member.Suspicion?.HasReachedMinimum(step.Now) == true)
+            var member in state.Members.All.Where(member =>
+                IsAccusedByThisNode(member) || member.Suspicion?.HasReachedMinimum(step.Now) == true
+            )
         )
         {
             dissemination.Announce(member.Address, step);
@@ -92,21 +94,21 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// dead. This node waits one contact interval after the refutation, so that the nodes that were partitioned with the member have
     /// returned too.
     /// </summary>
-    public void TellReturned(MembershipStep step)
+    public void SendMissedFailures(MembershipStep step)
     {
         var returned = state
             .Members.All.Where(member =>
-                member.MayHaveMissedDeaths && state.SpeaksTo(member.Address) && step.Now - member.Since >= state.Options.GreetingInterval
+                member.MayHaveMissedFailures && state.GossipsTo(member.Address) && step.Now - member.Since >= state.Options.ContactInterval
             )
             .ToArray();
         if (returned.Length == 0)
             return;
 
-        var last = Dead.Take(MembershipOptions.UpdatesPerMessageMax).ToArray();
+        var last = DownMembers.Take(MembershipOptions.UpdatesPerMessageMax).ToArray();
         foreach (var member in returned)
         {
-            member.MayHaveMissedDeaths = false;
-            Accuse(last, member, step);
+            member.MayHaveMissedFailures = false;
+            SendAccusations(last, member, step);
         }
     }
 
@@ -115,10 +117,10 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// have died since it joined or returned. They leave out earlier failures, because most of those members are alive when two halves of
     /// a cluster meet again.
     /// </summary>
-    public void TellNewNeighbor(Member neighbor, MembershipStep step) =>
-        Accuse(Dead.TakeWhile(dead => dead.Since > neighbor.CameAt), neighbor, step);
+    public void SendFailuresToNewNeighbor(Member neighbor, MembershipStep step) =>
+        SendAccusations(DownMembers.TakeWhile(dead => dead.Since > neighbor.JoinedAt), neighbor, step);
 
-    private void Accuse(IEnumerable<Member> dead, Member to, MembershipStep step)
+    private void SendAccusations(IEnumerable<Member> dead, Member to, MembershipStep step)
     {
         foreach (var accusations in dead.Select(dissemination.Accusation).Chunk(MembershipOptions.UpdatesPerMessageMax))
         {
@@ -128,12 +130,12 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
 
     // Deviation: SWIM relies on gossip to carry the suspicion to the member and the refutation back, which may take too long. This node
     // asks the member itself one period before the suspicion can end. So it never declares down a member that it can reach.
-    private void Review(Member member, Suspicion suspicion, MembershipStep step)
+    private void CheckDeadline(Member member, Suspicion suspicion, MembershipStep step)
     {
-        if (!suspicion.HasAskedMember && step.Now >= AskAt(suspicion))
+        if (!suspicion.HasNotifiedSuspect && step.Now >= NotifyAt(suspicion))
         {
-            suspicion.HasAskedMember = true;
-            if (!IsAccused(member))
+            suspicion.HasNotifiedSuspect = true;
+            if (!IsAccusedByThisNode(member))
                 step.Send(member.Address, new MembershipMessage.Announcement(state.Self.Record, [member.SuspicionOrDown!]));
         }
 
@@ -143,19 +145,19 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
             Schedule(member, suspicion, step);
     }
 
-    private MonotonicTime AskAt(Suspicion suspicion) => suspicion.EarliestDeadline + -state.Options.Swim.ProtocolPeriod;
+    private MonotonicTime NotifyAt(Suspicion suspicion) => suspicion.EarliestDeadline + -state.Options.Swim.ProtocolPeriod;
 
     // Every node runs its own timer, which is longer on nodes that have seen few confirmations. Accusers have probed the member
     // themselves, so they broadcast the failure.
     private void DeclareDown(Member member, ulong refutation, MembershipStep step)
     {
-        var isAccused = IsAccused(member);
-        state.Members.HearDown(member, refutation, step);
+        var isAccused = IsAccusedByThisNode(member);
+        state.Members.ApplyDown(member, refutation, step);
         if (isAccused && member.State == MemberState.Down)
-            state.Updates.Urge(member.SuspicionOrDown!);
+            state.Updates.MarkUrgent(member.SuspicionOrDown!);
     }
 
-    private bool IsAccused(Member member) => member.Suspicion?.IsBy(state.Self.Address) == true;
+    private bool IsAccusedByThisNode(Member member) => member.Suspicion?.HasAccuser(state.Self.Address) == true;
 
     private void Begin(Member member, string accuser, MembershipStep step)
     {
@@ -179,7 +181,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     private void Schedule(Member member, Suspicion suspicion, MembershipStep step)
     {
         suspicion.Token = state.Tokens.Next();
-        var left = (suspicion.HasAskedMember ? suspicion.Deadline : AskAt(suspicion)) - step.Now;
+        var left = (suspicion.HasNotifiedSuspect ? suspicion.Deadline : NotifyAt(suspicion)) - step.Now;
         step.Schedule(new MembershipTimer.SuspicionOver(suspicion.Token, member.Node), left > TimeSpan.Zero ? left : TimeSpan.Zero);
     }
 }

@@ -28,7 +28,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
     /// Adds the address if it is new, and returns its contact. A full book evicts the address that was lost longest ago, but never a seed
     /// or a member. Returns null if there is no room.
     /// </summary>
-    public Contact? Note(string address)
+    public Contact? GetOrAdd(string address)
     {
         if (_contacts.TryGet(address, out var known))
             return known;
@@ -40,10 +40,10 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         return contact;
     }
 
-    /// <summary>Like <see cref="Note"/>, and also marks the address as a seed.</summary>
-    public Contact? NoteSeed(string address)
+    /// <summary>Like <see cref="GetOrAdd"/>, and also marks the address as a seed.</summary>
+    public Contact? GetOrAddSeed(string address)
     {
-        var contact = Note(address);
+        var contact = GetOrAdd(address);
         if (contact is { IsSeed: false })
         {
             contact.IsSeed = true;
@@ -66,17 +66,17 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
 
     public void ForgetIfNeverSeen(Contact contact)
     {
-        if (!contact.IsSeed && !contact.HasAnswered && !members.Contains(contact.KnownAs))
+        if (!contact.IsSeed && !contact.HasAnswered && !members.Contains(contact.AdvertisedAddress))
             _contacts.Remove(contact.Address);
     }
 
     /// <summary>
-    /// Like <see cref="Note"/>, for a node that has sent a message. If there is no room, removes the member that has been down longest
+    /// Like <see cref="GetOrAdd"/>, for a node that has sent a message. If there is no room, removes the member that has been down longest
     /// ahead of time. Otherwise dead nodes would keep out their replacements.
     /// </summary>
-    public Contact? NoteSpeaker(string address, MembershipStep step)
+    public Contact? GetOrAddSender(string address, MembershipStep step)
     {
-        if (Note(address) is { } contact)
+        if (GetOrAdd(address) is { } contact)
             return contact;
 
         // A member that was contacted under another spelling of its address, and never contacted this node itself, has no entry to free.
@@ -85,8 +85,8 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
             .MinBy(member => member.Since);
         if (down is null)
             return null;
-        members.GiveUp(down, step);
-        return Note(address);
+        members.RemoveDown(down, step);
+        return GetOrAdd(address);
     }
 
     /// <summary>
@@ -101,7 +101,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         var slow = new List<Contact>();
         foreach (var contact in _contacts.Values)
         {
-            if (IsMissed(contact, now))
+            if (UpdatePending(contact, now))
             {
                 var isSlow = contact.HasLeft || now - contact.PendingSince >= options.SlowGreetingAfter;
                 (isSlow ? slow : due).Add(contact);
@@ -111,13 +111,13 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         if (slow.Count > 0 && (_lastSlowContact is not { } last || now - last >= options.SlowGreetingInterval))
         {
             _lastSlowContact = now;
-            due.Add(NextOf(slow));
+            due.Add(NextInRotation(slow));
         }
 
         return due;
     }
 
-    private Contact NextOf(List<Contact> slow)
+    private Contact NextInRotation(List<Contact> slow)
     {
         var isMixed = slow.Exists(contact => contact.IsSeed) && slow.Exists(contact => !contact.IsSeed);
         _areSeedsNext = isMixed ? !_areSeedsNext : slow[0].IsSeed;
@@ -133,7 +133,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         }
     }
 
-    private bool IsMissed(Contact contact, MonotonicTime now)
+    private bool UpdatePending(Contact contact, MonotonicTime now)
     {
         if (contact.IsSelf)
             return false;
@@ -141,7 +141,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         // If a surrounding Akka.Cluster decides which nodes are peers, a former peer never comes back as the same incarnation.
         if (options.PeersAreGiven && !contact.IsSeed)
             return false;
-        if (members.IsLive(contact.KnownAs))
+        if (members.IsLive(contact.AdvertisedAddress))
         {
             contact.IsMember = true;
         }
@@ -151,13 +151,13 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
 
             // A node that left has no reason to come back to this address. A seed is different, because its successor will use the same
             // address.
-            if (members.HasLeft(contact.KnownAs) && !contact.IsSeed)
+            if (members.HasLeft(contact.AdvertisedAddress) && !contact.IsSeed)
             {
-                contact.AwaitAfterLeave(now);
+                contact.MarkPendingAfterLeave(now);
             }
             else
             {
-                contact.Await(now);
+                contact.MarkPending(now);
             }
         }
 
@@ -166,7 +166,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
 
     private bool TryMakeRoom()
     {
-        var lost = _contacts.Values.Where(contact => !contact.IsSeed && !contact.IsSelf && !members.Contains(contact.KnownAs));
+        var lost = _contacts.Values.Where(contact => !contact.IsSeed && !contact.IsSelf && !members.Contains(contact.AdvertisedAddress));
         if (lost.MinBy(contact => contact.PendingSince) is not { } oldest)
             return false;
         _contacts.Remove(oldest.Address);

@@ -9,7 +9,7 @@ internal sealed class Contact(string address)
     public string Address { get; } = address;
 
     /// <summary>The address that the node there advertises. It may be another spelling of the dialed address.</summary>
-    public string KnownAs { get; private set; } = address;
+    public string AdvertisedAddress { get; private set; } = address;
 
     public bool IsSeed { get; set; }
 
@@ -37,29 +37,29 @@ internal sealed class Contact(string address)
 
     public MonotonicTime? ContactedAt { get; private set; }
 
-    public void Contacted(MonotonicTime now) => ContactedAt = now;
+    public void MarkContacted(MonotonicTime now) => ContactedAt = now;
 
-    public void Await(MonotonicTime now)
+    public void MarkPending(MonotonicTime now)
     {
         IsPending = true;
         HasLeft = false;
         PendingSince = now;
     }
 
-    public void AwaitAfterLeave(MonotonicTime now)
+    public void MarkPendingAfterLeave(MonotonicTime now)
     {
-        Await(now);
+        MarkPending(now);
         HasLeft = true;
     }
 
-    public void Answered(string knownAs)
+    public void MarkAnswered(string advertisedAddress)
     {
-        KnownAs = knownAs;
+        AdvertisedAddress = advertisedAddress;
         HasAnswered = true;
         IsPending = false;
     }
 
-    public void TurnedOutToBeSelf()
+    public void MarkSelf()
     {
         IsSelf = true;
         HasAnswered = true;

@@ -15,18 +15,18 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     private const int NodeOverheadBytesMax = 32;
 
     // A node that has never had a member has not shown that its settings match the cluster's, however long it has waited for its seeds.
-    private bool IsJoiner => !state.Members.HasEverHadOne && contacts.AwaitsAnswer;
+    private bool IsJoiner => !state.Members.HasHadMembers && contacts.AwaitsAnswer;
 
     /// <summary>
     /// Returns whether the sender's settings match ours. If not, reports the mismatch and rejects the sender, unless this node is a
     /// younger joiner (see <see cref="YieldsTo"/>).
     /// </summary>
-    public bool Fits(MembershipMessage.Hello hello, MembershipStep step)
+    public bool CheckSettings(MembershipMessage.Hello hello, MembershipStep step)
     {
-        if (Difference(hello) is not { } difference)
+        if (FindMismatch(hello) is not { } mismatch)
             return true;
 
-        var (kind, setting, expected, received) = difference;
+        var (kind, setting, expected, received) = mismatch;
         var joiner = hello.Self.Node.Address;
         step.Report(kind, joiner, $"{setting} {received} instead of {expected}");
         if (joiner == state.Self.Address || !NodeAddress.IsValid(joiner))
@@ -52,31 +52,31 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     public void OnHello(MembershipMessage.Hello hello, MembershipStep step)
     {
         var joiner = hello.Self.Node;
-        var precedence = state.Members.Judge(hello.Self);
+        var precedence = state.Members.PrecedenceOf(hello.Self);
         if (precedence == Precedence.Removed)
         {
             step.Send(joiner.Address, state.Members.NoticeFor(joiner.Address));
             return;
         }
 
-        var counterAbove = state.Members.CounterAbove(joiner);
-        if (precedence is not (Precedence.EarlierLife or Precedence.Outdated))
+        var counterAbove = state.Members.CounterToExceed(joiner);
+        if (precedence is not (Precedence.EarlierIncarnation or Precedence.Outdated))
         {
-            if (state.Addresses.NoteSpeaker(joiner.Address, step) is not { } contact)
+            if (state.Addresses.GetOrAddSender(joiner.Address, step) is not { } contact)
             {
-                contacts.ReportFullBook(joiner.Address, step);
+                contacts.ReportAddressLimit(joiner.Address, step);
                 return;
             }
 
             state.Members.Admit(hello.Self, precedence, step);
-            if (!HasJustAnswered(contact, precedence, step))
+            if (!WasJustContacted(contact, precedence, step))
                 contacts.ContactUnlessRecent(joiner.Address, step);
         }
 
         var proof = HandshakeProof.OfWelcome(state.Options.Token, state.Self.Node, hello.Target);
         step.Send(
             joiner.Address,
-            new MembershipMessage.Welcome(state.Self.Record, hello.Target, OthersThan(joiner.Address), counterAbove, proof)
+            new MembershipMessage.Welcome(state.Self.Record, hello.Target, MembersExcept(joiner.Address), counterAbove, proof)
         );
         receiver.SendSuspicion(joiner.Address, step);
     }
@@ -85,43 +85,43 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     public void OnOwnHello(MembershipMessage.Hello hello, MembershipStep step)
     {
         if (state.Addresses.TryGet(hello.Target, out var contact))
-            contact.TurnedOutToBeSelf();
-        contacts.ReviewSeeds(step);
+            contact.MarkSelf();
+        contacts.CheckSeeds(step);
     }
 
     public void OnWelcome(MembershipMessage.Welcome welcome, MembershipStep step)
     {
-        var host = welcome.Self.Node;
+        var sender = welcome.Self.Node;
         if (!state.Addresses.TryGet(welcome.Target, out var contact) || contact.ContactedAt is null)
         {
-            step.Report(MembershipViolationKind.UnaskedWelcome, host.Address, $"a welcome for a hello to {welcome.Target}");
+            step.Report(MembershipViolationKind.UnaskedWelcome, sender.Address, $"a welcome for a hello to {welcome.Target}");
             return;
         }
 
-        if (!HandshakeProof.Fits(state.Options.Token, welcome))
+        if (!HandshakeProof.IsValid(state.Options.Token, welcome))
         {
             step.Report(
                 MembershipViolationKind.OtherToken,
-                host.Address,
-                $"a welcome whose {SettingName.Token} is {Presence(welcome.Proof)}"
+                sender.Address,
+                $"a welcome whose {SettingName.Token} is {DescribeProof(welcome.Proof)}"
             );
             return;
         }
 
-        if (welcome.KnownCounter >= RecordCheck.CounterMax || StrangersAmong(welcome.Members) is not { } strangers)
+        if (welcome.KnownCounter >= RecordCheck.CounterMax || UnknownNodesAmong(welcome.Members) is not { } unknown)
         {
             step.Report(
                 MembershipViolationKind.MalformedRecord,
-                host.Address,
+                sender.Address,
                 $"a welcome with counter {welcome.KnownCounter} and {(welcome.Members.IsDefault ? 0 : welcome.Members.Length)} members"
             );
             return;
         }
 
-        var precedence = state.Members.Judge(welcome.Self);
-        if (precedence is Precedence.Removed or Precedence.EarlierLife)
+        var precedence = state.Members.PrecedenceOf(welcome.Self);
+        if (precedence is Precedence.Removed or Precedence.EarlierIncarnation)
         {
-            step.Send(host.Address, state.Members.NoticeFor(host.Address));
+            step.Send(sender.Address, state.Members.NoticeFor(sender.Address));
             return;
         }
 
@@ -137,12 +137,12 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         }
         else
         {
-            contact.Answered(host.Address);
+            contact.MarkAnswered(sender.Address);
         }
 
-        ContactNew(strangers, step);
-        contacts.ReviewSeeds(step);
-        receiver.SendSuspicion(host.Address, step);
+        ContactNew(unknown, step);
+        contacts.CheckSeeds(step);
+        receiver.SendSuspicion(sender.Address, step);
     }
 
     /// <summary>
@@ -173,7 +173,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     // we know of it.
     private bool YieldsTo(NodeId other) => IsJoiner && other.Incarnation < state.Self.Node.Incarnation;
 
-    private (MembershipViolationKind Kind, string Setting, string Expected, string Received)? Difference(MembershipMessage.Hello hello)
+    private (MembershipViolationKind Kind, string Setting, string Expected, string Received)? FindMismatch(MembershipMessage.Hello hello)
     {
         if (!ProtocolVersions.Own.Overlap(hello.Versions))
         {
@@ -190,14 +190,14 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             return (MembershipViolationKind.OtherClusterName, SettingName.ClusterName, state.Options.ClusterName, hello.ClusterName);
         }
 
-        if (!HandshakeProof.Fits(state.Options.Token, hello))
+        if (!HandshakeProof.IsValid(state.Options.Token, hello))
         {
-            var isAnother = state.Options.Token is not null && !hello.Proof.IsDefaultOrEmpty;
+            var isDifferent = state.Options.Token is not null && !hello.Proof.IsDefaultOrEmpty;
             var expected =
-                isAnother ? "set to another value"
+                isDifferent ? "set to another value"
                 : state.Options.Token is null ? "not set"
                 : "set";
-            return (MembershipViolationKind.OtherToken, SettingName.Token, expected, Presence(hello.Proof));
+            return (MembershipViolationKind.OtherToken, SettingName.Token, expected, DescribeProof(hello.Proof));
         }
 
         return hello.ShardCount == state.Options.ShardCount
@@ -210,20 +210,20 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             );
     }
 
-    private static string Presence(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? "not set" : "set";
+    private static string DescribeProof(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? "not set" : "set";
 
     // Whether this node has just sent a hello to this known member. Without this check, two nodes would keep responding to each other's
     // hello with another hello.
-    private bool HasJustAnswered(Contact contact, Precedence precedence, MembershipStep step) =>
-        precedence == Precedence.SameLife
+    private bool WasJustContacted(Contact contact, Precedence precedence, MembershipStep step) =>
+        precedence == Precedence.SameIncarnation
         && contact.ContactedAt is { } contactedAt
-        && step.Now - contactedAt < state.Options.GreetingInterval;
+        && step.Now - contactedAt < state.Options.ContactInterval;
 
     // A welcome must fit in one message however many members there are. Each node lists the members that follow it in address order, so a
     // joiner that contacts them all learns of every member.
-    private ImmutableArray<NodeId> OthersThan(string address)
+    private ImmutableArray<NodeId> MembersExcept(string address)
     {
-        var named = ImmutableArray.CreateBuilder<NodeId>(state.Members.Count);
+        var listed = ImmutableArray.CreateBuilder<NodeId>(state.Members.Count);
         var bytes = 0;
         foreach (var member in state.Members.After(state.Self.Address))
         {
@@ -234,37 +234,37 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             bytes += member.Address.Length + NodeOverheadBytesMax;
             if (bytes > WelcomeBytesMax)
                 break;
-            named.Add(member.Node);
+            listed.Add(member.Node);
         }
 
-        return named.DrainToImmutable();
+        return listed.DrainToImmutable();
     }
 
     // Returns null if the list is too long or has an invalid node. In a stable cluster all listed nodes are members, which have been
     // validated before.
-    private List<NodeId>? StrangersAmong(ImmutableArray<NodeId> named)
+    private List<NodeId>? UnknownNodesAmong(ImmutableArray<NodeId> listed)
     {
-        if (named.IsDefault || named.Length > state.Options.AddressesMax)
+        if (listed.IsDefault || listed.Length > state.Options.AddressesMax)
             return null;
 
-        var strangers = new List<NodeId>();
-        foreach (var node in named)
+        var unknown = new List<NodeId>();
+        foreach (var node in listed)
         {
             if (state.Members.Contains(node.Address))
                 continue;
-            if (!RecordCheck.IsNode(node))
+            if (!RecordCheck.IsValidNode(node))
                 return null;
-            strangers.Add(node);
+            unknown.Add(node);
         }
 
-        return strangers;
+        return unknown;
     }
 
-    private void ContactNew(List<NodeId> named, MembershipStep step)
+    private void ContactNew(List<NodeId> listed, MembershipStep step)
     {
-        foreach (var node in named)
+        foreach (var node in listed)
         {
-            if (node.Address != state.Self.Address && state.Members.IsNews(node))
+            if (node.Address != state.Self.Address && state.Members.ShouldContact(node))
                 contacts.ContactUnlessRecent(node.Address, step);
         }
     }

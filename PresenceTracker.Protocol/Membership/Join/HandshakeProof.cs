@@ -18,14 +18,14 @@ internal static class HandshakeProof
         token is null ? default : token.Prove(Statement("welcome", self, target));
 
     /// <summary>Whether the sender has the token, or neither node has one.</summary>
-    public static bool Fits(SharedToken? token, MembershipMessage.Hello hello) =>
-        Fits(token, hello.Proof, "hello", hello.Self.Node, hello.Target);
+    public static bool IsValid(SharedToken? token, MembershipMessage.Hello hello) =>
+        IsValid(token, hello.Proof, "hello", hello.Self.Node, hello.Target);
 
     /// <summary>Whether the sender has the token, or neither node has one.</summary>
-    public static bool Fits(SharedToken? token, MembershipMessage.Welcome welcome) =>
-        Fits(token, welcome.Proof, "welcome", welcome.Self.Node, welcome.Target);
+    public static bool IsValid(SharedToken? token, MembershipMessage.Welcome welcome) =>
+        IsValid(token, welcome.Proof, "welcome", welcome.Self.Node, welcome.Target);
 
-    private static bool Fits(SharedToken? token, ImmutableArray<byte> proof, string kind, NodeId sender, string target) =>
+    private static bool IsValid(SharedToken? token, ImmutableArray<byte> proof, string kind, NodeId sender, string target) =>
         token is null ? proof.IsDefaultOrEmpty : !proof.IsDefaultOrEmpty && token.IsProven(Statement(kind, sender, target), proof.AsSpan());
 
     // Neither the kind nor an address contains a NUL, so different statements never have the same bytes.

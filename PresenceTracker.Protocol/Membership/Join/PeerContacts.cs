@@ -18,24 +18,24 @@ internal sealed class PeerContacts(MembershipState state)
     {
         SetSeeds(state.Options.Seeds, state.Options.AwaitsMoreSeeds, step);
         ScheduleNext(step);
-        if (!state.Self.IsAnnounceable)
+        if (!state.Self.IsConfirmed)
         {
             step.Schedule(new MembershipTimer.FirstContactOver(++_firstContactToken), state.Options.FirstContact);
         }
     }
 
     /// <summary>Contacts new seeds immediately.</summary>
-    public void SetSeeds(ImmutableArray<string> named, bool awaitsMore, MembershipStep step)
+    public void SetSeeds(ImmutableArray<string> addresses, bool awaitsMore, MembershipStep step)
     {
         _awaitsMoreSeeds = awaitsMore;
-        var seeds = new SortedSet<string>(named, StringComparer.Ordinal);
+        var seeds = new SortedSet<string>(addresses, StringComparer.Ordinal);
         seeds.Remove(state.Self.Address);
         state.Addresses.KeepSeeds(seeds);
         foreach (var seed in seeds)
         {
-            if (state.Addresses.NoteSeed(seed) is not { } contact)
+            if (state.Addresses.GetOrAddSeed(seed) is not { } contact)
             {
-                ReportFullBook(seed, step);
+                ReportAddressLimit(seed, step);
                 continue;
             }
 
@@ -43,7 +43,7 @@ internal sealed class PeerContacts(MembershipState state)
                 SendHello(seed, step);
         }
 
-        ReviewSeeds(step);
+        CheckSeeds(step);
     }
 
     /// <summary>Contacts the addresses that are due. Returns false if the timer is outdated.</summary>
@@ -55,7 +55,7 @@ internal sealed class PeerContacts(MembershipState state)
         ScheduleNext(step);
         foreach (var contact in state.Addresses.TakeDue(step.Now))
         {
-            SayHello(contact, step);
+            SendHelloMessage(contact, step);
         }
 
         return true;
@@ -64,7 +64,7 @@ internal sealed class PeerContacts(MembershipState state)
     public void OnFirstContactOver(ulong token, MembershipStep step)
     {
         if (token == _firstContactToken)
-            BecomeAnnounceable(step);
+            ConfirmIdentity(step);
     }
 
     /// <summary>Contacts the address now, and repeats the contact attempt until the address answers.</summary>
@@ -72,16 +72,16 @@ internal sealed class PeerContacts(MembershipState state)
     {
         if (!state.Admission.Admits(address))
             return;
-        if (state.Addresses.Note(address) is not { } contact)
+        if (state.Addresses.GetOrAdd(address) is not { } contact)
         {
-            ReportFullBook(address, step);
+            ReportAddressLimit(address, step);
             return;
         }
 
         if (contact.IsSelf)
             return;
-        contact.Await(step.Now);
-        SayHello(contact, step);
+        contact.MarkPending(step.Now);
+        SendHelloMessage(contact, step);
     }
 
     /// <summary>Like <see cref="SendHello"/>, but waits for the next regular contact attempt if the address was just contacted.</summary>
@@ -90,10 +90,10 @@ internal sealed class PeerContacts(MembershipState state)
         if (
             state.Addresses.TryGet(address, out var contact)
             && contact is { IsSelf: false, ContactedAt: { } last }
-            && step.Now - last < state.Options.GreetingInterval
+            && step.Now - last < state.Options.ContactInterval
         )
         {
-            contact.Await(step.Now);
+            contact.MarkPending(step.Now);
         }
         else
         {
@@ -102,7 +102,7 @@ internal sealed class PeerContacts(MembershipState state)
     }
 
     /// <summary>Checks whether all seeds have answered. Runs whenever a seed may have answered.</summary>
-    public void ReviewSeeds(MembershipStep step)
+    public void CheckSeeds(MembershipStep step)
     {
         var unanswered = state.Addresses.UnansweredSeeds;
         if (_awaitsMoreSeeds && unanswered.IsEmpty)
@@ -114,27 +114,27 @@ internal sealed class PeerContacts(MembershipState state)
         }
 
         if (unanswered.IsEmpty)
-            BecomeAnnounceable(step);
+            ConfirmIdentity(step);
     }
 
-    public void ReportFullBook(string address, MembershipStep step) =>
+    public void ReportAddressLimit(string address, MembershipStep step) =>
         step.Report(
             MembershipViolationKind.TooManyAddresses,
             address,
             $"the limit is {state.Options.AddressesMax} addresses ({nameof(MembershipOptions.AddressesMax)})"
         );
 
-    private void BecomeAnnounceable(MembershipStep step)
+    private void ConfirmIdentity(MembershipStep step)
     {
-        if (state.Self.IsAnnounceable)
+        if (state.Self.IsConfirmed)
             return;
-        state.Self.BecomeAnnounceable();
+        state.Self.Confirm();
         step.Emit(new MembershipEffect.Announceable(state.Self.Node));
     }
 
-    private void SayHello(Contact contact, MembershipStep step)
+    private void SendHelloMessage(Contact contact, MembershipStep step)
     {
-        contact.Contacted(step.Now);
+        contact.MarkContacted(step.Now);
         var proof = HandshakeProof.OfHello(state.Options.Token, state.Self.Node, contact.Address);
         step.Send(
             contact.Address,
@@ -150,5 +150,5 @@ internal sealed class PeerContacts(MembershipState state)
     }
 
     private void ScheduleNext(MembershipStep step) =>
-        step.Schedule(new MembershipTimer.GreetingDue(++_contactToken), state.Options.GreetingInterval);
+        step.Schedule(new MembershipTimer.ContactDue(++_contactToken), state.Options.ContactInterval);
 }

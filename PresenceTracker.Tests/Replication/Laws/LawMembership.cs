@@ -87,7 +87,7 @@ internal sealed class LawMembership(LawWorld world)
         var replica = record.ReplicaOf(LawWorld.Shard);
         if ((choice & 1) == 0)
         {
-            node.Set.ShowOnceAt(replica, world.HistoryOf(replica).Version);
+            node.Set.ShowWhenCaughtUp(replica, world.HistoryOf(replica).Version);
         }
         else
         {

@@ -34,7 +34,7 @@ internal sealed class LawNode
 
     public void Track(PresenceId id, Meta meta)
     {
-        var existing = Set.Own(id);
+        var existing = Set.GetLocal(id);
         var term = LawWorld.IsLease(id) && existing is null ? Set.NextTerm(id) : 0;
         var result = Set.Track(id, _world.NextRef(), meta, LawWorld.GraceOf(id), term);
         if (existing is not null)
@@ -45,13 +45,13 @@ internal sealed class LawNode
         }
 
         Assert.Equal(TrackStatus.Tracked, result.Status);
-        History.Write(Set.Own(id)!);
+        History.Write(Set.GetLocal(id)!);
         NoteEnded(RemovalCause.Replaced);
     }
 
     public void Update(PresenceId id, Meta meta)
     {
-        var existing = Set.Own(id);
+        var existing = Set.GetLocal(id);
         var result = Set.Update(id, _world.NextRef(), meta);
         if (existing is null)
         {
@@ -62,15 +62,15 @@ internal sealed class LawNode
         Assert.Equal(existing.Meta.StructurallyEquals(meta) ? TrackStatus.Unchanged : TrackStatus.Updated, result.Status);
         if (result.Status == TrackStatus.Updated)
         {
-            History.Replace(existing, Set.Own(id)!);
-            _held = _held == existing ? Set.Own(id) : _held;
+            History.Replace(existing, Set.GetLocal(id)!);
+            _held = _held == existing ? Set.GetLocal(id) : _held;
             _world.Saw(LawClass.Update);
         }
     }
 
     public void Untrack(PresenceId id)
     {
-        var existing = Set.Own(id);
+        var existing = Set.GetLocal(id);
         var result = Set.Untrack(id, RemovalCause.Untracked);
         Assert.Equal(existing is null ? TrackStatus.NotTracked : TrackStatus.Untracked, result.Status);
         if (existing is not null)
@@ -83,7 +83,7 @@ internal sealed class LawNode
     // One at a time, so that it is known what ended when the set ends a hold by itself.
     public void Disconnect(PresenceId id)
     {
-        if (_held is null && Set.Own(id) is { } existing && existing.LeaveGrace > TimeSpan.Zero)
+        if (_held is null && Set.GetLocal(id) is { } existing && existing.LeaveGrace > TimeSpan.Zero)
         {
             Assert.Equal(TrackStatus.Tracked, Set.Disconnect(id, _world.Now).Status);
             _held = existing;
@@ -109,7 +109,7 @@ internal sealed class LawNode
         foreach (var id in turn.OwnEnded)
         {
             var ended = History.LiveAt(History.Version).Single(presence => presence.Id == id);
-            Assert.Null(Set.Own(id));
+            Assert.Null(Set.GetLocal(id));
             if (ended == _held)
             {
                 History.Remove(ended, cause);
@@ -140,7 +140,7 @@ internal sealed class LawNode
         {
             var id = new PresenceId(presence.Topic, presence.Key, presence.Owner);
             Set.Track(id, presence.Ref, presence.Meta, presence.LeaveGrace, presence.Term);
-            History.Write(Set.Own(id)!);
+            History.Write(Set.GetLocal(id)!);
         }
 
         foreach (var (address, peer) in Peers)

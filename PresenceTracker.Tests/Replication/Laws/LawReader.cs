@@ -94,7 +94,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         Assert.Equal(folded.Values.Select(presence => presence.Key).Distinct().Count(), diff.After.KeyCount);
         foreach (var presence in diff.After)
         {
-            var isFolded = folded.TryGetValue((presence.Ref, presence.Node.Address), out var known) && known.ReadsLike(presence);
+            var isFolded = folded.TryGetValue((presence.Ref, presence.Node.Address), out var known) && known.LooksSameToReaders(presence);
             Assert.True(isFolded, "the folded diffs are not the list");
         }
     }
@@ -116,7 +116,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
 
         if ((change.Kind == PresenceEventKind.Left ? change.Presence : change.Previous) is { } previous)
         {
-            var isListed = folded.Remove((previous.Ref, previous.Node.Address), out var known) && known.ReadsLike(previous);
+            var isListed = folded.Remove((previous.Ref, previous.Node.Address), out var known) && known.LooksSameToReaders(previous);
             Assert.True(isListed, "what changes or leaves is listed");
         }
 

@@ -4,52 +4,52 @@ namespace PresenceTracker.Protocol.Messages;
 /// <param name="streams">
 /// Numbers the streams to all peers, because a peer that returns with a higher incarnation may remember earlier streams.
 /// </param>
-internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource streams)
+internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSource streams)
 {
     // The approximate memory overhead of a message, in addition to its content.
-    private const int MessageBytes = 16;
+    private const int MessageOverheadBytes = 16;
 
     // This many group updates take a few hundred kilobytes.
-    private const int NewsMax = 10_000;
+    private const int GroupUpdatesMax = 10_000;
 
     private readonly Queue<(ulong Number, ReadOnlyMemory<byte> Content)> _queue = [];
-    private readonly Queue<ReadOnlyMemory<byte>> _news = [];
+    private readonly Queue<ReadOnlyMemory<byte>> _groupUpdates = [];
     private readonly Queue<(ulong Number, long End)> _callers = [];
     private readonly Queue<DeliveryMessage.Frame> _inFlight = [];
     private ulong _stream = streams.Next();
     private ulong _sequence;
-    private int _sentOfFirst;
+    private int _currentOffset;
     private int _inFlightBytes;
-    private long _queuedEnd;
-    private long _takenEnd;
-    private MonotonicTime _heardAt;
-    private int _asks;
+    private long _totalEnqueuedBytes;
+    private long _totalDequeuedBytes;
+    private MonotonicTime _silentSince;
+    private int _unansweredAsks;
     private int _asksWhileTrusted;
     private (ulong Stream, ulong Sequence) _drainAsked;
-    private bool _takesNews;
+    private bool _isSendingGroupUpdate;
     private bool _isSuspected;
 
-    public long QueuedBytes => _queuedEnd - _takenEnd;
+    public long QueuedBytes => _totalEnqueuedBytes - _totalDequeuedBytes;
 
-    public bool IsWaiting => _inFlight.Count > 0;
+    public bool HasFramesInFlight => _inFlight.Count > 0;
 
     /// <summary>The number of callers' messages that the peer has not acknowledged.</summary>
     public int Unacknowledged => _queue.Count + CompletedInFlight;
 
-    /// <summary>Whether the peer has stayed silent although it is not suspected. The outbox then drops messages for it.</summary>
+    /// <summary>Whether the peer has stayed silent although it is not suspected. The queue then drops messages for it.</summary>
     public bool IsLinkBroken => _asksWhileTrusted >= options.BrokenLinkAsks;
 
     /// <summary>Whether sends and group joins wait for the peer.</summary>
-    public bool IsAwaited => !IsGone && !IsLinkBroken && !_isSuspected && _asks < options.SilentAsksMax;
+    public bool IsResponsive => !IsGone && !IsLinkBroken && !_isSuspected && _unansweredAsks < options.SilentAsksMax;
 
-    /// <summary>Whether the peer is down. The outbox then drops messages for it.</summary>
+    /// <summary>Whether the peer is down. The queue then drops messages for it.</summary>
     public bool IsGone { get; private set; }
 
     /// <summary>Whether the peer needs the full list of groups, because it may have missed earlier updates.</summary>
     public bool LacksGroups { get; private set; } = true;
 
     /// <summary>
-    /// Whether the outbox accepts another message. A suspected peer blocks no sender, because the outbox drops what its queue cannot hold.
+    /// Whether the queue accepts another message. A suspected peer blocks no sender, because messages that do not fit are dropped.
     /// </summary>
     public bool HasRoom => QueuedBytes < options.WaitingBytesMax;
 
@@ -58,43 +58,43 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
     /// <returns>Whether the sender must wait. If so, <see cref="TakeAdmitted"/> returns the number later.</returns>
     public bool Add(ulong number, ReadOnlyMemory<byte> content, List<DeliveryEffect> effects)
     {
-        if (IsGone || IsLinkBroken || (!IsAwaited && QueuedBytes > options.QueueBytesMax))
+        if (IsGone || IsLinkBroken || (!IsResponsive && QueuedBytes > options.QueueBytesMax))
         {
             effects.Add(new DeliveryEffect.ReportDropped(peer, 1));
             return false;
         }
 
         _queue.Enqueue((number, content));
-        _queuedEnd += content.Length + MessageBytes;
-        if (!IsAwaited || QueuedBytes <= options.QueueBytesMax)
+        _totalEnqueuedBytes += content.Length + MessageOverheadBytes;
+        if (!IsResponsive || QueuedBytes <= options.QueueBytesMax)
             return false;
 
-        _callers.Enqueue((number, _queuedEnd));
+        _callers.Enqueue((number, _totalEnqueuedBytes));
         return true;
     }
 
     /// <summary>Queues a group update ahead of all messages. A peer that is gone gets the full list when it returns.</summary>
-    public void Add(GroupNews news)
+    public void Add(GroupUpdate update)
     {
         if (IsGone)
             return;
 
-        if (!IsAwaited && _news.Count >= NewsMax)
-            ForgetNews();
+        if (!IsResponsive && _groupUpdates.Count >= GroupUpdatesMax)
+            DropGroupUpdates();
 
-        if (news.Kind == GroupNewsKind.All)
+        if (update.Kind == GroupUpdateKind.All)
             LacksGroups = false;
 
-        _news.Enqueue(news.Write());
+        _groupUpdates.Enqueue(update.Write());
     }
 
     /// <summary>Sends frames while the window has room.</summary>
     public void Pump(MonotonicTime now, List<DeliveryEffect> effects)
     {
-        while (_queue.Count + _news.Count > 0 && _inFlightBytes < options.WindowBytesMax)
+        while (_queue.Count + _groupUpdates.Count > 0 && _inFlightBytes < options.WindowBytesMax)
         {
             if (_inFlight.Count == 0)
-                _heardAt = now;
+                _silentSince = now;
 
             var frame = new DeliveryMessage.Frame(_stream, ++_sequence, TakeParts());
             _inFlight.Enqueue(frame);
@@ -106,7 +106,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
     /// <summary>Dequeues the next waiting caller, if its message now fits into the queue or senders no longer wait for the peer.</summary>
     public bool TakeAdmitted(out ulong number)
     {
-        var isAdmitted = _callers.TryPeek(out var caller) && (!IsAwaited || caller.End - _takenEnd <= options.QueueBytesMax);
+        var isAdmitted = _callers.TryPeek(out var caller) && (!IsResponsive || caller.End - _totalDequeuedBytes <= options.QueueBytesMax);
         number = isAdmitted ? _callers.Dequeue().Number : 0;
         return isAdmitted;
     }
@@ -122,9 +122,9 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
             return;
         }
 
-        _heardAt = now;
-        var hasAsked = _asks > 0;
-        _asks = _asksWhileTrusted = 0;
+        _silentSince = now;
+        var hasAsked = _unansweredAsks > 0;
+        _unansweredAsks = _asksWhileTrusted = 0;
         while (_inFlight.TryPeek(out var oldest) && oldest.Sequence <= received.Sequence)
         {
             _inFlightBytes -= SizeOf(_inFlight.Dequeue());
@@ -150,12 +150,12 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
 
     public void AskIfSilent(MonotonicTime now, List<DeliveryEffect> effects)
     {
-        if (_inFlight.Count == 0 || now - _heardAt < options.SilenceMax)
+        if (_inFlight.Count == 0 || now - _silentSince < options.SilenceMax)
             return;
 
-        _heardAt = now;
+        _silentSince = now;
         effects.Add(new DeliveryEffect.SendMessage(peer, new DeliveryMessage.Ask(_stream, _sequence)));
-        if (++_asks == options.SilentAsksMax)
+        if (++_unansweredAsks == options.SilentAsksMax)
             Trim(effects);
         if (!_isSuspected && ++_asksWhileTrusted == options.BrokenLinkAsks)
             DropAll(effects);
@@ -183,7 +183,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
     }
 
     /// <summary>Drops all messages, and keeps dropping new ones until the peer is trusted again.</summary>
-    public void Lose(List<DeliveryEffect> effects)
+    public void MarkGone(List<DeliveryEffect> effects)
     {
         if (IsGone)
             return;
@@ -199,18 +199,18 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
     public void BeginStream(List<DeliveryEffect> effects)
     {
         var lost = CompletedInFlight;
-        if (_sentOfFirst > 0)
+        if (_currentOffset > 0)
         {
-            lost += _takesNews ? 0 : 1;
-            Take();
+            lost += _isSendingGroupUpdate ? 0 : 1;
+            DequeueCurrent();
         }
 
         ReportDropped(lost, effects);
         LacksGroups = true;
-        _news.Clear();
+        _groupUpdates.Clear();
         _inFlight.Clear();
         _inFlightBytes = 0;
-        _asks = 0;
+        _unansweredAsks = 0;
         _sequence = 0;
         _stream = streams.Next();
     }
@@ -220,38 +220,38 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
         BeginStream(effects);
         ReportDropped(_queue.Count, effects);
         _queue.Clear();
-        _takenEnd = _queuedEnd;
+        _totalDequeuedBytes = _totalEnqueuedBytes;
     }
 
     /// <summary>Drops the queued group updates; the peer gets the full list instead. A partly sent update is still finished.</summary>
-    private void ForgetNews()
+    private void DropGroupUpdates()
     {
-        var hasBegun = _sentOfFirst > 0 && _takesNews;
-        var first = _news.Peek();
-        _news.Clear();
+        var hasBegun = _currentOffset > 0 && _isSendingGroupUpdate;
+        var first = _groupUpdates.Peek();
+        _groupUpdates.Clear();
         if (hasBegun)
-            _news.Enqueue(first);
+            _groupUpdates.Enqueue(first);
         LacksGroups = true;
     }
 
-    private static int SizeOf(DeliveryMessage.Frame frame) => frame.Parts.Sum(part => part.Content.Length + MessageBytes);
+    private static int SizeOf(DeliveryMessage.Frame frame) => frame.Parts.Sum(part => part.Content.Length + MessageOverheadBytes);
 
     private ImmutableArray<MessagePart> TakeParts()
     {
         var parts = ImmutableArray.CreateBuilder<MessagePart>();
         var room = options.FrameBytesMax;
-        while (room > MessageBytes && TryPeek(out var first))
+        while (room > MessageOverheadBytes && TryPeek(out var first))
         {
-            var part = first[_sentOfFirst..];
-            if (part.Length > room - MessageBytes)
-                part = part[..(room - MessageBytes)];
+            var part = first[_currentOffset..];
+            if (part.Length > room - MessageOverheadBytes)
+                part = part[..(room - MessageOverheadBytes)];
 
-            var rest = first.Length - _sentOfFirst - part.Length;
-            parts.Add(new MessagePart(_sentOfFirst, rest, part, _takesNews));
-            _sentOfFirst += part.Length;
-            room -= part.Length + MessageBytes;
+            var rest = first.Length - _currentOffset - part.Length;
+            parts.Add(new MessagePart(_currentOffset, rest, part, _isSendingGroupUpdate));
+            _currentOffset += part.Length;
+            room -= part.Length + MessageOverheadBytes;
             if (rest == 0)
-                Take();
+                DequeueCurrent();
         }
 
         return parts.DrainToImmutable();
@@ -260,25 +260,25 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
     // Finish a partly sent message before starting another.
     private bool TryPeek(out ReadOnlyMemory<byte> content)
     {
-        if (_sentOfFirst == 0)
-            _takesNews = _news.Count > 0;
+        if (_currentOffset == 0)
+            _isSendingGroupUpdate = _groupUpdates.Count > 0;
 
-        if (_takesNews)
-            return _news.TryPeek(out content);
+        if (_isSendingGroupUpdate)
+            return _groupUpdates.TryPeek(out content);
 
         var hasMessage = _queue.TryPeek(out var message);
         content = message.Content;
         return hasMessage;
     }
 
-    private void Take()
+    private void DequeueCurrent()
     {
-        if (_takesNews)
-            _news.Dequeue();
+        if (_isSendingGroupUpdate)
+            _groupUpdates.Dequeue();
         else
-            _takenEnd += _queue.Dequeue().Content.Length + MessageBytes;
+            _totalDequeuedBytes += _queue.Dequeue().Content.Length + MessageOverheadBytes;
 
-        _sentOfFirst = 0;
+        _currentOffset = 0;
     }
 
     /// <summary>Drops the messages that do not fit into the queue, now that senders no longer wait.</summary>
@@ -286,7 +286,7 @@ internal sealed class Outbox(NodeId peer, DeliveryOptions options, TokenSource s
     {
         var kept = _queue.ToList();
         _queue.Clear();
-        _queuedEnd = _takenEnd;
+        _totalEnqueuedBytes = _totalDequeuedBytes;
         foreach (var (number, content) in kept)
         {
             Add(number, content, effects);

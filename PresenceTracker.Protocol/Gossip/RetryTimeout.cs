@@ -5,14 +5,14 @@ namespace PresenceTracker.Protocol.Gossip;
 /// Follows the retransmission timer of TCP (RFC 6298). Deviation: each request and each retry has its own token. So a response that
 /// arrives after its timeout is still a valid sample, and the timeout for a slow peer grows with its first late response.
 /// </remarks>
-internal sealed class AnswerTime(GossipOptions options)
+internal sealed class RetryTimeout(GossipOptions options)
 {
     // Up to 16 pulls may be outstanding, and each is sent up to six times within its timeout of one second.
-    private const int AskedMax = 96;
+    private const int PendingMax = 96;
 
     // The initial and minimum timeout, as a share of the round interval. It is many times the round trip of a local network, and short
     // enough for several tries per round. It comes from our simulations of lost messages.
-    private const double RoundPart = 0.1;
+    private const double RoundFraction = 0.1;
 
     // Half the responses take longer than the average, but few take twice as long as the slowest recent response.
     private const int Margin = 2;
@@ -21,39 +21,39 @@ internal sealed class AnswerTime(GossipOptions options)
     // than retrying too late.
     private const int Smoothing = 8;
 
-    private readonly List<(ulong Token, MonotonicTime At)> _asked = [];
+    private readonly List<(ulong Token, MonotonicTime At)> _pending = [];
     private TimeSpan _expected;
 
     /// <summary>Returns the timeout for the next response, after the given number of timeouts in a row.</summary>
-    public TimeSpan Wait(int silences)
+    public TimeSpan After(int timeouts)
     {
-        var least = options.RoundInterval * RoundPart;
-        var wait = Max(least, _expected * Margin) * Math.Pow(2, silences);
+        var minimum = options.RoundInterval * RoundFraction;
+        var wait = Max(minimum, _expected * Margin) * Math.Pow(2, timeouts);
         return wait < options.PullTimeout ? wait : options.PullTimeout;
     }
 
-    public void Asked(ulong token, MonotonicTime now)
+    public void OnRequest(ulong token, MonotonicTime now)
     {
-        if (_asked.Count == AskedMax)
+        if (_pending.Count == PendingMax)
         {
-            _asked.RemoveAt(0);
+            _pending.RemoveAt(0);
         }
 
-        _asked.Add((token, now));
+        _pending.Add((token, now));
     }
 
     /// <summary>Records that the first part of a response has arrived.</summary>
-    public void Answered(ulong token, MonotonicTime now)
+    public void OnResponse(ulong token, MonotonicTime now)
     {
-        var index = _asked.FindIndex(asked => asked.Token == token);
+        var index = _pending.FindIndex(request => request.Token == token);
         if (index < 0)
         {
             return;
         }
 
-        var took = Min(now - _asked[index].At, options.PullTimeout);
-        _asked.RemoveAt(index);
-        _expected = took > _expected ? took : _expected - ((_expected - took) / Smoothing);
+        var elapsed = Min(now - _pending[index].At, options.PullTimeout);
+        _pending.RemoveAt(index);
+        _expected = elapsed > _expected ? elapsed : _expected - ((_expected - elapsed) / Smoothing);
     }
 
     private static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
