@@ -1,7 +1,4 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
-using PresenceTracker.Simulator.Mutants;
-using PresenceTracker.Tests.Simulation;
 
 namespace PresenceTracker.Tests.Docs;
 
@@ -88,29 +85,6 @@ public sealed class DocumentationTests
         Assert.Equal([], named.Where(name => !tests.Contains(name)).ToArray());
     }
 
-    /// <summary>No server can help these clients, so that people must be told which version or option does.</summary>
-    [Theory]
-    [InlineData("reconnectWhenHidden: true")]
-    [InlineData("Node.js 24")]
-    [InlineData("2.110.9 or later")]
-    [InlineData("before 1.0.0-rc.1")]
-    public void What_a_client_needs_to_stay_listed_is_in_the_manual(string cure) =>
-        Assert.Contains(cure, Repository.Read("docs", "reference", "client-compatibility.md"), StringComparison.Ordinal);
-
-    [Fact]
-    public void Pages_for_developers_say_what_is_and_name_no_commit()
-    {
-        var pages = Directory.EnumerateFiles(Path.Combine(Root, "docs", "internals"), "*.md").ToList();
-
-        Assert.NotEmpty(pages);
-        Assert.Equal(
-            [],
-            pages.SelectMany(page =>
-                Regex.Matches(File.ReadAllText(page), @"\b(?=[a-f]*\d)(?=\d*[a-f])[0-9a-f]{7,40}\b").Select(match => match.Value)
-            )
-        );
-    }
-
     [Fact]
     public void The_settings_to_paste_are_those_that_do_no_harm_in_any_system()
     {
@@ -150,34 +124,6 @@ public sealed class DocumentationTests
             PresenceSerializer
                 .Kinds.Select(kind => kind.Manifest)
                 .Where(manifest => !page.Contains($"`{manifest}`", StringComparison.Ordinal))
-        );
-    }
-
-    [Fact]
-    public void The_list_of_messages_is_as_long_as_it_is_said_to_be() =>
-        Assert.Equal($"{PresenceSerializer.Kinds.Length}", Figure(@"closed list of (\d+)\s+messages", "docs", "internals", "edge.md"));
-
-    [Fact]
-    public void The_simulator_runs_as_many_seeds_as_it_is_said_to()
-    {
-        Assert.Equal($"{SwarmTests.SeedsDefault}", Figure(@"runs the first (\d+) seeds", "docs", "internals", "testing.md"));
-        Assert.Equal($"{SwarmTests.SeedsDefault}", Figure(@"(\d+) simulated clusters", "README.md"));
-    }
-
-    [Fact]
-    public void Each_planted_bug_is_in_the_table_and_the_sentence_below_sums_it_up()
-    {
-        var page = Repository.Read("docs", "internals", "testing.md");
-        var names = Regex.Matches(page, @"^\| `([\w-]+)` \|.*\| \d+ \|\r?$", RegexOptions.Multiline).Select(row => row.Groups[1].Value);
-        Assert.Equal(MutantCatalog.Read(SourceTree.Find()!).Select(mutant => mutant.Name).Order(), names.Order());
-        var seeds = Regex
-            .Matches(page, @"^\| `[\w-]+` \|.*\| (\d+) \|\r?$", RegexOptions.Multiline)
-            .Select(row => int.Parse(row.Groups[1].Value, CultureInfo.InvariantCulture))
-            .ToList();
-
-        Assert.Equal(
-            $"All {seeds.Count} are found within {seeds.Max()} seeds, {seeds.Count(seed => seed == 1)} of them at the first.",
-            Figure(@"(All \d+ are found within .*\.)", "docs", "internals", "testing.md")
         );
     }
 

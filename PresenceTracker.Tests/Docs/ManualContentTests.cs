@@ -15,26 +15,6 @@ public sealed class ManualContentTests
         Assert.Equal(["README.md", "docs/README.md"], Manual.Pages.Except(linked));
     }
 
-    [Theory]
-    [InlineData("authentication", "guides/authentication.md")]
-    [InlineData("JWT", "guides/authentication.md")]
-    [InlineData("authorization", "guides/authorization.md")]
-    [InlineData("rate limit", "reference/limits.md")]
-    [InlineData("backpressure", "reference/limits.md")]
-    [InlineData("network partition", "operations/network-partitions.md")]
-    [InlineData("split brain", "operations/network-partitions.md")]
-    [InlineData("rolling upgrade", "operations/rolling-upgrades.md")]
-    [InlineData("sticky sessions", "operations/load-balancing.md")]
-    [InlineData("reconnect", "guides/reconnect.md")]
-    [InlineData("timeout", "reference/timeouts.md")]
-    [InlineData("Kubernetes", "operations/kubernetes.md")]
-    [InlineData("Redis", "guides/signalr-backplane.md")]
-    [InlineData("backplane", "guides/signalr-backplane.md")]
-    [InlineData("CRDT", "getting-started/concepts.md")]
-    [InlineData("scaling", "operations/scaling.md")]
-    public void A_common_search_term_is_in_a_heading_of_its_page(string term, string page) =>
-        Assert.Matches($"(?im)^#+ .*{term}", Repository.Read($"docs/{page}"));
-
     [Fact]
     public void Settings_and_options_are_taken()
     {

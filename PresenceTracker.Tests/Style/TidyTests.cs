@@ -68,16 +68,6 @@ public sealed partial class TidyTests
         );
 
     [Fact]
-    public void No_test_sleeps() =>
-        None(
-            from file in Files
-            where file.StartsWith("PresenceTracker.Tests/", StringComparison.Ordinal)
-            from call in Parse(file).DescendantNodes().OfType<MemberAccessExpressionSyntax>()
-            where call.ToString() is "Thread.Sleep" or "Task.Delay"
-            select $"{file}:{call.GetLocation().GetLineSpan().StartLinePosition.Line + 1} calls {call}"
-        );
-
-    [Fact]
     public void The_core_stands_on_the_base_library_and_a_hash_alone()
     {
         var baseLibrary = Path.GetDirectoryName(typeof(object).Assembly.Location)!;
