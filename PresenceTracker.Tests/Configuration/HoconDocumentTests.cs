@@ -184,7 +184,6 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
         Assert.All(endless, text => Assert.InRange(FaultsOf(text).Length, 1, 50));
     }
 
-    /// <summary>Prints how long it takes; see docs/internals/edge.md.</summary>
     [Fact]
     public void A_file_that_is_longer_than_allowed_is_refused_without_being_read_whole()
     {
