@@ -2,7 +2,9 @@ using static PresenceTracker.Tests.Broadcast.BroadcastDriver;
 
 namespace PresenceTracker.Tests.Broadcast;
 
-/// <summary>The tree and its repair, effect by effect.</summary>
+/// <summary>
+/// Tests how Plumtree builds and repairs its tree. Eager links carry payloads, and lazy links carry only announcements.
+/// </summary>
 public sealed class BroadcastCoreTests
 {
     private static readonly NodeId Ann = Node("ann");
@@ -14,7 +16,7 @@ public sealed class BroadcastCoreTests
     private BroadcastEffect.ScheduleTimer? _wait;
 
     [Fact]
-    public void What_is_published_goes_to_every_eager_neighbour_and_is_numbered()
+    public void Published_payloads_are_numbered_and_sent_to_every_eager_neighbor()
     {
         _node.Connect(Ann, Bob);
 
@@ -24,7 +26,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void What_comes_first_is_delivered_and_passed_on_and_what_comes_again_makes_its_link_lazy()
+    public void First_copy_is_delivered_and_forwarded_and_a_duplicate_makes_its_link_lazy()
     {
         _node.Connect(Ann, Bob, Cid);
 
@@ -40,7 +42,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void Of_several_origins_only_the_first_by_address_makes_links_lazy_until_it_is_silent_for_more_than_10_s()
+    public void Only_the_origin_with_the_lowest_address_prunes_links_until_it_is_silent_for_10_s()
     {
         _node.Connect(Ann, Bob, Cid);
         _node.Receive(Cid, Payload(Far));
@@ -61,14 +63,14 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void An_announced_payload_is_waited_for_as_long_as_the_slowest_of_the_last_minutes_took()
+    public void Graft_timeout_follows_the_slowest_recent_payload()
     {
         _node.Connect(Ann, Bob);
         Assert.Equal(TimeSpan.FromMilliseconds(100), WaitFor(1));
         Come(1, after: TimeSpan.FromMilliseconds(300));
         Assert.Equal(TimeSpan.FromMilliseconds(300), WaitFor(2));
 
-        // An answer took so long, not the tree.
+        // After a graft, the delay is measured from the graft and not from the announcement.
         _node.Now += TimeSpan.FromMilliseconds(300);
         _node.Fire(_wait!);
         Come(2, after: TimeSpan.FromMilliseconds(310));
@@ -82,14 +84,14 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void Who_is_asked_last_may_take_the_longest_time_and_its_answer_says_how_long_to_wait()
+    public void Last_announcer_gets_the_maximum_timeout_and_its_response_time_is_measured()
     {
         _node.Connect(Ann, Bob);
         Assert.Equal(TimeSpan.FromMilliseconds(100), WaitFor(1));
         Assert.Equal([Sent(Ann, Graft(Id(Far)))], _node.Fire(_wait!).Beside(out var last));
         Assert.Equal(BroadcastOptions.GraftTimeoutMax, last.After);
 
-        // Unless somebody else could be asked.
+        // A new announcer restores the normal timeout.
         Assert.Empty(_node.Receive(Bob, IHave(Id(Far))).Beside(out var another));
         Assert.Equal(TimeSpan.FromMilliseconds(100), another.After);
 
@@ -98,7 +100,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void A_lazy_neighbour_is_told_together_of_all_that_it_was_not_sent_also_if_it_is_eager_again_by_then()
+    public void Announcements_are_batched_and_still_sent_if_the_link_becomes_eager()
     {
         _node.Connect(Ann, Bob);
         _node.Receive(Bob, Prune);
@@ -112,7 +114,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void What_was_announced_and_has_not_come_is_asked_for_from_one_announcer_after_the_other()
+    public void Missing_payload_is_requested_from_each_announcer_in_order()
     {
         _node.Connect(Ann, Bob, Cid);
         _node.Receive(Ann, Prune);
@@ -132,7 +134,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void A_skipped_payload_is_requested_from_the_same_neighbor_at_once_and_does_not_raise_the_timeout()
+    public void Skipped_payload_is_requested_from_the_same_neighbor_immediately_and_does_not_raise_the_timeout()
     {
         _node.Connect(Ann, Bob);
         _node.Receive(Bob, Prune);
@@ -174,7 +176,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void Who_asks_for_what_was_announced_gets_it_and_the_link_becomes_eager()
+    public void Graft_returns_the_payload_and_makes_the_link_eager()
     {
         _node.Connect(Ann, Bob);
         _node.Receive(Bob, Prune);
@@ -187,7 +189,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void A_suspect_is_told_what_there_is_and_sent_only_what_it_asks_for_until_it_is_trusted_again()
+    public void Suspect_neighbor_gets_only_announcements_and_requested_payloads_until_it_is_trusted()
     {
         _node.Connect(Ann, Bob);
         _node.Give(new BroadcastInput.SuspicionChanged(Ann, IsSuspect: true));
@@ -203,7 +205,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void A_lazy_link_that_is_much_shorter_takes_the_place_of_the_eager_one()
+    public void Much_shorter_lazy_link_replaces_the_eager_link()
     {
         _node.Connect(Ann, Bob);
         _node.Receive(Bob, Prune);
@@ -218,7 +220,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void A_shorter_path_from_another_origin_than_the_root_changes_no_link()
+    public void Shorter_path_changes_no_link_unless_its_origin_is_the_tree_root()
     {
         _node.Connect(Ann, Bob);
         _node.Receive(Bob, Prune);
@@ -230,7 +232,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void A_new_neighbour_is_eager_and_one_that_is_gone_gets_nothing()
+    public void Reconnected_neighbor_starts_eager_and_a_removed_neighbor_gets_nothing()
     {
         _node.Connect(Ann, Bob);
         _node.Receive(Ann, Prune);
@@ -243,7 +245,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void A_new_neighbour_is_told_of_what_may_have_gone_to_nobody_within_the_last_second()
+    public void New_neighbor_gets_announcements_of_recent_payloads_from_this_node_or_a_lost_neighbor()
     {
         _node.Connect(Bob, Cid);
         _node.Publish([1]);
@@ -259,7 +261,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void From_who_is_no_neighbour_only_payloads_are_taken_and_all_is_counted()
+    public void Messages_from_a_non_neighbor_are_violations_but_its_payloads_are_delivered()
     {
         var report = Violation(BroadcastViolation.NotANeighbor, Ann);
         var payload = Payload(Far);
@@ -268,7 +270,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void What_no_correct_node_sends_is_counted_and_changes_nothing()
+    public void Invalid_messages_are_violations_and_change_nothing()
     {
         _node.Connect(Ann, Bob);
         _node.Publish([1]);
@@ -289,7 +291,7 @@ public sealed class BroadcastCoreTests
     }
 
     [Fact]
-    public void Too_large_a_payload_is_refused_with_its_size_the_limit_and_the_option()
+    public void Oversized_payload_throws_with_its_size_the_limit_and_the_option()
     {
         var node = new BroadcastDriver(new BroadcastOptions { PayloadBytesMax = 10 });
 
@@ -302,7 +304,7 @@ public sealed class BroadcastCoreTests
         );
     }
 
-    /// <summary>Announces that broadcast, and says after how long it would be asked for.</summary>
+    /// <summary>Announces the broadcast from Ann, and returns the timeout after which the core would request it.</summary>
     private TimeSpan WaitFor(ulong sequence)
     {
         Assert.Empty(_node.Receive(Ann, IHave(Id(Far, sequence))).Beside(out _wait));

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Broadcast;
 
-/// <summary>One core without a network: an input goes in, and what the core asks for comes out.</summary>
+/// <summary>Runs one <see cref="BroadcastCore"/> without a network. Each call returns the core's effects.</summary>
 internal sealed class BroadcastDriver(BroadcastOptions? options = null)
 {
     public static readonly NodeId Self = Node("self");
@@ -32,7 +32,7 @@ internal sealed class BroadcastDriver(BroadcastOptions? options = null)
     public static BroadcastEffect Violation(BroadcastViolation violation, NodeId from) =>
         new BroadcastEffect.ReportViolation(violation, from);
 
-    /// <summary>What the only effect, a message to that node, tells it of.</summary>
+    /// <summary>Asserts that the only effect is an IHave message to the peer, and returns its announcements.</summary>
     public static IEnumerable<Announcement> AnnouncedTo(NodeId peer, List<BroadcastEffect> effects)
     {
         var (to, message) = Assert.IsType<BroadcastEffect.SendMessage>(Assert.Single(effects));
@@ -45,7 +45,7 @@ internal sealed class BroadcastDriver(BroadcastOptions? options = null)
         var effects = new List<BroadcastEffect>();
         Core.Handle(input, Now, effects);
 
-        // When the payloads that are kept are forgotten is for one test to know.
+        // Hide the payload expiry timer from the result, because only one test needs it.
         _forget = effects
             .OfType<BroadcastEffect.ScheduleTimer>()
             .Select(schedule => schedule.Timer)
@@ -65,13 +65,13 @@ internal sealed class BroadcastDriver(BroadcastOptions? options = null)
 
     public void Disconnect(NodeId peer) => Assert.Empty(Give(new BroadcastInput.NeighborDown(peer)));
 
-    /// <summary>Payloads that were kept for long enough are forgotten.</summary>
+    /// <summary>Fires the timer that drops expired payloads.</summary>
     public void Forget() => Assert.Empty(Give(new BroadcastInput.TimerFired(_forget!)));
 }
 
 internal static class BroadcastEffects
 {
-    /// <summary>The others, beside the only timer.</summary>
+    /// <summary>Asserts that there is exactly one timer, and returns it separately from the other effects.</summary>
     public static List<BroadcastEffect> Beside(this List<BroadcastEffect> effects, out BroadcastEffect.ScheduleTimer timer)
     {
         timer = Assert.Single(effects.OfType<BroadcastEffect.ScheduleTimer>());

@@ -2,14 +2,14 @@ using static PresenceTracker.Tests.Broadcast.BroadcastDriver;
 
 namespace PresenceTracker.Tests.Broadcast;
 
-/// <summary>What is remembered, and for how long.</summary>
+/// <summary>Tests the limits on the memory and the message sizes of the broadcast core.</summary>
 public sealed class BroadcastLimitTests
 {
     private static readonly NodeId Ann = Node("ann");
     private static readonly NodeId Far = Node("far");
 
     [Fact]
-    public void The_payloads_that_are_kept_are_bounded_by_bytes_and_age()
+    public void Stored_payloads_are_limited_by_bytes_and_age()
     {
         const int Overhead = PayloadStore.EntryOverheadBytes;
         var node = new BroadcastDriver(new BroadcastOptions { StoredBytesMax = 3 * (Overhead + 1) });
@@ -34,7 +34,7 @@ public sealed class BroadcastLimitTests
     }
 
     [Fact]
-    public void The_number_of_kept_payloads_can_be_limited_too()
+    public void Stored_payloads_can_be_limited_by_count()
     {
         var node = new BroadcastDriver(new BroadcastOptions { StoredMax = 1 });
         node.Connect(Ann);
@@ -45,7 +45,7 @@ public sealed class BroadcastLimitTests
     }
 
     [Fact]
-    public void The_payloads_of_a_second_at_full_load_are_all_kept()
+    public void Default_store_holds_one_second_of_payloads_at_full_load()
     {
         var node = new BroadcastDriver();
         node.Connect(Ann);
@@ -58,7 +58,7 @@ public sealed class BroadcastLimitTests
     }
 
     [Fact]
-    public void Of_an_origin_the_last_1024_broadcasts_are_told_apart_and_what_is_further_behind_counts_as_known()
+    public void Last_1024_sequences_of_an_origin_are_deduplicated_and_older_ones_are_dropped()
     {
         var node = new BroadcastDriver();
         node.Connect(Ann);
@@ -84,7 +84,7 @@ public sealed class BroadcastLimitTests
     }
 
     [Fact]
-    public void Beyond_the_origins_that_are_remembered_who_was_heard_of_longest_ago_is_forgotten()
+    public void Least_recently_seen_origin_is_evicted_above_the_limit()
     {
         var node = new BroadcastDriver(new BroadcastOptions { OriginsMax = 2 });
         node.Connect(Ann);
@@ -98,7 +98,7 @@ public sealed class BroadcastLimitTests
     }
 
     [Fact]
-    public void No_more_is_waited_for_than_the_limit()
+    public void Announcements_are_ignored_above_the_limit_of_missing_payloads()
     {
         var node = new BroadcastDriver(new BroadcastOptions { MissingMax = 2 });
         node.Connect(Ann);
@@ -113,7 +113,7 @@ public sealed class BroadcastLimitTests
     }
 
     [Fact]
-    public void As_many_announcements_as_fit_into_a_message_do_not_wait()
+    public void Full_batch_of_announcements_is_sent_immediately()
     {
         var node = new BroadcastDriver();
         node.Connect(Ann);

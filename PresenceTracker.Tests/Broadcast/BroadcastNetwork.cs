@@ -3,7 +3,7 @@ using PresenceTracker.Simulator.Time;
 namespace PresenceTracker.Tests.Broadcast;
 
 /// <summary>
-/// Cores on a graph of links that come and go; what is under way on a link that ends is lost. Each end learns of it for itself.
+/// Broadcast cores on a changing graph. Removing a link loses its messages in flight, and each end notices after its own delay.
 /// </summary>
 internal sealed class BroadcastNetwork
 {
@@ -27,7 +27,7 @@ internal sealed class BroadcastNetwork
 
     public IReadOnlyList<(int Low, int High)> Links => [.. _links.Keys];
 
-    /// <summary>How often something of that name was sent.</summary>
+    /// <summary>The number of messages sent, by type.</summary>
     public SortedDictionary<string, int> Sent { get; } = new(StringComparer.Ordinal);
 
     public void Link(int one, int other)
@@ -39,7 +39,9 @@ internal sealed class BroadcastNetwork
         Give(other, new BroadcastInput.NeighborUp(IdOf(one)));
     }
 
-    /// <summary>The link is gone; both ends notice it in a while. Broadcasts under way do not count on it any more.</summary>
+    /// <summary>
+    /// Removes the link. Both ends notice after a random delay, and earlier broadcasts are no longer expected to cross it.
+    /// </summary>
     public void Cut((int Low, int High) link)
     {
         _links.Remove(link);
@@ -59,10 +61,7 @@ internal sealed class BroadcastNetwork
         Give(node, new BroadcastInput.Publish([1]));
     }
 
-    /// <summary>
-    /// Nobody got anything twice, and each broadcast came to all that were connected with its origin by links that lasted from its
-    /// publication until now.
-    /// </summary>
+    /// <summary>Asserts that each broadcast was delivered exactly once to every node that has stayed connected to its origin.</summary>
     public void Check()
     {
         foreach (var (id, (origin, links, deliveries)) in _published)
@@ -70,7 +69,7 @@ internal sealed class BroadcastNetwork
             Assert.Equal(0, deliveries[origin]);
             foreach (var node in Connected(origin, links).Where(node => node != origin))
             {
-                Assert.True(deliveries[node] == 1, $"{id} came {deliveries[node]} times to {IdOf(node)}");
+                Assert.True(deliveries[node] == 1, $"{id} was delivered {deliveries[node]} times to {IdOf(node)}.");
             }
         }
     }
@@ -95,7 +94,7 @@ internal sealed class BroadcastNetwork
 
     private void Notice(int node, int lost) => Events.After(NoticedWithin * _prng.NextDouble(), () =>
         {
-            // Unless there is a new link by then, which is another for the overlay: it would have ended the old one first.
+            // Skip the event if the nodes have reconnected. The real overlay never reports an old link's loss after the new link.
             if (!_links.ContainsKey((Math.Min(node, lost), Math.Max(node, lost))))
                 Give(node, new BroadcastInput.NeighborDown(IdOf(lost)));
         });
@@ -116,7 +115,7 @@ internal sealed class BroadcastNetwork
                     break;
                 case BroadcastEffect.Deliver deliver:
                     var times = ++_published[deliver.Id].Deliveries[node];
-                    Assert.True(times == 1, $"{deliver.Id} came to {IdOf(node)} again");
+                    Assert.True(times == 1, $"{deliver.Id} was delivered twice to {IdOf(node)}.");
                     break;
                 case BroadcastEffect.ReportViolation { Violation: not BroadcastViolation.NotANeighbor } report:
                     Assert.Fail($"{IdOf(node)}: {report}");

@@ -4,19 +4,19 @@ using PresenceTracker.Tests.Simulation;
 namespace PresenceTracker.Tests.Broadcast;
 
 /// <summary>
-/// Broadcasts on random graphs whose links come and go: each comes exactly once to every node that stayed connected with its origin.
-/// BROADCAST_RUNS sets how many runs, BROADCAST_SEED the seed of the first.
+/// Tests broadcasts on random graphs whose links are added and removed. BROADCAST_RUNS sets the number of runs, and BROADCAST_SEED the
+/// first seed.
 /// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class RandomBroadcastTests(ITestOutputHelper output)
 {
-    // All announcers of a broadcast may have to be asked one after the other, on each hop of the longest way.
+    // In the worst case, every node on the longest path tries all of its announcers in sequence.
     private static readonly TimeSpan RepairedWithin = TimeSpan.FromSeconds(20);
 
     private static readonly string[] Wanted = ["Gossip", "Graft", "IHave", "Prune"];
 
     [Fact]
-    public void Each_broadcast_comes_once_to_every_node_that_stays_connected_with_its_origin()
+    public void Each_broadcast_is_delivered_once_to_every_node_that_stays_connected_to_its_origin()
     {
         SeededRuns.Play(output, "BROADCAST", nameof(RandomBroadcastTests), Wanted, Run);
     }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Gossip;
 
-/// <summary>One gossip core, and the nodes that it speaks to.</summary>
+/// <summary>Runs one <see cref="GossipCore"/> on virtual time, and builds the messages of fake peers.</summary>
 internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<GossipInput, GossipEffect>
 {
     private readonly GossipCore _core = new(options ?? new GossipOptions(), Self, new Prng(1));
@@ -13,7 +13,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
 
     public static NodeId D { get; } = Node("d", counter: 400);
 
-    /// <summary>Started without seeds, so synced at once, and with these peers, whose first digests have come and were equal.</summary>
+    /// <summary>Creates a synced core with these peers, each of which has already reported an equal digest.</summary>
     public static CoreDriver Synced(GossipOptions? options = null, params NodeId[] peers)
     {
         var driver = new CoreDriver(options);
@@ -28,7 +28,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
         return driver;
     }
 
-    /// <summary>As <see cref="Synced"/>, and it has that replica up to a context.</summary>
+    /// <summary>Like <see cref="Synced"/>, and the core has the replica up to <paramref name="context"/>.</summary>
     public static CoreDriver Holding(ReplicaId replica, ulong context, params NodeId[] peers)
     {
         var driver = Synced(null, peers);
@@ -48,7 +48,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
     public static Dots Chunk(ReplicaId replica, ulong from, ulong to, ulong asOf) =>
         new(replica, from, to, asOf, Horizon: asOf, Entries: [], Removals: default);
 
-    /// <summary>The contexts of a bucket, which want no reply.</summary>
+    /// <summary>Builds a digest with the contexts of one bucket, which requests no reply.</summary>
     public static GossipMessage.DigestContexts Contexts(int bucket, params ReplicaContext[] contexts) =>
         new(1, [bucket], [.. contexts], Reply: false, Synced: true);
 
@@ -56,7 +56,9 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
 
     public void Hold(ReplicaId replica, ulong context) => Give(new GossipInput.ReplicaAdded(replica, At(context)));
 
-    /// <summary>Moves the context of a replica on every 100 ms, and says to whom roots were sent meanwhile.</summary>
+    /// <summary>
+    /// Advances the replica's context every 100 ms, and returns the recipient of each root hash that was sent meanwhile.
+    /// </summary>
     public List<NodeId> RootsWhileMoving(ReplicaId replica, ulong from, ulong to)
     {
         var roots = new List<NodeId>();
@@ -69,8 +71,8 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
         return roots;
     }
 
-    /// <summary>After how many milliseconds messages of that kind are sent.</summary>
-    /// <param name="eachTime">What happens after each step.</param>
+    /// <summary>Advances time in steps, and returns the times in milliseconds at which messages of this type were sent.</summary>
+    /// <param name="eachTime">Runs after each step.</param>
     public List<double> TimesOf<T>(int step = 20, int last = 3_000, Action? eachTime = null)
         where T : GossipMessage
     {

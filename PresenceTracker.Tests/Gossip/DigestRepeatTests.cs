@@ -2,14 +2,14 @@ using static PresenceTracker.Tests.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Gossip;
 
-/// <summary>What a node does about a difference to a peer when the peer's contexts do not come.</summary>
+/// <summary>Tests the retries of a digest exchange when the peer does not respond with its contexts.</summary>
 public sealed class DigestRepeatTests
 {
-    // The shortest wait: a tenth of a round.
+    // The minimum retry timeout: a tenth of the round interval.
     private static readonly TimeSpan ShortWait = TimeSpan.FromMilliseconds(20);
 
     [Fact]
-    public void The_hashes_that_answer_an_unequal_root_are_sent_again_twice_after_doubling_waits()
+    public void Bucket_hashes_are_retried_twice_with_exponential_backoff()
     {
         var core = Holding(7);
         Assert.Single(core.Receive(B, Root(1)).Sent<GossipMessage.DigestBuckets>(B));
@@ -18,7 +18,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void The_contexts_that_answer_unequal_hashes_are_sent_again_twice_after_doubling_waits()
+    public void Contexts_are_retried_twice_with_exponential_backoff()
     {
         var core = Holding(7);
         var first = Assert.Single(core.Receive(B, HashesOf(Holding(8))).Sent<GossipMessage.DigestContexts>(B));
@@ -32,7 +32,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void Nothing_is_sent_again_once_the_contexts_have_come()
+    public void Retries_stop_when_the_contexts_of_the_peer_arrive()
     {
         var core = Holding(7);
         core.Receive(B, Root(1));
@@ -45,7 +45,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void Nothing_is_sent_again_once_there_is_no_difference_any_more()
+    public void Retries_stop_when_the_states_become_equal()
     {
         var other = Holding(8);
         var root = RootOf(other);
@@ -60,7 +60,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void Who_asks_by_hashes_that_have_become_equal_is_told_so_and_asks_no_more()
+    public void Equal_bucket_hashes_are_answered_with_DigestEqual_which_stops_the_retries()
     {
         var core = Holding(7);
         Assert.Single(core.Receive(B, HashesOf(Holding(7))).Sent<GossipMessage.DigestEqual>(B));
@@ -71,7 +71,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void Repeated_hashes_do_not_begin_the_waits_anew()
+    public void Duplicate_bucket_hashes_do_not_reset_the_backoff()
     {
         var core = Holding(7);
         var hashes = HashesOf(Holding(8));
@@ -83,7 +83,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void Nothing_is_sent_again_to_a_suspect_or_to_a_peer_that_is_gone()
+    public void Retries_stop_when_the_peer_is_suspect_or_gone()
     {
         var core = Holding(7);
         core.Receive(B, Root(1));
@@ -95,7 +95,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void Many_contexts_are_not_sent_again()
+    public void Large_context_messages_are_not_retried()
     {
         var core = Holding(7);
         for (var i = 0; i < 300; i++)
@@ -112,7 +112,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void A_peer_whose_contexts_came_late_is_waited_for_longer_the_next_time()
+    public void Late_response_increases_the_next_retry_timeout()
     {
         var core = Holding(7);
         var asked = HashesAfter(core, Root(1));
@@ -120,12 +120,12 @@ public sealed class DigestRepeatTests
         core.Receive(B, Contexts(reply: true, asked.Question));
         core.Receive(B, Root(2));
 
-        // They came 50 ms after they had been asked for the first time.
+        // The response took 50 ms from the first request, and the timeout is twice that.
         Assert.Equal([100, 300], core.TimesOf<GossipMessage.DigestBuckets>());
     }
 
     [Fact]
-    public void A_peer_that_is_farther_away_than_all_the_waits_together_is_waited_for_longer_once_its_contexts_have_come()
+    public void Response_that_arrives_after_all_retries_still_increases_the_next_timeout()
     {
         var core = Holding(7);
         var asked = HashesAfter(core, Root(1));
@@ -137,7 +137,7 @@ public sealed class DigestRepeatTests
     }
 
     [Fact]
-    public void Contexts_name_the_question_that_they_answer_and_ask_one_of_their_own()
+    public void Contexts_echo_the_token_of_the_request_and_carry_a_new_token()
     {
         var core = Holding(7);
         var hashes = HashesOf(Holding(8));
@@ -161,7 +161,7 @@ public sealed class DigestRepeatTests
         new(1, [0], [], reply, Synced: true, AnswerTo: answerTo);
 
     private static GossipMessage.DigestRoot RootOf(CoreDriver core) =>
-        core.Give(new GossipInput.PeerUp(Node("a node that asks", counter: 1))).Sent<GossipMessage.DigestRoot>().Single();
+        core.Give(new GossipInput.PeerUp(Node("temporary-peer", counter: 1))).Sent<GossipMessage.DigestRoot>().Single();
 
     private static GossipMessage.DigestBuckets HashesOf(CoreDriver core) => HashesAfter(core, Root(1));
 

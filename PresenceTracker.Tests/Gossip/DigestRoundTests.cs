@@ -6,11 +6,11 @@ public sealed class DigestRoundTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    // Then every change is in doubt.
+    // Without pushes, only digests spread changes, so every round sends them.
     private static readonly GossipOptions WithoutPushes = new() { PushEnabled = false };
 
     [Fact]
-    public void While_something_changes_that_is_in_doubt_two_random_peers_get_a_root_about_every_200_ms()
+    public void Without_pushes_two_random_peers_get_a_root_hash_about_every_200_ms_during_changes()
     {
         var peers = Enumerable.Range(0, 20).Select(i => Node($"peer{i:00}", counter: 1_000)).ToArray();
         var core = Synced(WithoutPushes, peers);
@@ -26,7 +26,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void While_pushes_bring_what_changes_two_random_peers_get_a_root_about_each_second()
+    public void With_pushes_two_random_peers_get_a_root_hash_about_once_a_second_during_changes()
     {
         var core = Holding(Replica(B), 0, B, C, D);
         core.Advance(10 * Second);
@@ -35,7 +35,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void Whoever_has_sent_its_root_within_that_second_gets_none()
+    public void Peer_that_sent_its_root_hash_within_the_last_second_is_skipped()
     {
         var core = Holding(Replica(B), 0, B, C);
         core.Advance(10 * Second);
@@ -54,7 +54,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void A_peer_whose_acknowledgement_is_a_round_late_gets_a_root_in_each_until_it_comes()
+    public void Peer_with_an_overdue_acknowledgement_gets_a_root_hash_every_round_until_it_acknowledges()
     {
         var core = Holding(Replica(Self), 0, B, C, D);
         core.Advance(10 * Second);
@@ -74,7 +74,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void Rounds_are_spread_by_a_jitter_of_a_fifth()
+    public void Round_interval_has_a_jitter_of_20_percent()
     {
         var core = Synced(WithoutPushes, B);
         core.Hold(Replica(B), 0);
@@ -97,7 +97,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void After_two_quiet_seconds_rounds_stop_and_the_root_rests_until_something_changes()
+    public void Rounds_stop_after_two_idle_seconds_and_resume_on_a_change()
     {
         var core = Holding(Replica(B), 0, B, C, D);
         core.Give(new GossipInput.ContextMoved(Replica(B), At(1)));
@@ -110,7 +110,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void A_peer_whose_root_differs_is_sent_the_own_one_at_once_and_rounds_go_on()
+    public void Different_root_hash_on_a_probe_starts_an_exchange_and_resumes_the_rounds()
     {
         var core = Idle();
 
@@ -120,7 +120,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void A_moved_context_starts_the_rounds_again_within_one_interval()
+    public void Context_change_resumes_the_rounds_within_one_interval()
     {
         var core = Idle(WithoutPushes);
 
@@ -131,7 +131,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void An_unequal_root_is_a_doubt_if_the_hashes_differ_too_or_nobody_answers()
+    public void Unequal_root_hash_speeds_up_digests_only_if_the_difference_is_confirmed_or_the_peer_is_silent()
     {
         var answered = Idle();
         var unanswered = Idle();
@@ -152,7 +152,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void A_new_replica_a_removed_one_and_a_new_peer_start_the_rounds_again()
+    public void Adding_or_removing_a_replica_or_adding_a_peer_resumes_the_rounds()
     {
         GossipInput[] inputs =
         [
@@ -169,7 +169,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void What_changes_nothing_leaves_the_rounds_stopped()
+    public void Inputs_that_change_nothing_do_not_resume_the_rounds()
     {
         var core = Idle();
         core.Give(new GossipInput.ContextMoved(Replica(B), At(0)));
@@ -181,7 +181,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void A_suspect_is_left_out_of_the_rounds_and_gets_one_root_a_second()
+    public void Suspect_peer_is_excluded_from_rounds_and_gets_one_root_hash_per_second()
     {
         var core = Synced(WithoutPushes, B, C);
         core.Hold(Replica(B), 0);
@@ -194,7 +194,7 @@ public sealed class DigestRoundTests
     }
 
     [Fact]
-    public void Nothing_is_sent_before_the_start_but_the_root_to_a_new_peer()
+    public void No_rounds_run_before_the_core_is_started()
     {
         var core = new CoreDriver();
         core.Give(new GossipInput.PeerUp(B));

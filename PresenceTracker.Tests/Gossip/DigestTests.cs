@@ -7,7 +7,7 @@ public sealed class DigestTests
     private const int ShardCount = 8;
 
     [Fact]
-    public void A_new_peer_gets_a_root_at_once()
+    public void New_peer_gets_a_root_hash_immediately()
     {
         var core = Synced();
 
@@ -15,7 +15,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void Of_a_replica_of_a_peer_that_only_others_hold_the_membership_is_told()
+    public void Unknown_replica_of_a_known_peer_is_reported_to_the_membership()
     {
         var core = Holding(Replica(C), 7, B, C);
         var next = new ReplicaId(C, 0, Epoch: 1);
@@ -37,7 +37,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void Equal_contexts_have_equal_roots_in_whatever_order_they_were_reached()
+    public void Equal_contexts_give_equal_root_hashes_regardless_of_the_order_of_updates()
     {
         var one = Synced(null, D);
         one.Hold(Replica(B), 7);
@@ -57,7 +57,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void An_equal_root_is_answered_by_nothing_but_that()
+    public void Equal_root_hash_is_answered_only_with_DigestEqual()
     {
         var core = Holding(Replica(B), 7, B);
         core.Advance(TimeSpan.FromSeconds(5));
@@ -100,7 +100,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void Equal_buckets_are_answered_as_an_equal_root_is()
+    public void Equal_bucket_hashes_are_answered_with_DigestEqual()
     {
         var core = Holding(Replica(B), 7, B);
 
@@ -108,7 +108,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void Contexts_are_answered_by_our_own_of_the_same_buckets_when_a_reply_is_wanted()
+    public void Local_contexts_of_the_same_buckets_are_sent_only_if_a_reply_is_requested()
     {
         var core = Holding(Replica(B, shard: 1), 8, B);
         core.Hold(Replica(Self, shard: 2), 5);
@@ -124,7 +124,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void A_replica_that_a_digest_does_not_name_is_not_touched()
+    public void Replica_that_is_missing_from_a_digest_stays_unchanged()
     {
         var core = Holding(Replica(C), 7, B);
         var root = RootOf(core);
@@ -136,7 +136,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void A_replica_that_is_not_held_is_not_asked_for_and_a_removed_one_is_in_no_digest()
+    public void Unknown_and_removed_replicas_are_neither_pulled_nor_included_in_digests()
     {
         var core = Holding(Replica(C), 7, B);
         core.Give(new GossipInput.ReplicaRemoved(Replica(C)));
@@ -149,7 +149,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void A_context_of_our_own_replica_above_our_own_is_counted_and_not_asked_for()
+    public void Digest_that_is_ahead_of_the_local_replica_is_a_violation_and_causes_no_pull()
     {
         var core = Holding(Replica(Self), 7, B);
 
@@ -159,7 +159,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void What_was_served_ahead_of_the_flush_that_reports_it_may_come_back_in_a_digest()
+    public void Digest_may_include_local_operations_that_were_served_but_not_yet_flushed()
     {
         var core = Holding(Replica(Self), 7, B, C);
         core.Give(new GossipInput.PullServed(B, Token: 1, Replica(Self), [Delta(Replica(Self), 5, 8), Delta(Replica(Self), 8, 9)]));
@@ -169,12 +169,12 @@ public sealed class DigestTests
         core.Give(new GossipInput.ContextMoved(Replica(Self), At(12)));
         Assert.Empty(Told(12).Violations());
 
-        // By whoever has it from B.
+        // C may have received those operations from B.
         List<GossipEffect> Told(ulong context) => core.Receive(C, Contexts(0, new ReplicaContext(Replica(Self), context)));
     }
 
     [Fact]
-    public void Our_replicas_of_a_raised_incarnation_are_our_own()
+    public void Replica_of_a_raised_local_incarnation_is_recognized_as_local()
     {
         var core = Synced(null, B);
         var raised = Self with { Incarnation = Self.Incarnation with { Counter = 999 } };
@@ -194,7 +194,7 @@ public sealed class DigestTests
     [InlineData(1_024, 8_192)]
     [InlineData(int.MinValue, 8)]
     [InlineData(1 << 30, 8)]
-    public void Buckets_that_no_correct_peer_has_are_counted_and_not_answered(int bucketsPerShard, int hashes)
+    public void Invalid_bucket_count_is_a_violation_and_gets_no_response(int bucketsPerShard, int hashes)
     {
         var core = Synced(null, B);
 
@@ -209,7 +209,7 @@ public sealed class DigestTests
     [InlineData(1, new[] { -1 })]
     [InlineData(1, new[] { 2, 1 })]
     [InlineData(1, new[] { 2, 2 })]
-    public void Contexts_of_buckets_that_cannot_be_are_counted_and_not_used(int bucketsPerShard, int[] buckets)
+    public void Contexts_with_invalid_buckets_are_a_violation_and_are_ignored(int bucketsPerShard, int[] buckets)
     {
         var core = Holding(Replica(B), 0, B);
 
@@ -227,7 +227,7 @@ public sealed class DigestTests
     [InlineData(64, 2)]
     [InlineData(128, 4)]
     [InlineData(300, 8)]
-    public void The_buckets_follow_the_number_of_live_nodes(int peers, int bucketsPerShard)
+    public void Bucket_count_grows_with_the_number_of_live_nodes(int peers, int bucketsPerShard)
     {
         var core = Synced(null, [.. ManyNodes(peers)]);
 
@@ -235,7 +235,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void A_digest_message_is_bounded_and_the_rest_of_the_buckets_comes_later()
+    public void Digest_stays_within_its_size_limit_and_later_digests_cover_the_remaining_buckets()
     {
         var nodes = ManyNodes(900);
         var core = Synced(null, B);
@@ -263,7 +263,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void A_bucket_that_alone_is_too_large_is_cut()
+    public void Oversized_bucket_is_truncated()
     {
         var core = Synced(new GossipOptions { DigestBytesMax = 500 }, B);
         foreach (var node in ManyNodes(50))
@@ -275,7 +275,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void The_first_digest_of_a_peer_is_handed_on_once_when_it_has_been_read_to_the_end()
+    public void Contexts_of_a_new_peer_are_reported_once_after_its_first_digest_is_complete()
     {
         var core = Synced();
         core.Hold(Replica(B, shard: 0), 5);
@@ -301,7 +301,7 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void A_peer_that_returns_is_read_anew_and_an_equal_root_means_that_its_contexts_are_ours()
+    public void Contexts_of_a_returned_peer_are_reported_again_even_if_its_root_hash_is_equal()
     {
         var core = Holding(Replica(B, shard: 0), 5, B);
         core.Hold(Replica(B, shard: 1), 0);
@@ -323,7 +323,7 @@ public sealed class DigestTests
             .Single()
             .Contexts;
 
-    private static ulong RootOf(CoreDriver core) => RootOf(core, Node("a node that asks", counter: 1));
+    private static ulong RootOf(CoreDriver core) => RootOf(core, Node("temporary-peer", counter: 1));
 
     private static ulong RootOf(CoreDriver core, NodeId asking)
     {

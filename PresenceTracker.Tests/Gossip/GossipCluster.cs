@@ -4,7 +4,7 @@ using GossipEnvelope = PresenceTracker.Simulator.Nodes.GossipEnvelope;
 
 namespace PresenceTracker.Tests.Gossip;
 
-/// <summary>Simulated nodes that know each other, and what their gossip says. Everything follows from the seed.</summary>
+/// <summary>A simulated cluster for gossip tests, with a message log and fault injection. The seed determines the whole run.</summary>
 internal sealed class GossipCluster
 {
     private static readonly TimeSpan DelayMin = TimeSpan.FromMilliseconds(0.2);
@@ -29,33 +29,33 @@ internal sealed class GossipCluster
 
     public IReadOnlyList<SimulatedNode> Nodes => _cluster.Nodes;
 
-    /// <summary>Which messages are lost.</summary>
+    /// <summary>Decides from the sender, the receiver and the message whether to drop it.</summary>
     public Func<SimulatedNode, SimulatedNode, GossipMessage, bool> IsLost { get; set; } = (_, _, _) => false;
 
-    /// <summary>What a message takes longer than on a local network.</summary>
+    /// <summary>Returns the extra delay of a message to a node, on top of the LAN latency.</summary>
     public Func<SimulatedNode, GossipMessage, TimeSpan> Delay { get; set; } = (_, _) => TimeSpan.Zero;
 
     /// <summary>Every message that was sent.</summary>
     public List<(SimulatedNode From, SimulatedNode To, GossipMessage Message)> Log { get; } = [];
 
     /// <summary>
-    /// What nodes took for a breach of the protocol. While they get to know each other, some hear from others before they are told of them.
+    /// The protocol violations that nodes have reported. Excludes <c>NotAPeer</c>, which is normal while the cluster forms.
     /// </summary>
     public IEnumerable<string> Violations =>
         _cluster
             .Marks.Counts.Keys.Where(mark => mark.StartsWith("violation", StringComparison.Ordinal))
             .Except([$"violation {GossipViolation.NotAPeer}"]);
 
-    /// <summary>Whether readers of all nodes see the same.</summary>
+    /// <summary>Whether all nodes have published the same contexts.</summary>
     public bool IsConverged => Nodes.All(node => ContextsOf(node).SequenceEqual(ContextsOf(Nodes[0])));
 
-    // No node shows more of another than that has written.
+    // Comparing the sum is enough, because no context can exceed the number of writes to its replica.
     private bool IsEveryChangeShown =>
         Nodes.All(node => node.Shards.Sum(shard => shard.View.Contexts.Values.Sum(context => (long)context)) == _changes);
 
     /// <summary>
-    /// Callers track somebody in one batch, or change the metas of those who are there: of 200 users, whose names have that many characters
-    /// more.
+    /// Tracks or updates <paramref name="count"/> presences in one batch, cycling through 200 keys. <paramref name="padding"/> adds
+    /// characters to each key.
     /// </summary>
     public void Change(SimulatedNode node, int shard, int count = 1, int padding = 0) =>
         MeasuredGossip.Write(
@@ -76,7 +76,7 @@ internal sealed class GossipCluster
                 })
         );
 
-    /// <summary>Another process begins in the place of that node, and knows nothing.</summary>
+    /// <summary>Replaces the node with a new process that has no state.</summary>
     public SimulatedNode Restart(SimulatedNode node)
     {
         _cluster.Restart(node);
@@ -87,13 +87,13 @@ internal sealed class GossipCluster
 
     public void Run(TimeSpan span) => _cluster.Pass(span);
 
-    /// <summary>Until all nodes show every change.</summary>
+    /// <summary>Runs until all nodes show every change.</summary>
     /// <returns>How long it took.</returns>
     public TimeSpan RunUntilConverged(TimeSpan atMost) => RunUntil(() => IsEveryChangeShown, atMost);
 
     /// <returns>How long it took.</returns>
     public TimeSpan RunUntil(Func<bool> condition, TimeSpan atMost) =>
-        _cluster.Events.RunUntil(condition, atMost, () => "what the test waits for holds", step: TimeSpan.FromMilliseconds(1));
+        _cluster.Events.RunUntil(condition, atMost, () => "the test's condition is true", step: TimeSpan.FromMilliseconds(1));
 
     private static IEnumerable<KeyValuePair<ReplicaId, ulong>> ContextsOf(SimulatedNode node) =>
         node.Shards.SelectMany(shard => shard.View.Contexts);

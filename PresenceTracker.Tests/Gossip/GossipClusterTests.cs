@@ -8,7 +8,7 @@ public sealed class GossipClusterTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Without_push_every_context_reaches_every_node_by_the_digests(ulong seed)
+    public void Digests_alone_spread_a_change_to_every_node_within_four_rounds(ulong seed)
     {
         var cluster = new GossipCluster(seed, nodes: 10, new GossipOptions { PushEnabled = false });
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -29,7 +29,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void With_push_a_change_is_everywhere_within_milliseconds_and_nothing_is_pulled()
+    public void Push_reaches_every_node_within_milliseconds_without_a_pull()
     {
         var cluster = new GossipCluster(seed: 4, nodes: 5);
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -64,7 +64,7 @@ public sealed class GossipClusterTests
     [InlineData(10)]
     [InlineData(11)]
     [InlineData(12)]
-    public void When_a_quarter_of_all_messages_is_lost_all_contexts_still_become_equal(ulong seed)
+    public void Nodes_converge_with_25_percent_message_loss(ulong seed)
     {
         var cluster = new GossipCluster(seed, nodes: 5);
         cluster.IsLost = (_, _, _) => cluster.Random(4) == 0;
@@ -82,7 +82,7 @@ public sealed class GossipClusterTests
     [InlineData(21)]
     [InlineData(22)]
     [InlineData(23)]
-    public void When_a_quarter_of_all_messages_is_lost_a_change_is_everywhere_within_a_few_rounds_by_the_digests_alone(ulong seed)
+    public void Digests_alone_spread_a_change_within_a_few_rounds_with_25_percent_message_loss(ulong seed)
     {
         var cluster = new GossipCluster(seed, nodes: 10, new GossipOptions { PushEnabled = false });
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -96,7 +96,7 @@ public sealed class GossipClusterTests
             cluster.Run(TimeSpan.FromMilliseconds(cluster.Random(200)));
         }
 
-        // The bar for 10 nodes is 5 rounds at the 99th percentile; the worst of so few may lie above it.
+        // The target for 10 nodes is 5 rounds at the 99th percentile. With only 100 samples, a few may exceed it.
         rounds.Sort();
         Assert.True(
             rounds[^6] <= 5 && rounds[^1] <= 8,
@@ -106,7 +106,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void Over_a_slow_link_nothing_large_is_fetched_twice()
+    public void Large_pulls_are_not_retried_over_a_slow_link()
     {
         var cluster = new GossipCluster(seed: 24, nodes: 4, new GossipOptions { PushEnabled = false });
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -124,7 +124,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void Between_distant_nodes_nothing_is_asked_for_twice_once_they_have_learnt_how_long_answers_take()
+    public void Pulls_are_not_retried_once_timeouts_have_adapted_to_a_high_latency()
     {
         var cluster = new GossipCluster(seed: 25, nodes: 3, new GossipOptions { PushEnabled = false });
         cluster.Delay = (_, _) => TimeSpan.FromMilliseconds(150);
@@ -148,7 +148,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void A_stopped_peer_gets_a_bounded_amount_and_catches_up_when_it_resumes()
+    public void Paused_peer_is_sent_a_bounded_amount_of_data_and_catches_up_when_it_resumes()
     {
         var cluster = new GossipCluster(seed: 13, nodes: 3);
         cluster.Run(TimeSpan.FromSeconds(3));
@@ -181,7 +181,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void A_node_that_joins_is_synced_only_when_it_has_everything()
+    public void Joining_node_is_synced_only_after_it_has_all_presences()
     {
         var cluster = new GossipCluster(seed: 14, nodes: 4);
         foreach (var node in cluster.Nodes)
@@ -200,7 +200,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void Nodes_that_all_start_anew_agree_and_are_synced_within_a_second()
+    public void Nodes_that_start_together_are_synced_within_a_second()
     {
         var cluster = new GossipCluster(seed: 15, nodes: 5);
         Assert.All(cluster.Nodes, node => Assert.Null(node.Synced));
@@ -209,7 +209,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void An_idle_cluster_says_nothing_and_wakes_at_a_change()
+    public void Idle_cluster_sends_no_gossip_until_the_next_change()
     {
         var cluster = new GossipCluster(seed: 16, nodes: 6, new GossipOptions { PushEnabled = false });
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -223,7 +223,7 @@ public sealed class GossipClusterTests
     }
 
     [Fact]
-    public void A_node_that_was_gone_comes_back_without_a_transfer_of_what_is_known()
+    public void Returning_node_is_not_pulled_from_if_its_state_is_already_known()
     {
         var cluster = new GossipCluster(seed: 17, nodes: 3);
         cluster.Change(cluster.Nodes[0], shard: 0, count: 500);
@@ -244,7 +244,7 @@ public sealed class GossipClusterTests
     [InlineData(18)]
     [InlineData(19)]
     [InlineData(20)]
-    public void Who_is_further_behind_than_the_logs_reach_catches_up_by_chunks_while_changes_go_on(ulong seed)
+    public void Node_that_is_behind_the_operation_logs_catches_up_from_chunks_while_changes_continue(ulong seed)
     {
         var sets = new PresenceSetOptions { OperationLogBytesMax = 3_000, MessageBytesMax = 2_000 };
         var cluster = new GossipCluster(seed, nodes: 3, setOptions: sets);

@@ -5,7 +5,7 @@ public sealed class GossipOptionsTests
     private static readonly TimeSpan Negative = TimeSpan.FromTicks(-1);
 
     [Fact]
-    public void Options_outside_their_range_are_refused_by_name()
+    public void Option_out_of_range_throws_an_exception_that_names_it()
     {
         Assert.Equal(nameof(GossipOptions.ShardCount), Refused(new GossipOptions { ShardCount = 257 }));
         Assert.Equal(nameof(GossipOptions.FanOut), Refused(new GossipOptions { FanOut = 0 }));

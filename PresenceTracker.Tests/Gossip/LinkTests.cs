@@ -2,13 +2,13 @@ using static PresenceTracker.Tests.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Gossip;
 
-/// <summary>In a large cluster the gossip speaks to neighbours, and changes are broadcast.</summary>
+/// <summary>Tests gossip in a large cluster, where digests go to overlay neighbors and changes are broadcast.</summary>
 public sealed class LinkTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void Where_there_are_links_a_change_is_published_and_not_pushed_until_there_are_none()
+    public void Changes_are_broadcast_in_the_overlay_and_pushed_in_a_full_mesh()
     {
         var core = Synced(null, B, C);
         core.Give(new GossipInput.NeighborsChanged([B]));
@@ -21,7 +21,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void Rounds_are_held_with_neighbours_and_one_in_ten_with_somebody_else_too()
+    public void Rounds_use_neighbors_and_every_tenth_round_adds_another_peer()
     {
         var peers = Enumerable.Range(0, 20).Select(i => Node($"peer{i:00}", counter: 1_000)).ToArray();
         var core = Synced(null, peers);
@@ -31,7 +31,7 @@ public sealed class LinkTests
         var before = core.Rounds;
         var roots = core.RootsWhileMoving(Replica(peers[0]), 1, 400);
 
-        // Five times slower than rounds with all.
+        // Rounds are five times slower than in a full mesh.
         var rounds = core.Rounds - before;
         Assert.InRange(rounds, 40_000 / 1_100, 40_000 / 900);
         Assert.Equal(2 * rounds, roots.Count(peer => peer == peers[3] || peer == peers[7]));
@@ -39,7 +39,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void Rounds_with_neighbours_go_on_for_as_many_rounds_after_a_change_as_those_with_all()
+    public void Change_causes_as_many_rounds_in_the_overlay_as_in_a_full_mesh()
     {
         var core = Synced(null, B, C);
         core.Give(new GossipInput.NeighborsChanged([B]));
@@ -54,7 +54,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void What_a_broadcast_brings_goes_to_its_shard_and_what_lacks_before_it_is_asked_of_the_neighbour_that_passed_it_on()
+    public void Broadcast_is_delivered_to_its_shard_and_a_gap_is_pulled_from_the_forwarding_neighbor()
     {
         var core = Holding(Replica(D), 1, B, C);
         var change = Delta(Replica(D), 4, 5);
@@ -69,7 +69,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void A_broadcast_of_a_replica_that_is_not_known_is_dropped_and_of_the_own_one_counted()
+    public void Broadcast_is_dropped_for_an_unknown_replica_and_is_a_violation_for_a_local_replica()
     {
         var core = Holding(Replica(Self), 3, B);
 

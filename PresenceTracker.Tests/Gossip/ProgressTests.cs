@@ -2,11 +2,11 @@ using static PresenceTracker.Tests.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Gossip;
 
-/// <summary>What the core tells those who watch over it.</summary>
+/// <summary>Tests the replication lag and flow control figures that the gossip core reports for monitoring.</summary>
 public sealed class ProgressTests
 {
     [Fact]
-    public void What_was_heard_of_and_not_applied_is_the_lag_whoever_told_of_it()
+    public void Lag_counts_unapplied_operations_that_any_peer_has_reported()
     {
         var core = Holding(Replica(B), 5, B, C);
         core.Hold(Replica(B, shard: 1), 0);
@@ -31,7 +31,7 @@ public sealed class ProgressTests
     }
 
     [Fact]
-    public void What_no_peer_says_or_is_our_own_or_is_not_held_is_no_lag()
+    public void Lag_ignores_invalid_digests_and_local_or_unknown_replicas()
     {
         var core = Holding(Replica(B), 5, B);
         core.Hold(Replica(Self), 5);
@@ -44,7 +44,7 @@ public sealed class ProgressTests
     }
 
     [Fact]
-    public void The_time_behind_is_that_of_the_same_operations_and_not_that_of_a_steady_load()
+    public void Lag_duration_grows_during_a_stall_but_not_under_steady_load()
     {
         var core = Holding(Replica(B), 0, B);
         for (var context = 1UL; context <= 50; context++)
@@ -62,7 +62,7 @@ public sealed class ProgressTests
     }
 
     [Fact]
-    public void Unacknowledged_pushes_are_told_and_to_look_at_them_changes_nothing()
+    public void Progress_reports_unacknowledged_pushes_without_side_effects()
     {
         var core = Synced(null, B);
         core.Push(Delta(Replica(Self), 0, 1, bytes: 1_000), Delta(Replica(Self), 1, 2));
@@ -73,7 +73,7 @@ public sealed class ProgressTests
         core.Give(new GossipInput.MessageReceived(B, new GossipMessage.PushAck(1)));
         Assert.Equal(1, core.Progress().Single().UnacknowledgedPushes);
 
-        // Nothing is sent meanwhile: the timers are not fired.
+        // Advance the clock without firing timers, so that only Progress sees the overdue push.
         core.Wait(TimeSpan.FromSeconds(2));
         Assert.True(core.Progress().Single().IsBlocked);
         var effects = core.Receive(B, new GossipMessage.PushAck(2));

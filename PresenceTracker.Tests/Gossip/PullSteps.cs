@@ -2,15 +2,15 @@ using static PresenceTracker.Tests.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Gossip;
 
-/// <summary>What tests of pulls do to a node that lacks some of one replica.</summary>
+/// <summary>Shared steps for the pull tests, in which a node is behind on one replica.</summary>
 internal static class PullSteps
 {
-    // So many operations that their answer is large.
+    // A context so far ahead that the response counts as large, which disables fast retries.
     public const ulong Far = 900;
 
     public static readonly ReplicaId Wanted = Replica(D);
 
-    /// <summary>A node that has the replica up to 5.</summary>
+    /// <summary>Creates a core that has the replica up to sequence 5.</summary>
     public static CoreDriver Puller(params NodeId[] peers) => Holding(Wanted, 5, peers);
 
     public static List<GossipEffect> Offer(CoreDriver core, NodeId from, ulong context) =>

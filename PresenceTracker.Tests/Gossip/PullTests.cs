@@ -8,7 +8,7 @@ public sealed class PullTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void A_higher_context_is_pulled_from_where_we_stand()
+    public void Higher_context_is_pulled_from_the_current_position()
     {
         var core = Synced(null, B);
         core.Give(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
@@ -38,7 +38,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_gap_is_pulled_at_once_from_the_sender_of_the_push()
+    public void Gap_is_pulled_immediately_from_the_sender_of_the_push()
     {
         var core = Puller(B, C);
 
@@ -46,7 +46,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_gap_of_a_replica_that_is_not_held_or_via_a_node_that_is_gone_is_not_pulled()
+    public void Gap_is_not_pulled_for_an_unknown_replica_or_from_an_unknown_peer()
     {
         var core = Puller(B);
 
@@ -55,7 +55,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void The_parts_of_an_answer_go_to_the_shard_and_after_the_last_is_applied_nothing_more_is_asked()
+    public void Pull_ends_when_the_shard_has_applied_all_parts_of_the_response()
     {
         var core = Puller(B);
         var token = PullToken(Offer(core, B, 9));
@@ -71,7 +71,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void When_an_answer_is_applied_and_more_is_known_the_same_peer_is_asked_again_at_once_from_the_new_position()
+    public void Pull_continues_from_the_new_position_if_the_peer_has_more()
     {
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, 9));
@@ -84,7 +84,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void An_answer_is_not_over_before_its_end_has_come()
+    public void Next_pull_waits_for_the_last_part_of_the_response()
     {
         var core = Puller(B);
         var token = PullToken(Offer(core, B, 9));
@@ -95,7 +95,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_delta_is_applied_only_when_the_context_has_reached_its_end()
+    public void Next_pull_waits_until_the_context_reaches_the_end_of_the_delta()
     {
         var core = Synced(null, B);
         core.Give(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 100)));
@@ -107,7 +107,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_late_answer_is_applied_as_data_and_does_not_end_the_pull_that_replaced_it()
+    public void Late_response_is_applied_but_does_not_end_the_retry_to_another_peer()
     {
         var core = Puller(B, C);
         var stale = PullToken(Offer(core, B, Far));
@@ -124,7 +124,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_late_answer_does_not_end_a_later_pull_from_the_same_peer()
+    public void Late_response_does_not_end_a_later_pull_from_the_same_peer()
     {
         var core = Puller(B, C);
         var stale = PullToken(Offer(core, B, Far));
@@ -136,7 +136,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_timer_of_a_pull_that_is_over_is_ignored()
+    public void Timer_of_a_completed_pull_is_ignored()
     {
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, Far));
@@ -152,7 +152,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_peer_that_has_nothing_newer_after_all_is_not_asked_again_but_another_is()
+    public void Empty_response_moves_the_pull_to_another_peer()
     {
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, Far + 1));
@@ -163,7 +163,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_peer_that_answers_with_what_we_had_is_not_asked_for_ever()
+    public void Response_without_new_data_does_not_cause_another_pull()
     {
         var core = Puller(B);
         var token = PullToken(Offer(core, B, 9));
@@ -172,7 +172,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void When_the_asked_peer_is_gone_another_is_asked_at_once()
+    public void Pull_moves_to_another_peer_immediately_when_its_source_is_gone()
     {
         var core = Puller(B, C);
         Offer(core, B, 9);
@@ -183,7 +183,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void Nothing_more_is_asked_of_a_replica_that_was_removed()
+    public void Pulls_stop_when_their_replica_is_removed()
     {
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, 9));
@@ -195,7 +195,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_bounded_number_of_replicas_is_pulled_at_one_time_and_the_others_follow()
+    public void Concurrent_pulls_are_limited_and_queued_pulls_start_as_others_end()
     {
         var core = Synced(new GossipOptions { PullsMax = 2 }, B);
         for (var shard = 0; shard < 4; shard++)
@@ -219,7 +219,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_pull_is_served_by_the_shard_and_answered_part_by_part_with_the_last_one_marked()
+    public void Pull_is_served_by_the_shard_in_parts_and_the_last_part_is_marked()
     {
         var core = Puller(B);
 
@@ -234,7 +234,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void A_pull_of_what_we_do_not_have_is_answered_by_nothing_newer()
+    public void Pull_gets_an_empty_response_if_there_is_no_newer_data()
     {
         var core = Puller(B);
         GossipEffect Nothing(ReplicaId replica) =>
@@ -246,7 +246,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void What_a_shard_serves_for_a_peer_that_is_gone_is_not_sent()
+    public void Response_is_not_sent_to_a_peer_that_is_gone()
     {
         var core = Puller(B);
         core.Give(new GossipInput.PeerGone(B));
@@ -255,7 +255,7 @@ public sealed class PullTests
     }
 
     [Fact]
-    public void An_answer_with_the_dots_of_another_replica_or_of_our_own_is_dropped_and_counted()
+    public void Response_for_a_different_or_local_replica_is_dropped_as_a_violation()
     {
         var core = Puller(B);
         core.Hold(Replica(Self), 3);

@@ -3,16 +3,16 @@ using static PresenceTracker.Tests.Gossip.PullSteps;
 
 namespace PresenceTracker.Tests.Gossip;
 
-/// <summary>How long an answer to a pull is waited for, and who is asked then.</summary>
+/// <summary>Tests the timeouts of a pull, and the choice of the peer for a retry.</summary>
 public sealed class PullWaitTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    // The shortest wait for a small answer: a tenth of a round.
+    // The minimum timeout for a small response: a tenth of the round interval.
     private static readonly TimeSpan ShortWait = TimeSpan.FromMilliseconds(20);
 
     [Fact]
-    public void After_a_second_without_a_large_answer_another_peer_that_offered_more_is_asked()
+    public void Large_pull_moves_to_another_peer_after_one_second_without_a_response()
     {
         var core = Puller(B, C);
         Offer(core, B, Far);
@@ -23,7 +23,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void Without_another_peer_the_next_digest_brings_the_next_pull()
+    public void Large_pull_without_another_source_is_retried_only_after_the_next_digest()
     {
         var core = Puller(B);
         Offer(core, B, Far);
@@ -33,7 +33,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void Each_part_of_an_answer_is_progress()
+    public void Each_part_of_a_response_restarts_the_timeout()
     {
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, Far));
@@ -46,7 +46,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void When_a_small_answer_is_lost_another_peer_that_offered_more_is_asked_before_the_next_round()
+    public void Small_pull_moves_to_another_peer_after_the_minimum_timeout()
     {
         var core = Puller(B, C);
         Offer(core, B, 9);
@@ -57,7 +57,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void A_lone_silent_peer_is_asked_again_after_doubling_waits_and_for_a_second_in_all()
+    public void Only_source_is_retried_with_exponential_backoff_for_one_second()
     {
         var core = Puller(B);
         Offer(core, B, 9);
@@ -67,18 +67,18 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void The_peers_that_were_silent_the_least_often_come_first()
+    public void Retry_prefers_the_peer_with_the_fewest_timeouts()
     {
         var core = Puller(B, C);
         Offer(core, B, 9);
         Offer(core, C, 8);
 
-        // B after 0 and 40 ms, C after 20 ms and, its wait having doubled, 80 ms.
+        // Pulls go to B at 0 ms, C at 20 ms, B at 40 ms and, after the doubled timeout, C at 80 ms.
         Assert.Equal([C, B, C], core.Advance(4 * ShortWait).Receivers<GossipMessage.Pull>());
     }
 
     [Fact]
-    public void A_peer_that_offers_again_and_again_and_does_not_answer_is_not_asked_more_often()
+    public void Repeated_digests_from_an_unresponsive_source_do_not_reset_the_backoff()
     {
         var core = Puller(B);
         Offer(core, B, 9);
@@ -90,7 +90,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void A_peer_whose_answer_came_late_is_waited_for_longer_the_next_time()
+    public void Late_response_increases_the_next_timeout_for_that_peer()
     {
         var core = Puller(B, C);
         var late = PullToken(Offer(core, B, 9));
@@ -106,7 +106,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void A_late_answer_that_brings_all_ends_the_pull_that_replaced_it_and_what_is_offered_then_is_pulled_at_once()
+    public void Complete_late_response_ends_the_retry_so_that_the_next_pull_starts_immediately()
     {
         var core = Puller(B, C);
         var late = PullToken(Offer(core, B, 9));
@@ -117,7 +117,7 @@ public sealed class PullWaitTests
         Assert.Empty(Move(core, 9).Sent<GossipMessage.Pull>());
         Assert.Equal([B], Offer(core, B, 12).Receivers<GossipMessage.Pull>());
 
-        // The replacement's answer is data too, and no violation.
+        // The response to the retry is still delivered, and is not a violation.
         Assert.Equal(
             [new GossipEffect.DeliverDots(Delta(Wanted, 5, 9), C, 0)],
             Reply(core, C, replacement, Delta(Wanted, 5, 9), isLast: true)
@@ -125,7 +125,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void An_answer_that_has_begun_or_that_the_shard_is_applying_is_not_asked_for_again_soon()
+    public void Pull_uses_the_long_timeout_once_its_response_has_started()
     {
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, 9));
@@ -138,7 +138,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void In_the_middle_of_a_catch_up_by_chunks_the_answer_counts_as_large()
+    public void Pull_uses_the_long_timeout_during_a_catch_up_from_chunks()
     {
         var core = Synced(null, B, C);
         core.Give(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
@@ -149,7 +149,7 @@ public sealed class PullWaitTests
     }
 
     [Fact]
-    public void A_gap_below_a_push_that_is_far_ahead_counts_as_large()
+    public void Pull_uses_the_long_timeout_for_a_large_gap_before_a_push()
     {
         var core = Puller(B, C);
         core.Receive(B, new GossipMessage.Push(1, Delta(Wanted, Far - 1, Far)));

@@ -22,7 +22,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void One_acknowledgement_covers_all_that_was_handled_meanwhile()
+    public void One_acknowledgement_covers_all_handled_pushes()
     {
         var core = Receiver();
         for (var number = 1ul; number <= 20; number++)
@@ -35,7 +35,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void The_acknowledgement_waits_for_the_lowest_push_that_is_still_with_a_shard()
+    public void Acknowledgement_waits_for_the_lowest_unhandled_push()
     {
         var core = Receiver();
         Push(core, 1);
@@ -50,7 +50,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void What_was_lost_in_between_is_acknowledged_with_what_came_after_it()
+    public void Acknowledgement_also_covers_lost_pushes()
     {
         var core = Receiver();
         Push(core, 1);
@@ -63,7 +63,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_push_that_comes_after_a_lost_one_has_its_sender_asked_for_what_differs_at_once()
+    public void Skipped_push_number_starts_a_digest_exchange_immediately()
     {
         var core = Receiver();
 
@@ -73,7 +73,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_lost_tail_is_acknowledged_at_once_when_the_root_names_the_last_push()
+    public void Lost_final_pushes_are_acknowledged_when_a_digest_reports_the_last_push_number()
     {
         var core = Receiver();
         Push(core, 1);
@@ -84,7 +84,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_root_acknowledges_nothing_that_is_still_with_a_shard()
+    public void Digest_does_not_cause_unhandled_pushes_to_be_acknowledged()
     {
         var core = Receiver();
         Push(core, 1);
@@ -97,7 +97,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_lost_acknowledgement_is_repeated_while_the_sender_waits_and_only_then()
+    public void Acknowledgement_is_resent_only_while_the_sender_waits_for_it()
     {
         var core = Receiver();
         Push(core, 1);
@@ -109,7 +109,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void From_64_KB_on_what_is_handled_is_acknowledged_at_once()
+    public void Acknowledgement_is_sent_immediately_after_64_KB_of_handled_pushes()
     {
         var core = Receiver();
         for (var number = 1ul; number <= 7; number++)
@@ -127,7 +127,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_sender_that_counts_from_one_again_is_acknowledged_by_its_new_numbers()
+    public void Acknowledgements_follow_a_sender_that_restarts_its_numbering()
     {
         var core = Receiver();
         Push(core, 500);
@@ -145,7 +145,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_push_of_a_replica_that_is_not_held_is_dropped_and_acknowledged()
+    public void Push_for_an_unknown_replica_is_dropped_and_acknowledged()
     {
         var core = Receiver();
 
@@ -157,7 +157,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_push_of_our_own_replica_is_dropped_and_counted()
+    public void Push_for_a_local_replica_is_dropped_as_a_violation()
     {
         var core = Receiver();
         core.Hold(Replica(Self), 5);
@@ -169,7 +169,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_push_without_a_number_is_dropped_and_counted()
+    public void Push_with_number_zero_is_dropped_as_a_violation()
     {
         var effects = Receiver().Receive(B, new GossipMessage.Push(0, Delta(Replica(B), 0, 1)));
 
@@ -177,7 +177,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void A_peer_that_ignores_its_window_fills_no_more_memory_than_8192_pushes()
+    public void Pushes_are_rejected_while_8192_are_unhandled()
     {
         var core = Receiver();
         for (var number = 1ul; number <= 8_192; number++)
@@ -193,7 +193,7 @@ public sealed class PushReceiptTests
     }
 
     [Fact]
-    public void Every_message_of_a_node_that_is_no_peer_is_dropped_and_counted()
+    public void Every_message_from_an_unknown_node_is_dropped_as_a_violation()
     {
         var core = Receiver();
         GossipMessage[] messages =

@@ -7,7 +7,7 @@ public sealed class PushTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void A_local_change_is_pushed_at_once_to_every_peer_numbered_from_one()
+    public void Local_changes_are_pushed_immediately_to_every_peer_and_numbered_from_one()
     {
         var core = Synced(null, B, C);
         var first = Delta(Replica(Self), 0, 1);
@@ -24,7 +24,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void With_push_switched_off_a_local_change_is_not_sent()
+    public void Local_change_is_not_sent_when_pushes_are_disabled()
     {
         var core = Synced(new GossipOptions { PushEnabled = false }, B);
 
@@ -32,7 +32,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void A_suspect_gets_no_pushes_until_it_is_trusted_and_then_a_root_at_once()
+    public void Suspect_peer_gets_no_pushes_and_gets_a_digest_when_it_is_trusted_again()
     {
         var core = Synced(null, B, C);
         core.Give(new GossipInput.PeerSuspected(B));
@@ -45,7 +45,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void A_peer_that_is_gone_gets_no_more_pushes_and_counts_from_one_when_it_returns()
+    public void Pushes_stop_when_a_peer_is_gone_and_restart_at_number_one_when_it_returns()
     {
         var core = Synced(null, B);
         core.Push(Delta(Replica(Self), 0, 1));
@@ -58,7 +58,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void A_peer_with_a_full_window_gets_no_more_until_it_has_acknowledged_everything()
+    public void Full_window_blocks_pushes_until_all_of_them_are_acknowledged()
     {
         var core = Synced(null, B, C);
         var sent = 0ul;
@@ -70,7 +70,7 @@ public sealed class PushTests
 
         Assert.InRange((long)sent * 10_000, 240_000, 256 * 1024);
 
-        // Half of it is not enough, and even a small push stays behind.
+        // Acknowledging half does not reopen the window, even for a small push.
         core.Receive(B, new GossipMessage.PushAck(sent / 2));
         Assert.Equal([C], core.Push(Delta(Replica(Self), sent, sent + 1)).Receivers<GossipMessage.Push>());
 
@@ -89,7 +89,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void A_peer_that_leaves_a_push_unacknowledged_for_a_second_gets_no_more_and_one_root_a_second()
+    public void Push_unacknowledged_for_a_second_blocks_further_pushes_and_causes_one_digest_per_second()
     {
         var core = Synced(null, B);
         core.Advance(5 * Second);
@@ -107,7 +107,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void A_peer_that_acknowledges_in_time_is_never_held_back()
+    public void Peer_that_acknowledges_in_time_is_never_blocked()
     {
         var core = Synced(null, B);
         for (var sequence = 0ul; sequence < 100; sequence++)
@@ -119,7 +119,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void An_acknowledgement_of_a_push_that_was_never_sent_is_counted_and_acknowledges_nothing()
+    public void Acknowledgement_of_an_unsent_push_is_a_violation_and_has_no_effect()
     {
         var core = Synced(null, B);
         core.Push(Delta(Replica(Self), 0, 1));
@@ -131,7 +131,7 @@ public sealed class PushTests
     }
 
     [Fact]
-    public void A_late_acknowledgement_of_less_is_harmless()
+    public void Outdated_acknowledgement_is_ignored()
     {
         var core = Synced(null, B);
         core.Push(Delta(Replica(Self), 0, 1), Delta(Replica(Self), 1, 2));

@@ -2,11 +2,11 @@ using static PresenceTracker.Tests.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Gossip;
 
-// Where nobody is synced yet, because all nodes begin at one time.
+// Tests a cold start, in which no node is synced yet. The oldest node, which has the lowest incarnation, must declare itself synced.
 public sealed partial class SyncedTests
 {
     [Fact]
-    public void Among_nodes_that_all_start_anew_the_one_with_the_lowest_incarnation_is_synced_when_all_seeds_have_answered()
+    public void Oldest_node_of_a_cold_start_is_synced_when_all_seeds_have_responded()
     {
         var core = Joiner(seeds: 2, B, C);
         Equal(core, B, isSynced: false);
@@ -17,7 +17,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void With_a_seed_that_does_not_answer_the_lowest_waits_2_s_from_its_first_peer()
+    public void Oldest_node_waits_2_s_after_its_first_peer_if_a_seed_does_not_respond()
     {
         var core = Joiner(seeds: 2);
         core.Advance(3 * Second);
@@ -30,19 +30,19 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void The_lowest_waits_for_a_digest_of_every_peer()
+    public void Oldest_node_waits_for_a_digest_from_every_peer()
     {
         var core = Joiner(seeds: 2, B, C);
         core.Give(new GossipInput.SeedsPending(0));
         Assert.Empty(Equal(core, B, isSynced: false).TimesSynced());
         Assert.Empty(core.Advance(5 * Second).TimesSynced());
 
-        // A peer that never answers is one day gone.
+        // The failure detector eventually removes a peer that never responds.
         Assert.Equal([AmongPeers], core.Give(new GossipInput.PeerGone(C)).TimesSynced());
     }
 
     [Fact]
-    public void A_node_that_is_not_the_lowest_waits_until_a_peer_is_synced()
+    public void Younger_node_waits_until_a_peer_is_synced()
     {
         var elder = Node("z", counter: 1);
         var core = Joiner(seeds: 1, elder, B);
@@ -55,7 +55,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void Of_equal_incarnations_the_lower_address_goes_first()
+    public void Lower_address_is_synced_first_if_incarnations_are_equal()
     {
         var before = Joiner(seeds: 1, Self with { Address = "a" });
         before.Give(new GossipInput.SeedsPending(0));
@@ -67,7 +67,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_node_that_raised_its_incarnation_is_ordered_by_the_raised_one()
+    public void Node_that_raised_its_incarnation_no_longer_counts_as_the_oldest()
     {
         var core = Joiner(seeds: 1, B);
         var raised = Self with { Incarnation = Self.Incarnation with { Counter = 999 } };

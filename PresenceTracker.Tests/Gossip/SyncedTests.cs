@@ -9,7 +9,7 @@ public sealed partial class SyncedTests
     private static readonly GossipEffect.BecameSynced ByItself = new(Alone: true);
 
     [Fact]
-    public void Without_seeds_a_node_is_synced_at_once_and_not_called_alone()
+    public void Node_without_seeds_is_synced_immediately_and_not_reported_as_alone()
     {
         var core = new CoreDriver();
         Assert.Empty(core.Give(new GossipInput.SeedsPending(0)).TimesSynced());
@@ -18,7 +18,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_node_whose_only_seed_was_itself_is_synced_when_it_learns_so()
+    public void Node_is_synced_when_its_only_seed_turns_out_to_be_itself()
     {
         var core = Joiner(seeds: 1);
 
@@ -26,7 +26,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void With_seeds_and_no_answer_a_node_is_synced_alone_after_10_s()
+    public void Node_is_synced_alone_after_10_s_if_no_seed_responds()
     {
         var core = Joiner(seeds: 2);
 
@@ -35,7 +35,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_node_that_was_alone_says_so_no_longer_when_a_peer_appears_and_stays_synced()
+    public void Node_that_was_alone_stays_synced_and_stops_being_alone_when_a_peer_appears()
     {
         var core = Joiner(seeds: 2);
         core.Advance(10 * Second);
@@ -50,7 +50,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void The_wait_for_a_peer_begins_anew_when_the_only_one_is_gone()
+    public void Wait_for_a_peer_restarts_when_the_only_peer_is_gone()
     {
         var core = Joiner(seeds: 1);
         core.Advance(5 * Second);
@@ -64,7 +64,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void An_equal_root_of_a_synced_peer_is_enough()
+    public void Node_is_synced_when_its_root_hash_equals_that_of_a_synced_peer()
     {
         var answered = Joiner(seeds: 1, B);
         Assert.Equal([AmongPeers], Equal(answered, B, isSynced: true).TimesSynced());
@@ -74,7 +74,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void An_answer_to_an_earlier_process_at_the_address_is_not_enough()
+    public void Response_to_an_earlier_synced_process_at_the_address_does_not_complete_the_sync()
     {
         var core = Joiner(seeds: 1, B);
 
@@ -83,7 +83,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void An_answer_to_an_earlier_unsynced_process_at_the_address_is_not_enough()
+    public void Response_to_an_earlier_unsynced_process_at_the_address_does_not_complete_the_sync()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B), context: 7);
@@ -94,7 +94,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void An_unequal_root_is_not_enough()
+    public void Unequal_root_hash_does_not_complete_the_sync()
     {
         var core = Joiner(seeds: 1, B);
 
@@ -102,7 +102,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void The_contexts_that_a_synced_peer_had_must_all_be_reached()
+    public void Node_is_synced_only_after_reaching_all_contexts_of_a_synced_peer()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B), 0);
@@ -115,7 +115,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void The_target_does_not_move_with_the_later_changes_of_a_peer()
+    public void Sync_target_ignores_later_changes_of_a_peer()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B), 0);
@@ -125,12 +125,15 @@ public sealed partial class SyncedTests
         Assert.Equal([AmongPeers], Move(core, Replica(B), 10).TimesSynced());
     }
 
-    /// <summary>A range omits a presence that was updated after it, although the presence is older than the target.</summary>
+    /// <summary>
+    /// A message omits a presence that was updated after the message's range. The node must therefore also catch up to the message's
+    /// horizon, the highest version that its sender knew.
+    /// </summary>
     [Theory]
     [InlineData(0, 11)]
     [InlineData(9, 11)]
     [InlineData(10, 10)]
-    public void The_target_includes_the_horizon_of_a_range_that_begins_below_it(ulong from, ulong target)
+    public void Sync_target_rises_to_the_horizon_of_a_message_that_starts_below_the_target(ulong from, ulong target)
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B), 0);
@@ -143,7 +146,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_peer_is_read_only_when_all_its_unequal_buckets_have_come()
+    public void Sync_waits_for_the_contexts_of_all_unequal_buckets()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B), 10);
@@ -152,13 +155,13 @@ public sealed partial class SyncedTests
         var first = core.Receive(B, Contexts(0, new ReplicaContext(Replica(B), 10)));
         Assert.Empty(first.TimesSynced());
 
-        // The rest is asked for at once, without waiting for a round.
+        // The remaining bucket is requested immediately, without waiting for the next round.
         Assert.Equal<int>([1], Assert.Single(first.Sent<GossipMessage.DigestContexts>(B)).Buckets);
         Assert.Equal([AmongPeers], core.Receive(B, Contexts(1)).TimesSynced());
     }
 
     [Fact]
-    public void What_has_been_read_of_a_peer_stays_read_when_it_changes_meanwhile()
+    public void Sync_does_not_reread_buckets_that_change_during_the_exchange()
     {
         var core = Joiner(seeds: 1, B);
         core.Receive(B, new GossipMessage.DigestBuckets(1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
@@ -169,7 +172,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void Three_synced_peers_are_read_where_there_are_more()
+    public void Sync_needs_the_digests_of_three_peers_in_a_larger_cluster()
     {
         var core = Joiner(seeds: 1, B, C, D, Node("e", counter: 500));
 
@@ -180,7 +183,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void The_target_is_the_maximum_over_the_peers()
+    public void Sync_target_is_the_highest_context_that_any_peer_reports()
     {
         var core = Joiner(seeds: 1, B, C);
         core.Hold(Replica(D), 0);
@@ -191,7 +194,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void Two_that_join_at_one_time_do_not_wait_for_each_other()
+    public void Nodes_that_join_at_the_same_time_do_not_wait_for_each_other()
     {
         var core = Joiner(seeds: 1, B, C);
         Assert.Empty(Equal(core, B, isSynced: true).TimesSynced());
@@ -200,7 +203,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void The_contexts_of_a_peer_that_is_not_synced_are_no_target_and_it_is_read_again_when_it_is()
+    public void Contexts_of_a_peer_become_the_sync_target_only_once_that_peer_is_synced()
     {
         var core = Joiner(seeds: 1, Node("elder", counter: 1));
         var elder = Node("elder", counter: 1);
@@ -213,7 +216,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_peer_that_was_gone_is_read_again()
+    public void Sync_needs_a_new_digest_from_a_peer_that_was_gone()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B), 0);
@@ -228,7 +231,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void Peers_are_read_again_when_a_shard_begins_anew()
+    public void Sync_needs_new_digests_after_a_shard_restart()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B), 0);
@@ -241,7 +244,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_replica_that_is_removed_leaves_the_target()
+    public void Removed_replica_is_dropped_from_the_sync_target()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(D), 0);
@@ -251,7 +254,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_replica_whose_node_is_not_known_yet_is_waited_for()
+    public void Sync_waits_for_a_replica_whose_node_becomes_known_late()
     {
         var core = Joiner(seeds: 1, B);
         Assert.Empty(Read(core, B, isSynced: true, new ReplicaContext(Replica(D), 10)).TimesSynced());
@@ -263,7 +266,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_replica_that_stays_unknown_is_waited_for_no_longer_than_2_s()
+    public void Sync_waits_at_most_2_s_for_the_replica_of_an_unknown_node()
     {
         var core = Joiner(seeds: 1, B);
         Read(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
@@ -273,7 +276,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void A_replica_of_a_peer_is_waited_for_while_busy_shards_do_not_hold_it_yet()
+    public void Sync_waits_longer_for_a_replica_of_a_known_peer_that_the_shards_have_not_added_yet()
     {
         var core = Joiner(seeds: 1, B);
         Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
@@ -285,7 +288,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void An_epoch_that_is_over_is_waited_for_no_longer_than_2_s()
+    public void Sync_waits_at_most_2_s_for_a_superseded_epoch()
     {
         var core = Joiner(seeds: 1, B);
         core.Hold(Replica(B) with { Epoch = 2 }, 0);
@@ -296,7 +299,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void Where_a_synced_peer_was_lost_the_lowest_waits_10_s_for_it()
+    public void Oldest_node_waits_10_s_after_losing_a_synced_peer()
     {
         var core = Joiner(seeds: 1, B, C);
         core.Give(new GossipInput.SeedsPending(0));
@@ -309,7 +312,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void What_a_node_says_of_itself_in_every_digest_follows()
+    public void Digests_report_whether_their_sender_is_synced()
     {
         var core = Joiner(seeds: 1, B, C);
         core.Hold(Replica(B), 4);
@@ -325,7 +328,7 @@ public sealed partial class SyncedTests
     }
 
     [Fact]
-    public void An_unsynced_node_goes_on_asking_however_quiet_it_is()
+    public void Unsynced_node_keeps_sending_digests_while_nothing_changes()
     {
         var core = Joiner(seeds: 1, B);
         core.Advance(20 * Second);
@@ -349,7 +352,7 @@ public sealed partial class SyncedTests
     private static List<GossipEffect> Equal(CoreDriver core, NodeId from, bool isSynced) =>
         core.Receive(from, new GossipMessage.DigestEqual(isSynced));
 
-    /// <summary>The peer's hashes differ from ours in every bucket, and then all its contexts come.</summary>
+    /// <summary>Delivers a peer's complete digest: hashes that differ in every bucket, and then its contexts.</summary>
     private static List<GossipEffect> Read(CoreDriver core, NodeId from, bool isSynced, params ReplicaContext[] contexts)
     {
         ImmutableArray<int> all = [0, 1, 2, 3, 4, 5, 6, 7];

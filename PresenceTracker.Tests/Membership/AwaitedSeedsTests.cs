@@ -2,13 +2,13 @@ using static PresenceTracker.Tests.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>A node whose seeds are still being looked for is not alone yet.</summary>
+/// <summary>Tests a node whose discovery is still searching for seeds. It must not conclude that it is alone.</summary>
 public sealed class AwaitedSeedsTests
 {
     private static readonly MembershipOptions Awaiting = Options() with { AwaitsMoreSeeds = true };
 
     [Fact]
-    public void Until_they_are_found_nobody_says_that_all_seeds_have_answered()
+    public void Seeds_are_not_reported_as_contacted_until_discovery_completes()
     {
         var driver = new CoreDriver(Awaiting);
         Assert.Empty(driver.Give(new MembershipInput.Started()));
@@ -22,7 +22,7 @@ public sealed class AwaitedSeedsTests
     }
 
     [Fact]
-    public void That_those_known_have_answered_is_not_enough_while_more_are_looked_for()
+    public void Responses_from_all_known_seeds_do_not_end_the_wait_while_discovery_continues()
     {
         var driver = Started(Options("b:1") with { AwaitsMoreSeeds = true });
         Assert.Equal([Up(B)], driver.Receive(Welcome(B)));
@@ -35,20 +35,20 @@ public sealed class AwaitedSeedsTests
     }
 
     [Fact]
-    public void They_have_the_time_of_the_first_contact() =>
+    public void Identity_is_confirmed_after_the_first_contact_timeout_even_if_discovery_continues() =>
         Assert.IsType<MembershipEffect.Announceable>(Assert.Single(Started(Awaiting).Advance(TimeSpan.FromSeconds(2))));
 
     [Fact]
-    public void A_node_that_waits_for_them_stops_when_it_is_refused() =>
+    public void Node_stops_if_it_is_rejected_during_discovery() =>
         Assert.IsType<StopCause.SettingDiffers>(
             Started(Awaiting).Receive(new MembershipMessage.Refused("shard count", "16", "8")).CauseOfStop()
         );
 
-    // The newcomer may be found before it has found anybody: it must not stop the one that has served for long.
+    // An older node may discover the new one first. A misconfigured new node must not stop it, so it sends a hello and gets rejected.
     [Theory]
     [InlineData(99, 0, 1)]
     [InlineData(101, 1, 0)]
-    public void A_newcomer_does_not_refuse_an_older_node_that_does_not_fit_but_greets_it_to_be_refused(
+    public void Joiner_with_mismatched_settings_rejects_a_younger_node_but_sends_a_hello_to_an_older_one(
         ulong counter,
         int refusals,
         int handshakes

@@ -2,7 +2,9 @@ using static PresenceTracker.Tests.Membership.VirtualCluster;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>Where a cluster around says who is a peer: what it says, folded, drives the memberships of nodes on virtual time.</summary>
+/// <summary>
+/// Tests membership inside an Akka.Cluster, which decides which nodes may be peers. Cluster events are simulated on virtual time.
+/// </summary>
 public sealed class ClusterPeersTests
 {
     private static readonly TimeSpan LastAnswers = TimeSpan.FromMilliseconds(50);
@@ -11,7 +13,7 @@ public sealed class ClusterPeersTests
     private readonly Dictionary<VirtualNode, ClusterPeers> _peers = [];
 
     [Fact]
-    public void Those_that_the_cluster_knows_become_peers_and_nobody_waits_before_it_knows_the_node_itself()
+    public void Cluster_members_become_peers_only_after_the_first_snapshot()
     {
         var nodes = Start("a:1", "b:1", "c:1");
         _cluster.Run(Second);
@@ -20,13 +22,13 @@ public sealed class ClusterPeersTests
 
         SnapshotTo(nodes);
 
-        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 2 * Second, "all see each other");
+        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 2 * Second, "all nodes see each other");
         _cluster.Run(LastAnswers);
         Assert.All(nodes, node => Assert.Single(node.Events.OfType<MembershipEffect.Announceable>()));
     }
 
     [Fact]
-    public void A_lone_member_knows_at_once_that_there_is_nobody_else()
+    public void Only_member_of_a_cluster_confirms_its_identity_immediately()
     {
         var node = Start("a:1")[0];
 
@@ -37,7 +39,7 @@ public sealed class ClusterPeersTests
     }
 
     [Fact]
-    public void Who_is_not_in_the_cluster_is_no_peer_whoever_it_greets_and_counted()
+    public void Hello_from_a_node_outside_the_cluster_is_rejected_as_a_violation()
     {
         var nodes = Started("a:1", "b:1");
         _cluster.Configure = options => options;
@@ -53,7 +55,7 @@ public sealed class ClusterPeersTests
     }
 
     [Fact]
-    public void A_member_that_all_hear_of_at_different_moments_is_taken_in_by_all()
+    public void New_member_is_admitted_by_all_nodes_even_if_they_learn_of_it_at_different_times()
     {
         var nodes = Started("a:1", "b:1");
         var late = Start("c:1")[0];
@@ -66,11 +68,11 @@ public sealed class ClusterPeersTests
 
         Change(nodes[1], new ClusterChange.Changed(Member(late)));
 
-        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 2 * Second, "all see each other");
+        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 2 * Second, "all nodes see each other");
     }
 
     [Fact]
-    public void A_cluster_with_more_members_than_a_node_can_know_stops_none()
+    public void Cluster_above_the_address_limit_is_reported_and_does_not_stop_the_node()
     {
         var node = Start("a:1")[0];
 
@@ -91,7 +93,7 @@ public sealed class ClusterPeersTests
     [Theory]
     [InlineData(true, LeaveReason.NodeLeft)]
     [InlineData(false, LeaveReason.NodeDown)]
-    public void Who_is_removed_from_the_cluster_is_removed_at_once_and_never_greeted_again(bool hasLeft, LeaveReason reason)
+    public void Member_removed_from_the_cluster_is_removed_immediately_and_never_contacted_again(bool hasLeft, LeaveReason reason)
     {
         var nodes = Started("a:1", "b:1", "c:1");
         var gone = nodes[2];
@@ -111,7 +113,7 @@ public sealed class ClusterPeersTests
     }
 
     [Fact]
-    public void A_node_that_hears_of_its_own_removal_stops()
+    public void Node_stops_when_the_cluster_removes_it()
     {
         var nodes = Started("a:1", "b:1");
 
@@ -122,7 +124,7 @@ public sealed class ClusterPeersTests
     }
 
     [Fact]
-    public void The_removal_of_an_earlier_life_does_not_touch_the_next_one()
+    public void Removal_of_an_earlier_incarnation_does_not_affect_the_current_one()
     {
         var nodes = Started("a:1", "b:1");
         var earlier = nodes[1];
@@ -131,11 +133,11 @@ public sealed class ClusterPeersTests
         Change(nodes[0], new ClusterChange.Removed(Member(earlier), HasLeft: false));
         nodes = [nodes[0], next];
         nodes.ForEach(node => SnapshotTo([node], nodes));
-        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 3 * Second, "the next life is seen");
+        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 3 * Second, "the new incarnation is up");
         _cluster.Run(LastAnswers);
         _cluster.ClearEvents();
 
-        // Late, and again.
+        // Deliver a late duplicate of the removal.
         Change(nodes[0], new ClusterChange.Removed(Member(earlier), HasLeft: false));
         Change(next, new ClusterChange.Removed(Member(earlier), HasLeft: false));
 
@@ -144,7 +146,7 @@ public sealed class ClusterPeersTests
     }
 
     [Fact]
-    public void Who_is_leaving_serves_until_it_says_goodbye_and_is_not_greeted_after_it()
+    public void Leaving_member_stays_up_until_its_graceful_shutdown_and_is_not_contacted_afterwards()
     {
         var nodes = Started("a:1", "b:1", "c:1");
         var leaver = nodes[2];
@@ -162,7 +164,7 @@ public sealed class ClusterPeersTests
     }
 
     [Fact]
-    public void Doubts_deaths_and_returns_are_the_matter_of_the_tracker()
+    public void Tracker_detects_failures_and_recoveries_without_a_cluster_removal()
     {
         var nodes = Started("a:1", "b:1", "c:1");
         _cluster.ClearEvents();
@@ -179,7 +181,7 @@ public sealed class ClusterPeersTests
     }
 
     [Fact]
-    public void That_a_member_is_unreachable_makes_its_probe_the_next_one()
+    public void Unreachable_cluster_member_is_reported_to_the_failure_detector()
     {
         var peers = new ClusterPeers("a:1");
 
@@ -197,17 +199,17 @@ public sealed class ClusterPeersTests
         return nodes;
     }
 
-    /// <summary>Nodes that are up for each other.</summary>
+    /// <summary>Starts nodes and waits until they all see each other as up.</summary>
     private List<VirtualNode> Started(params string[] addresses)
     {
         var nodes = Start(addresses);
         SnapshotTo(nodes);
-        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 2 * Second, "all see each other");
+        _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 2 * Second, "all nodes see each other");
         _cluster.Run(5 * Second);
         return nodes;
     }
 
-    /// <summary>What is sent to the address reaches whoever is there now, who knows nobody and counts each greeting.</summary>
+    /// <summary>Starts a listener at the address. It knows no cluster members, so it would report any handshake as a violation.</summary>
     private void AssertNoHandshake(string address)
     {
         var listener = _cluster.Start(address, 1);

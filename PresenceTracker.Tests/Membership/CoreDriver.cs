@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>One membership core, and nodes that may answer it.</summary>
+/// <summary>Runs one <see cref="MembershipCore"/> on virtual time, and simulates the messages of its peers.</summary>
 internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
 {
     public const string OwnAddress = "a:1";
@@ -24,7 +24,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
 
     public MembershipCore Core { get; }
 
-    /// <summary>The default options, but greetings come each second, in which the tests count.</summary>
+    /// <summary>The default options, with a contact interval of one second to make attempts easy to count.</summary>
     public static MembershipOptions Options(params string[] seeds) =>
         new()
         {
@@ -34,7 +34,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
             ContactInterval = TimeSpan.FromSeconds(1),
         };
 
-    /// <summary>A node whose process id follows from its address and counter, unless given.</summary>
+    /// <summary>Creates a node id. By default, the process id is derived from the address and the counter.</summary>
     public static NodeId Node(string address, ulong counter, ulong? processId = null) =>
         new(address, new Incarnation(counter, processId ?? StableHash.Of(StableHash.Of(address), counter)));
 
@@ -49,7 +49,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     public static MembershipMessage.Announcement Announcement(NodeId node, ulong refutation = 1, params ShardEpoch[] epochs) =>
         new(Record(node, refutation, epochs), []);
 
-    /// <summary>That others say this of a third node; <paramref name="by"/> is who accuses it.</summary>
+    /// <summary>Builds an announcement with one update about a third node. The accuser of a suspicion defaults to the sender.</summary>
     public static MembershipMessage.Announcement Told(NodeId teller, UpdateKind kind, NodeId of, ulong refutation = 1, string? by = null) =>
         new(Record(teller), [new MemberUpdate(of, refutation, kind, kind == UpdateKind.Suspect ? by ?? teller.Address : null)]);
 
@@ -59,7 +59,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
 
     public static CoreDriver Started(params string[] seeds) => Started(Options(seeds));
 
-    /// <summary>A started core whose start is not looked at.</summary>
+    /// <summary>Creates and starts a core, and discards the effects of the start.</summary>
     public static CoreDriver Started(MembershipOptions options)
     {
         var driver = new CoreDriver(options);
@@ -75,7 +75,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         return driver;
     }
 
-    /// <summary>As <see cref="With"/>, and it has nothing left to tell.</summary>
+    /// <summary>Like <see cref="With"/>, with an empty queue of membership updates.</summary>
     public static CoreDriver Settled(params NodeId[] members)
     {
         var driver = With(members);
@@ -83,7 +83,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         return driver;
     }
 
-    /// <summary>Each of them greets the node, and answers its greeting.</summary>
+    /// <summary>Completes the handshake with each of these nodes.</summary>
     public void Join(params NodeId[] members)
     {
         foreach (var member in members)
@@ -93,16 +93,16 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         }
     }
 
-    /// <summary>That member probes the node until it has nothing left to tell.</summary>
+    /// <summary>Pings the core from that member until its queue of membership updates is empty.</summary>
     public void TellAll(NodeId member)
     {
         while (!Ping(member).Updates.IsEmpty)
         {
-            // An answer carries some of it.
+            // Each ack carries some of the queued updates.
         }
     }
 
-    /// <summary>What the node answers that member, which probes it.</summary>
+    /// <summary>Pings the core from that member, and returns the ack.</summary>
     public MembershipMessage.Ack Ping(NodeId member, ulong token = 1, ulong? root = null)
     {
         var (to, answer) = Receive(new MembershipMessage.Ping(token, Record(member), [], root)).OnlySent<MembershipMessage.Ack>();
@@ -110,7 +110,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         return answer;
     }
 
-    /// <returns>What it does, but for its timers.</returns>
+    /// <returns>The effects, without timers and without the messages that simulated peers have answered.</returns>
     public override List<MembershipEffect> Give(MembershipInput input)
     {
         var effects = base.Give(input);
@@ -124,10 +124,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     public List<MembershipEffect> Receive(MembershipMessage message, string from = "b:1") =>
         Give(new MembershipInput.MessageReceived(from, message));
 
-    /// <summary>
-    /// As <see cref="TimedCore{TInput,TEffect}.Advance"/>, while each of the nodes answers what it is asked at once, and refutes what
-    /// doubts of it ride on that.
-    /// </summary>
+    /// <summary>Advances time while these nodes respond immediately and refute any suspicion of themselves.</summary>
     public List<MembershipEffect> AdvanceHearing(TimeSpan span, params NodeId[] nodes)
     {
         foreach (var node in nodes)
@@ -140,10 +137,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         return effects;
     }
 
-    /// <summary>
-    /// As <see cref="TimedCore{TInput,TEffect}.Advance"/>, while each of the nodes answers its probes a moment later, and refutes nothing
-    /// thereby.
-    /// </summary>
+    /// <summary>Advances time while these nodes ack each ping within 50 ms, but refute no suspicion.</summary>
     public List<MembershipEffect> AdvanceAnswering(TimeSpan span, params NodeId[] nodes)
     {
         var effects = new List<MembershipEffect>();
@@ -162,7 +156,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     }
 
     /// <summary>Another node reports the member as down, and the member does not refute that in time.</summary>
-    /// <returns>What the node decides until the member is down.</returns>
+    /// <returns>The effects other than messages, up to the point where the member is down.</returns>
     public List<MembershipEffect> HearDown(NodeId reporter, NodeId member, ulong refutation = 1)
     {
         var effects = Receive(Told(reporter, UpdateKind.Down, member, refutation));
@@ -217,7 +211,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     }
 }
 
-/// <summary>Looks for something among what a core has done.</summary>
+/// <summary>Queries and assertions on the effects of a membership core.</summary>
 internal static class MembershipEffects
 {
     /// <summary>The messages of that type, each with its receiver.</summary>
@@ -230,11 +224,11 @@ internal static class MembershipEffects
                 .Select(send => (send.Address, (T)send.Message)),
         ];
 
-    /// <summary>To whom messages of that type were sent, in order.</summary>
+    /// <summary>Returns the recipients of the messages of that type, in order.</summary>
     public static string[] ReceiversOf<T>(this IEnumerable<MembershipEffect> effects)
         where T : MembershipMessage => [.. effects.Sent<T>().Select(sent => sent.To)];
 
-    /// <summary>The only thing that was done: to send a message of that type.</summary>
+    /// <summary>Asserts that the only effect is a message of that type, and returns it.</summary>
     public static (string To, T Message) OnlySent<T>(this IReadOnlyList<MembershipEffect> effects)
         where T : MembershipMessage
     {
@@ -242,15 +236,15 @@ internal static class MembershipEffects
         return Assert.Single(effects.Sent<T>());
     }
 
-    /// <summary>The only thing that was done: to count that.</summary>
+    /// <summary>Asserts that the only effect is a violation report, and returns its kind.</summary>
     public static MembershipViolationKind OnlyViolation(this IReadOnlyList<MembershipEffect> effects) =>
         Assert.IsType<MembershipEffect.ReportViolation>(Assert.Single(effects)).Violation.Kind;
 
-    /// <summary>Everything except messages.</summary>
+    /// <summary>Returns all effects except messages.</summary>
     public static IEnumerable<MembershipEffect> Decisions(this IEnumerable<MembershipEffect> effects) =>
         effects.Where(effect => effect is not MembershipEffect.SendMessage);
 
-    /// <summary>Null if the node goes on.</summary>
+    /// <summary>Returns why the node has stopped, or null if it is still running.</summary>
     public static StopCause? CauseOfStop(this IEnumerable<MembershipEffect> effects) =>
         effects.OfType<MembershipEffect.StopNode>().SingleOrDefault()?.Cause;
 }

@@ -2,19 +2,19 @@ using static PresenceTracker.Tests.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>News that does not wait for probes (Lifeguard §III).</summary>
+/// <summary>Tests the gossip of membership updates between probes (Lifeguard §III).</summary>
 public sealed class DisseminationTests
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     [Fact]
-    public void News_is_told_to_three_others_each_200_ms_as_often_as_the_number_of_nodes_says_and_then_to_none()
+    public void Update_is_sent_to_three_members_every_200_ms_until_its_transmission_limit()
     {
         var driver = Settled([.. Enumerable.Range(0, 9).Select(i => Node($"m{i}:1", 5))]);
         driver.AdvanceHearing(Second, [.. driver.Core.Members.Select(member => member.Node)]);
         driver.Receive(new MembershipMessage.Leaving(driver.Core.Members[8].Node));
 
-        // Nine nodes are left, so four times in all; a probe that was sent meanwhile may have taken one along.
+        // With nine nodes left, the limit is four transmissions. A probe may have used one of them.
         Assert.Equal(3, Told().Distinct().Count());
         Assert.InRange(Told().Count(), 0, 1);
         Assert.Empty(Told());
@@ -28,13 +28,13 @@ public sealed class DisseminationTests
     }
 
     [Fact]
-    public void Who_has_no_news_sends_no_messages_for_it()
+    public void No_announcements_are_sent_without_updates()
     {
         Assert.Empty(Settled(B, C).AdvanceAnswering(60 * Second, B, C).Sent<MembershipMessage.Announcement>());
     }
 
     [Fact]
-    public void A_node_alone_keeps_its_news_and_rests()
+    public void No_announcements_are_sent_without_members()
     {
         var driver = Settled(B);
         driver.Receive(new MembershipMessage.Leaving(B));
@@ -43,7 +43,7 @@ public sealed class DisseminationTests
     }
 
     [Fact]
-    public void A_refutation_reaches_everybody_within_a_period()
+    public void Refutation_reaches_all_nodes_within_one_protocol_period()
     {
         var cluster = new VirtualCluster();
         for (var i = 0; i < 20; i++)
@@ -51,7 +51,7 @@ public sealed class DisseminationTests
             cluster.Start($"n{i:d2}:1", 5, "n00:1");
         }
 
-        cluster.Events.RunUntil(cluster.AllSeeEachOther, 10 * Second, "all see each other");
+        cluster.Events.RunUntil(cluster.AllSeeEachOther, 10 * Second, "all nodes see each other");
         cluster.Run(10 * Second);
         var suspect = cluster.Nodes[7];
         var accuser = cluster.Nodes[3].Core.Self;
@@ -64,6 +64,6 @@ public sealed class DisseminationTests
 
         Assert.Contains(suspect.Address, cluster.Nodes[0].In(MemberState.Suspect));
 
-        cluster.Events.RunUntil(() => cluster.Nodes.TrueForAll(node => !node.In(MemberState.Suspect).Any()), Second, "nobody is doubted");
+        cluster.Events.RunUntil(() => cluster.Nodes.TrueForAll(node => !node.In(MemberState.Suspect).Any()), Second, "no node is suspect");
     }
 }

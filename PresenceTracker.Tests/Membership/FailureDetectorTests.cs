@@ -2,11 +2,11 @@ using static PresenceTracker.Tests.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>Whom a node probes and when (SWIM §3.1 and §4.3), and how far it trusts itself (Lifeguard §IV-A).</summary>
+/// <summary>Tests the order and timing of probes (SWIM §3.1 and §4.3), and local health (Lifeguard §IV-A).</summary>
 public sealed class FailureDetectorTests
 {
     [Fact]
-    public void Each_round_takes_each_member_once_in_an_order_of_its_own()
+    public void Each_round_probes_every_member_once_in_a_new_random_order()
     {
         var probed = Probed(With(B, C, D, E, F), periods: 25, B, C, D, E, F);
 
@@ -17,7 +17,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void Two_probes_of_one_member_are_at_most_twice_the_number_of_members_less_one_periods_apart_also_when_others_join()
+    public void Probes_of_a_member_are_at_most_2N_minus_1_periods_apart_even_when_a_node_joins()
     {
         var driver = With(B, C, D);
         var probed = Probed(driver, periods: 7, B, C, D);
@@ -34,7 +34,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void Who_does_not_answer_in_half_a_second_is_probed_by_others_and_at_the_end_of_the_period_suspected_and_told()
+    public void Silent_member_is_probed_indirectly_after_the_timeout_and_suspected_at_the_end_of_the_period()
     {
         var driver = Settled(B, C, D, E, F);
         var (target, token) = FirstProbe(driver);
@@ -55,7 +55,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void An_answer_through_a_helper_is_one()
+    public void Ack_relayed_by_a_helper_keeps_the_target_up()
     {
         var driver = With(B, C, D, E, F);
         var (target, token) = FirstProbe(driver);
@@ -68,7 +68,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void An_answer_of_somebody_who_was_not_asked_or_to_another_probe_is_none()
+    public void Ack_from_the_wrong_node_or_with_the_wrong_token_is_ignored()
     {
         var driver = With(B, C, D, E, F);
         var (target, token) = FirstProbe(driver);
@@ -82,21 +82,21 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void Helpers_who_say_nothing_at_all_make_a_node_slower_and_those_who_say_that_they_live_do_not()
+    public void Silent_helpers_slow_down_probing_but_nacks_do_not()
     {
         Assert.Equal(5, PeriodsIn(TimeSpan.FromSeconds(4.5), helpersSpeak: true));
         Assert.Equal(2, PeriodsIn(TimeSpan.FromSeconds(4.5), helpersSpeak: false));
     }
 
     [Fact]
-    public void A_node_that_had_to_refute_a_doubt_of_itself_probes_at_half_the_pace_until_a_probe_succeeds()
+    public void Refuting_a_suspicion_halves_the_probe_rate_until_a_probe_succeeds()
     {
         var driver = With(B, C, D);
         var (first, token) = FirstProbe(driver);
         driver.Receive(new MembershipMessage.Ack(token, Record(One(first)), []));
         driver.Receive(Told(B, UpdateKind.Suspect, driver.Core.Self.Node));
 
-        // The period that runs ends as it would have.
+        // The current period keeps its original length.
         var (next, ping) = Assert.Single(driver.Advance(Second).Sent<MembershipMessage.Ping>());
         driver.Receive(new MembershipMessage.Ack(ping.Token, Record(One(next)), []));
         Assert.Empty(driver.Advance(Second).Sent<MembershipMessage.Ping>());
@@ -104,7 +104,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void A_member_whose_connection_broke_is_probed_at_once_but_only_once_in_a_period()
+    public void Broken_connection_triggers_an_immediate_probe_at_most_once_per_period()
     {
         var driver = Settled(B, C, D);
         var (first, token) = FirstProbe(driver);
@@ -120,7 +120,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void A_closed_connection_of_a_stranger_or_of_who_is_down_is_nothing()
+    public void Broken_connection_to_an_unknown_or_down_node_is_ignored()
     {
         var driver = With(B, C);
         driver.HearDown(C, B);
@@ -129,7 +129,7 @@ public sealed class FailureDetectorTests
     }
 
     [Fact]
-    public void A_node_that_stood_still_accuses_nobody_of_what_was_due_meanwhile()
+    public void Probe_that_times_out_during_a_local_pause_causes_no_suspicion()
     {
         var driver = With(B, C, D);
         FirstProbe(driver);
@@ -141,7 +141,7 @@ public sealed class FailureDetectorTests
 
     private static NodeId One(string address) => new[] { B, C, D, E, F }.Single(node => node.Address == address);
 
-    /// <summary>The first probe is sent, and nothing else has happened.</summary>
+    /// <summary>Advances time until the first probe is sent, and returns its target and token.</summary>
     private static (string Target, ulong Token) FirstProbe(CoreDriver driver)
     {
         for (var step = 0; step <= 1_000; step++)
@@ -150,10 +150,10 @@ public sealed class FailureDetectorTests
                 return (to, ping.Token);
         }
 
-        throw new InvalidOperationException("nobody was probed within a period");
+        throw new InvalidOperationException("No probe was sent within one period.");
     }
 
-    /// <summary>Whom the node probes, while every probe is answered.</summary>
+    /// <summary>Acks every probe for that many periods, and returns the targets in order.</summary>
     private static List<string> Probed(CoreDriver driver, int periods, params NodeId[] members)
     {
         var probed = driver.AdvanceAnswering(periods * Second, members).ReceiversOf<MembershipMessage.Ping>().ToList();
@@ -161,7 +161,7 @@ public sealed class FailureDetectorTests
         return probed;
     }
 
-    /// <summary>How many probes a node begins in that time of which none is answered.</summary>
+    /// <summary>Returns how many probes the node starts in that time if no target responds.</summary>
     private static int PeriodsIn(TimeSpan span, bool helpersSpeak)
     {
         var driver = With(B, C, D, E, F);

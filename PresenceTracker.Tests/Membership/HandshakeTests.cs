@@ -7,7 +7,7 @@ public sealed class HandshakeTests
     private static readonly MembershipMessage.Refused Refused = new("cluster name", "theirs", "ours");
 
     [Fact]
-    public void A_start_greets_every_seed_except_the_node_itself()
+    public void Startup_sends_a_hello_to_every_seed_except_the_node_itself()
     {
         var effects = new CoreDriver(Options("c:1", OwnAddress, "b:1")).Give(new MembershipInput.Started());
 
@@ -16,7 +16,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_node_without_seeds_is_announceable_at_once()
+    public void Node_without_seeds_confirms_its_identity_immediately()
     {
         var driver = new CoreDriver(Options(OwnAddress));
 
@@ -24,7 +24,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_fitting_hello_introduces_the_joiner_is_answered_with_all_other_members_and_returned()
+    public void Valid_hello_adds_the_member_and_is_answered_with_a_welcome_and_a_hello()
     {
         var driver = With(C, D);
         driver.AdvanceHearing(TimeSpan.FromSeconds(10), C);
@@ -45,7 +45,7 @@ public sealed class HandshakeTests
     [InlineData(5u, 6u, "other", 9, "protocol version", "4", "5 to 6", MembershipViolationKind.OtherProtocolVersion)]
     [InlineData(4u, 4u, "other", 9, "cluster name", "test", "other", MembershipViolationKind.OtherClusterName)]
     [InlineData(4u, 4u, "test", 9, "shard count", "8", "9", MembershipViolationKind.OtherShardCount)]
-    public void A_hello_that_does_not_fit_is_refused_with_both_values_and_changes_nothing(
+    public void Hello_with_mismatched_settings_is_rejected_with_both_values(
         uint oldest,
         uint newest,
         string cluster,
@@ -76,7 +76,7 @@ public sealed class HandshakeTests
     [InlineData(3, 4)]
     [InlineData(4, 4)]
     [InlineData(4, 5)]
-    public void A_node_that_speaks_our_version_among_others_is_taken_in(uint oldest, uint newest)
+    public void Node_with_a_common_protocol_version_is_admitted(uint oldest, uint newest)
     {
         var driver = Started();
 
@@ -86,7 +86,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_joiner_with_more_shards_is_told_the_shard_count_and_not_that_its_epochs_are_malformed()
+    public void Joiner_with_more_shards_is_rejected_for_its_shard_count_and_not_for_its_epochs()
     {
         var joiner = Record(B, 1, new ShardEpoch(12, 1, 0));
 
@@ -98,7 +98,7 @@ public sealed class HandshakeTests
     [Theory]
     [InlineData(0)]
     [InlineData(5)]
-    public void A_joiner_that_is_refused_stops_with_both_values_however_long_it_has_met_nobody(int minutes)
+    public void Rejected_joiner_stops_and_reports_both_values_however_long_it_has_waited(int minutes)
     {
         var driver = Started("b:1");
         driver.Advance(TimeSpan.FromMinutes(minutes));
@@ -111,7 +111,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_node_that_has_met_somebody_only_counts_a_refusal_also_when_nobody_is_left()
+    public void Rejection_does_not_stop_a_node_that_once_had_a_member()
     {
         var driver = Started("b:1");
         driver.Join(C);
@@ -123,7 +123,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_node_that_was_to_join_nobody_or_has_joined_another_only_counts_a_refusal()
+    public void Rejection_does_not_stop_a_node_that_has_no_seeds_or_has_already_joined()
     {
         var joined = Started("b:1", "c:1");
         joined.Receive(Welcome(C));
@@ -136,7 +136,7 @@ public sealed class HandshakeTests
     [Theory]
     [InlineData(99, 0)]
     [InlineData(101, 1)]
-    public void A_joiner_refuses_a_seed_that_does_not_fit_only_if_that_one_started_later(ulong counter, int refusals)
+    public void Joiner_rejects_a_mismatched_seed_only_if_the_seed_is_younger(ulong counter, int refusals)
     {
         var effects = Started("b:1").Receive(Hello(Node("b:1", counter)) with { ShardCount = 16 });
 
@@ -145,7 +145,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void The_node_is_announceable_once_every_seed_has_answered()
+    public void Identity_is_confirmed_when_all_seeds_have_responded()
     {
         var driver = Started("b:1", "c:1");
 
@@ -161,7 +161,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void The_node_is_announceable_when_the_time_for_the_first_contact_is_over_and_greets_on()
+    public void Identity_is_confirmed_after_the_first_contact_timeout_and_hellos_continue()
     {
         var driver = Started("b:1");
 
@@ -174,7 +174,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_seed_that_is_another_spelling_of_the_own_address_counts_as_answered_and_is_never_greeted_again()
+    public void Seed_that_is_an_alias_of_the_local_address_counts_as_answered_and_is_not_contacted_again()
     {
         var driver = Started("localhost:1");
 
@@ -184,7 +184,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_seed_that_advertises_another_spelling_counts_as_answered_until_that_node_is_lost()
+    public void Seed_that_advertises_a_different_address_is_contacted_again_only_after_it_fails()
     {
         var b = Node("b.example:1", 5);
         var driver = Started("b:1");
@@ -199,7 +199,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void Members_named_in_a_welcome_are_greeted_but_not_taken_for_members()
+    public void Nodes_listed_in_a_welcome_become_members_only_after_their_own_handshake()
     {
         var driver = Started("b:1");
         driver.Receive(Hello(C));
@@ -212,7 +212,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_welcome_that_nobody_asked_for_is_counted_and_changes_nothing()
+    public void Unsolicited_welcome_is_a_violation_and_changes_nothing()
     {
         var driver = Started("b:1");
 
@@ -222,7 +222,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_joiner_whose_clock_went_back_rises_above_its_former_life_before_it_announces_anything()
+    public void Joiner_whose_clock_went_back_raises_its_incarnation_before_confirming_its_identity()
     {
         var driver = Started("b:1");
 
@@ -236,7 +236,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_former_life_learnt_of_after_the_announcement_raises_the_node_visibly()
+    public void Higher_counter_reported_after_startup_raises_the_incarnation_and_emits_an_effect()
     {
         var driver = Started("b:1");
         driver.Advance(TimeSpan.FromSeconds(2));
@@ -247,11 +247,13 @@ public sealed class HandshakeTests
         Assert.Equal(raised, driver.Core.Self.Node);
     }
 
-    /// <summary>A process that greets below its own counter is to take that counter again.</summary>
+    /// <summary>
+    /// The same process is sent its known counter minus one, so that it returns to that counter instead of exceeding it.
+    /// </summary>
     [Theory]
     [InlineData(1, 2, 50)]
     [InlineData(7, 7, 49)]
-    public void A_hello_of_an_earlier_life_is_told_the_counter_to_be_above_and_not_admitted(
+    public void Hello_from_an_earlier_incarnation_gets_the_counter_to_exceed_and_is_not_admitted(
         ulong process,
         ulong earlier,
         ulong knownCounter
@@ -268,7 +270,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_hello_of_a_later_life_removes_the_former_one_first()
+    public void Hello_from_a_later_incarnation_removes_the_earlier_one_first()
     {
         var latest = Node("b:1", 60);
         var driver = With(B);
@@ -282,7 +284,7 @@ public sealed class HandshakeTests
 
     private static string[] Unanswered(MembershipEffect effect) => [.. Assert.IsType<MembershipEffect.SeedsContacted>(effect).Unanswered];
 
-    /// <summary>Every seed has answered, and nothing else has happened.</summary>
+    /// <summary>Asserts that the effects only report that all seeds have responded and that the identity is final.</summary>
     private static void AssertAnnounceable(CoreDriver driver, List<MembershipEffect> effects)
     {
         Assert.Empty(Unanswered(effects[0]));

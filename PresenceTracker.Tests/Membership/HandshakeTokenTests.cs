@@ -2,7 +2,7 @@ using static PresenceTracker.Tests.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>A cluster with a token takes in only who has it, and never says what it is.</summary>
+/// <summary>A cluster with a token admits only nodes that have it, and never reveals it.</summary>
 public sealed class HandshakeTokenTests
 {
     private const string Secret = "a secret of the cluster";
@@ -55,7 +55,7 @@ public sealed class HandshakeTokenTests
     [InlineData(true, false, "set", "not set")]
     [InlineData(false, true, "not set", "set")]
     [InlineData(true, true, "set to another value", "set")]
-    public void A_hello_with_another_token_or_without_one_is_refused_in_words_that_do_not_show_it(
+    public void Hello_with_a_wrong_or_missing_token_is_rejected_without_revealing_the_token(
         bool isSetHere,
         bool isSetThere,
         string expected,
@@ -73,7 +73,7 @@ public sealed class HandshakeTokenTests
     }
 
     [Fact]
-    public void A_proof_counts_for_its_sender_its_life_and_what_it_dialled_alone()
+    public void Proof_is_valid_only_for_its_sender_incarnation_and_target_address()
     {
         var hello = HelloOf("b:1", Token);
         MembershipMessage.Hello[] borrowed =
@@ -113,11 +113,11 @@ public sealed class HandshakeTokenTests
     }
 
     [Fact]
-    public void A_welcome_of_a_node_without_the_token_is_counted_and_changes_nothing()
+    public void Welcome_without_a_valid_proof_is_a_violation_and_changes_nothing()
     {
         var a = StartedWith(Token, "b:1");
 
-        // The proof of a hello is none of a welcome.
+        // A valid proof of a hello cannot be reused for a welcome.
         Assert.All([default, HelloOf("b:1", Other, target: "b:1").Proof, HelloOf("b:1", Token, target: "b:1").Proof], proof =>
             Assert.Equal(MembershipViolationKind.OtherToken, a.Receive(Welcome(B) with { Proof = proof }).OnlyViolation())
         );
@@ -125,7 +125,7 @@ public sealed class HandshakeTokenTests
     }
 
     [Fact]
-    public void Who_knows_the_address_of_a_member_does_not_take_its_place_without_the_token()
+    public void Node_without_the_token_cannot_replace_a_member_by_using_its_address()
     {
         var a = StartedWith(Token);
         Assert.Single(a.Receive(HelloOf("b:1", Token)).Sent<MembershipMessage.Welcome>());
@@ -135,7 +135,7 @@ public sealed class HandshakeTokenTests
     }
 
     [Fact]
-    public void A_stranger_without_the_token_does_not_make_a_joiner_greet_what_it_names()
+    public void Joiner_does_not_contact_the_address_in_a_hello_with_a_wrong_token()
     {
         var stranger = HelloOf("b:1", Other) with { Self = Record(Node("b:1", 0)) };
 
@@ -143,7 +143,7 @@ public sealed class HandshakeTokenTests
     }
 
     [Fact]
-    public void Nothing_that_is_printed_shows_the_token()
+    public void Token_does_not_appear_in_ToString_or_in_exception_messages()
     {
         Assert.DoesNotContain("secret", $"{Token} {Options() with { Token = Token }} {HelloOf("b:1", Token)}", StringComparison.Ordinal);
         Assert.DoesNotContain("short", Assert.Throws<ArgumentException>(() => new SharedToken("short")).Message, StringComparison.Ordinal);

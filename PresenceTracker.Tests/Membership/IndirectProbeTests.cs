@@ -2,11 +2,13 @@ using static PresenceTracker.Tests.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>Probes on behalf of others (SWIM §3.1), and the word that the helper lives (Lifeguard §IV-A).</summary>
+/// <summary>
+/// Tests a node in the role of a helper, which probes a target for another node (SWIM §3.1) and sends nacks (Lifeguard §IV-A).
+/// </summary>
 public sealed class IndirectProbeTests
 {
     [Fact]
-    public void The_target_is_probed_and_its_answer_passed_on_under_the_token_of_who_asked()
+    public void Helper_probes_the_target_and_relays_the_ack_with_the_token_of_the_requester()
     {
         var driver = With(B, C);
 
@@ -19,7 +21,7 @@ public sealed class IndirectProbeTests
     }
 
     [Fact]
-    public void Without_an_answer_when_four_fifths_of_the_time_are_over_the_helper_says_that_it_lives_and_a_later_answer_is_passed_on()
+    public void Helper_sends_a_nack_after_80_percent_of_the_timeout_and_still_relays_a_late_ack()
     {
         var driver = With(B, C);
         var token = TokenFor(driver, C);
@@ -31,11 +33,13 @@ public sealed class IndirectProbeTests
         AssertPassedOn(driver, token, C);
     }
 
-    /// <summary>Who asks waits until its period is over: 5 s, of which 3 have passed, and 1 s, of which 200 ms have.</summary>
+    /// <summary>
+    /// The nack is due after 80% of the probe timeout or of the rest of the period, whichever is shorter: 2 s for WAN, 200 ms for local.
+    /// </summary>
     [Theory]
     [InlineData(false, 1_600)]
     [InlineData(true, 160)]
-    public void With_every_preset_the_helper_says_so_before_the_period_of_who_asks_is_over(bool isLocal, int milliseconds)
+    public void Nack_is_sent_before_the_period_of_the_requester_ends_with_every_preset(bool isLocal, int milliseconds)
     {
         var driver = Started(Options() with { Swim = isLocal ? SwimOptions.Local : SwimOptions.Wan });
         driver.Receive(Hello(B));
@@ -47,7 +51,7 @@ public sealed class IndirectProbeTests
     }
 
     [Fact]
-    public void A_helper_that_holds_the_target_for_down_accuses_it_too()
+    public void Nack_includes_an_accusation_if_the_helper_has_marked_the_target_down()
     {
         var driver = With(B, C);
         driver.HearDown(B, C, refutation: 4);
@@ -60,7 +64,7 @@ public sealed class IndirectProbeTests
     }
 
     [Fact]
-    public void Who_probes_several_at_once_is_helped_with_each()
+    public void Concurrent_requests_for_different_targets_are_handled_independently()
     {
         var driver = With(B, C, D);
         var first = TokenFor(driver, C);
@@ -71,7 +75,7 @@ public sealed class IndirectProbeTests
     }
 
     [Fact]
-    public void Of_very_many_requests_the_oldest_is_forgotten()
+    public void Oldest_request_is_dropped_above_the_limit()
     {
         NodeId[] targets = [.. Enumerable.Range(0, 257).Select(i => Node($"m{i:d3}:1", 5))];
         var driver = With([B, .. targets]);
@@ -84,16 +88,17 @@ public sealed class IndirectProbeTests
     [Theory]
     [InlineData("z:1", 5)]
     [InlineData("c:1", 5)]
-    public void Nobody_is_probed_who_is_no_member_or_another_life_of_one(string address, ulong counter)
+    public void Request_for_an_unknown_node_or_incarnation_gets_a_nack_without_a_probe(string address, ulong counter)
     {
         Assert.Equal("b:1", With(B, C).Receive(Request(Node(address, counter))).OnlySent<MembershipMessage.Nack>().To);
     }
 
     [Fact]
-    public void Who_is_no_member_is_not_helped() => Assert.Equal("b:1", With(C).Receive(Request(C)).OnlySent<MembershipMessage.Hello>().To);
+    public void Request_from_an_unknown_node_only_starts_a_handshake() =>
+        Assert.Equal("b:1", With(C).Receive(Request(C)).OnlySent<MembershipMessage.Hello>().To);
 
     [Fact]
-    public void Who_has_left_since_it_asked_is_told_nothing()
+    public void Requester_that_has_left_gets_no_response()
     {
         var driver = With(B, C);
         var token = TokenFor(driver, C);
@@ -104,7 +109,7 @@ public sealed class IndirectProbeTests
     }
 
     [Fact]
-    public void Of_each_member_only_the_latest_request_is_kept()
+    public void Only_the_latest_request_per_requester_and_target_is_kept()
     {
         var driver = With(B, C);
         var first = TokenFor(driver, C);
@@ -114,8 +119,8 @@ public sealed class IndirectProbeTests
         AssertPassedOn(driver, second, C, asked: 71);
     }
 
-    /// <summary>B asks the node to probe that one, under its own token.</summary>
-    /// <returns>The token of the probe that follows.</returns>
+    /// <summary>Delivers a ping request for the target from B.</summary>
+    /// <returns>The token of the resulting ping.</returns>
     private static ulong TokenFor(CoreDriver driver, NodeId target, ulong asked = 70)
     {
         var (to, ping) = driver.Receive(Request(target, asked)).OnlySent<MembershipMessage.Ping>();

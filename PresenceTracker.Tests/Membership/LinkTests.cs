@@ -2,13 +2,13 @@ using static PresenceTracker.Tests.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>In a large cluster neighbours probe each other, and what they find is broadcast.</summary>
+/// <summary>Tests failure detection in a large cluster, where overlay neighbors probe each other and broadcast the results.</summary>
 public sealed class LinkTests
 {
     private static readonly NodeId[] All = [B, C, D, E, F];
 
     [Fact]
-    public void Each_neighbour_is_probed_once_in_each_period_and_in_one_of_ten_the_next_of_all_members_too()
+    public void Neighbors_are_probed_every_period_and_one_more_member_every_tenth_period()
     {
         var driver = Settled(All);
         driver.Give(new MembershipInput.NeighborsChanged([B, C]));
@@ -27,7 +27,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void After_a_death_the_next_of_all_members_is_probed_in_each_of_ten_periods_for_its_neighbours_may_have_died_too()
+    public void Extra_member_is_probed_in_each_of_the_ten_periods_after_a_failure()
     {
         var driver = Settled(All);
         driver.Give(new MembershipInput.NeighborsChanged([B]));
@@ -35,7 +35,7 @@ public sealed class LinkTests
         driver.HearDown(B, C);
         Assert.Equal(MemberState.Down, driver.StateOf("c:1"));
 
-        // One in four of those turns is that of the neighbour itself.
+        // One in four extra probes picks the neighbor, and is not counted here.
         Assert.InRange(OthersProbedIn(10 * Second), 7, 9);
         Assert.InRange(OthersProbedIn(20 * Second), 1, 3);
 
@@ -44,7 +44,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void A_new_neighbour_is_told_once_of_all_who_are_down_for_it_may_have_been_without_broadcasts()
+    public void New_neighbor_is_notified_once_of_all_down_members()
     {
         var dead = Enumerable.Range(0, 20).Select(number => Node($"x{number}:1", 9)).ToArray();
         var driver = Settled([.. All, .. dead]);
@@ -69,7 +69,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void Who_refuted_a_doubt_is_told_who_is_down_as_soon_as_it_is_a_neighbour_also_of_those_who_died_before()
+    public void Returned_member_is_notified_of_earlier_failures_when_it_becomes_a_neighbor()
     {
         var driver = Settled(All);
         driver.Give(new MembershipInput.NeighborsChanged([B]));
@@ -86,7 +86,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void A_silent_neighbour_is_probed_by_those_whom_it_named_and_the_suspicion_is_broadcast_once()
+    public void Silent_neighbor_is_probed_through_its_own_neighbors_and_the_suspicion_is_broadcast_once()
     {
         var driver = Settled(All);
         driver.Give(new MembershipInput.NeighborsChanged([B]));
@@ -105,7 +105,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void Who_accused_a_node_broadcasts_its_death_and_who_only_heard_of_it_does_not()
+    public void Only_accusers_broadcast_that_a_member_is_down()
     {
         var accuser = Accuser();
         Assert.Empty(Broadcast(accuser, accuser.Receive(Told(C, UpdateKind.Suspect, B))));
@@ -116,7 +116,7 @@ public sealed class LinkTests
         hearer.Give(new MembershipInput.NeighborsChanged([C]));
         var effects = hearer.Receive(Told(C, UpdateKind.Suspect, B));
 
-        // Its turn in the round of all members comes in one period of ten: this is over before.
+        // Finish before the extra probe of the tenth period, which could make this node an accuser.
         effects.AddRange(hearer.AdvanceHearing(4 * Second, C, D, E, F));
         effects.AddRange(hearer.Receive(Told(D, UpdateKind.Suspect, B)));
         effects.AddRange(hearer.Receive(Told(E, UpdateKind.Suspect, B)));
@@ -126,7 +126,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void Who_accused_a_node_broadcasts_its_death_also_if_others_found_it_sooner()
+    public void Accuser_broadcasts_a_failure_even_if_another_node_declared_it_first()
     {
         var accuser = Accuser();
 
@@ -134,7 +134,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void A_refutation_is_broadcast_and_without_links_nothing_is()
+    public void Refutation_is_broadcast_only_in_the_overlay()
     {
         var driver = Settled(All);
         Assert.Empty(Broadcast(driver, driver.Receive(Told(B, UpdateKind.Suspect, driver.Core.Self.Node))));
@@ -145,7 +145,7 @@ public sealed class LinkTests
     }
 
     [Fact]
-    public void An_answer_names_the_neighbours_and_news_goes_to_them_alone()
+    public void Acks_list_the_neighbors_and_updates_are_gossiped_only_to_them()
     {
         var driver = Settled(All);
         driver.Give(new MembershipInput.NeighborsChanged([C, E]));
@@ -158,7 +158,7 @@ public sealed class LinkTests
         Assert.Subset(new HashSet<string>(["c:1", "e:1"]), new HashSet<string>(told));
     }
 
-    /// <summary>A node with one neighbour, which has not answered it.</summary>
+    /// <summary>Creates a node whose probe of its only neighbor, B, has failed.</summary>
     private static CoreDriver Accuser()
     {
         var accuser = Settled(All);
@@ -168,7 +168,7 @@ public sealed class LinkTests
         return accuser;
     }
 
-    /// <summary>What the node has broadcast of members, in its own name.</summary>
+    /// <summary>Returns the broadcast updates, and asserts that each announcement carries this node's record.</summary>
     private static IEnumerable<MemberUpdate> Broadcast(CoreDriver driver, IEnumerable<MembershipEffect> effects)
     {
         var announcements = effects.OfType<MembershipEffect.Broadcast>().Select(told => told.Announcement).ToList();
@@ -176,7 +176,7 @@ public sealed class LinkTests
         return announcements.SelectMany(announcement => announcement.Updates);
     }
 
-    /// <summary>The token of the next probe of the node, which has just been sent; other probes are answered.</summary>
+    /// <summary>Advances time until the node is probed, and returns the probe's token. Acks the probes of other nodes.</summary>
     private static ulong NextProbeOf(CoreDriver driver, NodeId node)
     {
         for (var step = 0; step <= 3_000; step++)

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>The memberships of several nodes together.</summary>
+/// <summary>Tests several membership cores together, on virtual time.</summary>
 public sealed class MembershipClusterTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -24,7 +24,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void Nodes_that_start_at_the_same_moment_and_are_each_others_seeds_join_without_an_event_too_many()
+    public void Seeds_that_start_simultaneously_join_without_extra_events()
     {
         var cluster = new VirtualCluster();
         string[] all = ["a:1", "b:1", "c:1", "d:1", "e:1"];
@@ -72,7 +72,7 @@ public sealed class MembershipClusterTests
     [InlineData(101UL)]
     [InlineData(100UL)]
     [InlineData(40UL)]
-    public void A_restarted_node_supersedes_its_former_life_whatever_its_clock_says(ulong counter)
+    public void Restarted_node_supersedes_its_earlier_incarnation_regardless_of_its_clock(ulong counter)
     {
         var (cluster, nodes) = Joined(3);
         var former = nodes[2].Core.Self.Node;
@@ -93,7 +93,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void A_restarted_seed_that_knows_nobody_is_found_again_by_its_peers()
+    public void Restarted_seed_without_other_seeds_is_rediscovered_by_its_peers()
     {
         var (cluster, nodes) = Joined(3);
 
@@ -106,7 +106,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void A_node_that_leaves_is_removed_at_once_with_that_reason()
+    public void Graceful_shutdown_removes_the_node_immediately_as_NodeLeft()
     {
         var (cluster, nodes) = Joined(3);
         var left = nodes[2].Core.Self.Node;
@@ -122,7 +122,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void Late_messages_of_a_removed_life_never_bring_it_back()
+    public void Late_messages_never_restore_a_removed_incarnation()
     {
         var (cluster, nodes) = Joined(3);
         var old = nodes[2].Core.Self;
@@ -144,7 +144,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void Of_two_living_processes_at_one_address_one_stops_and_says_why()
+    public void One_of_two_processes_at_the_same_address_stops_with_AddressTaken()
     {
         var (cluster, nodes) = Joined(3);
 
@@ -160,7 +160,7 @@ public sealed class MembershipClusterTests
     [InlineData(0)]
     [InlineData(60)]
     [InlineData(7_200)]
-    public void Of_two_seeds_of_each_other_that_do_not_fit_the_later_one_stops_and_the_earlier_one_goes_on(int secondsBetween)
+    public void Only_the_younger_of_two_seeds_with_mismatched_settings_stops(int secondsBetween)
     {
         var cluster = new VirtualCluster();
         var first = cluster.Start("b:1", 100, "a:1", "b:1");
@@ -174,7 +174,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void A_joiner_of_another_cluster_stops_and_the_running_nodes_do_not_care()
+    public void Joiner_with_another_cluster_name_stops_without_affecting_the_running_nodes()
     {
         var (cluster, nodes) = Joined(2);
         cluster.Configure = options => options with { ClusterName = "other" };
@@ -193,7 +193,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void A_new_epoch_reaches_every_peer_at_once_and_every_later_joiner_with_the_node()
+    public void New_epoch_reaches_current_peers_immediately_and_later_joiners_in_the_handshake()
     {
         var (cluster, nodes) = Joined(2);
         var epoch = new ShardEpoch(3, 1, 77);
@@ -211,7 +211,7 @@ public sealed class MembershipClusterTests
     [Theory]
     [InlineData(3)]
     [InlineData(12)]
-    public void A_quiet_cluster_costs_each_node_a_probe_and_an_answer_each_period_at_any_size(int count)
+    public void Idle_cluster_sends_one_ping_and_one_ack_per_node_and_period_at_any_size(int count)
     {
         var (cluster, _) = Joined(count);
         var before = cluster.Delivered;
@@ -222,7 +222,7 @@ public sealed class MembershipClusterTests
     }
 
     [Fact]
-    public void Nodes_that_are_each_others_seeds_and_start_half_a_second_apart_do_not_greet_each_other_for_ever()
+    public void Seeds_that_start_half_a_second_apart_stop_exchanging_hellos()
     {
         var cluster = new VirtualCluster();
         string[] all = ["a:1", "b:1", "c:1"];

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Membership;
 public sealed class MembershipCoreTests
 {
     [Fact]
-    public void The_first_input_must_be_Started_and_it_comes_once()
+    public void Started_must_be_the_first_input_and_cannot_be_repeated()
     {
         var driver = new CoreDriver();
         Assert.Throws<InvalidOperationException>(() => driver.Give(new MembershipInput.LeaveRequested()));
@@ -15,7 +15,7 @@ public sealed class MembershipCoreTests
     }
 
     [Fact]
-    public void Options_outside_their_limits_are_refused_all_in_one_message()
+    public void All_invalid_options_are_reported_in_one_exception()
     {
         var options = new MembershipOptions
         {
@@ -34,7 +34,7 @@ public sealed class MembershipCoreTests
     }
 
     [Fact]
-    public void Seeds_that_change_are_greeted_at_once_and_those_never_seen_are_forgotten()
+    public void Seed_change_contacts_new_seeds_immediately_and_forgets_removed_seeds_that_never_responded()
     {
         var driver = Started("b:1", "c:1");
         driver.Receive(Welcome(B));
@@ -49,7 +49,7 @@ public sealed class MembershipCoreTests
     }
 
     [Fact]
-    public void Time_zero_is_a_time_like_any_other()
+    public void Core_that_starts_at_time_zero_contacts_its_seeds()
     {
         var core = new MembershipCore(Options("b:1"), Node(OwnAddress, 1), new(1));
         var effects = new List<MembershipEffect>();

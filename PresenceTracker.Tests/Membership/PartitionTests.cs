@@ -1,12 +1,12 @@
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>Small clusters that are cut or in which a node stands still.</summary>
+/// <summary>Tests membership during and after network partitions and process pauses.</summary>
 public sealed class PartitionTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void A_node_that_was_paused_blames_nobody_and_returns_in_the_same_life()
+    public void Paused_node_suspects_no_peer_and_returns_with_the_same_incarnation()
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
 
@@ -44,7 +44,7 @@ public sealed class PartitionTests
     [InlineData(12)]
     [InlineData(25 * 60)]
     [InlineData(50 * 60)]
-    public void A_cut_heals_within_two_seconds_however_long_it_was(int seconds)
+    public void Cluster_recovers_within_two_seconds_after_a_partition_of_up_to_50_minutes(int seconds)
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
 
@@ -59,12 +59,12 @@ public sealed class PartitionTests
     }
 
     /// <summary>
-    /// The word of that death has gone round by then, so nobody else probes the dead one any more, and none would confirm a new doubt.
+    /// By then the gossip about the failure has stopped. No other node probes the dead one, so none would confirm a new suspicion.
     /// </summary>
     [Theory]
     [InlineData(10)]
     [InlineData(50)]
-    public void A_node_that_was_cut_off_learns_within_ten_seconds_of_the_heal_who_has_died_meanwhile(int count)
+    public void Isolated_node_learns_of_a_missed_failure_within_ten_seconds_after_the_partition_heals(int count)
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(count);
         var (lonely, dead) = (nodes[3], nodes[7]);
@@ -76,13 +76,17 @@ public sealed class PartitionTests
         Assert.DoesNotContain(dead.Address, lonely.In(MemberState.Down));
         cluster.Heal();
 
-        cluster.Events.RunUntil(() => lonely.In(MemberState.Down).Contains(dead.Address), 10 * Second, "the death is known");
-        cluster.Events.RunUntil(cluster.NobodyIsMissed, Second, "nobody else is doubted");
+        cluster.Events.RunUntil(
+            () => lonely.In(MemberState.Down).Contains(dead.Address),
+            10 * Second,
+            "the isolated node marks the dead node down"
+        );
+        cluster.Events.RunUntil(cluster.NobodyIsMissed, Second, "all live nodes are up");
     }
 
-    /// <summary>Each side holds the other for down when they meet, and tells so whom it holds for dead; but nobody there is.</summary>
+    /// <summary>Each side reports the other side as down when they reconnect, although all nodes are alive.</summary>
     [Fact]
-    public void When_two_halves_meet_again_nobody_is_hidden_from_its_own_half()
+    public void Healing_a_partition_marks_no_node_down()
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(12);
         var (left, right) = (nodes[..6], nodes[6..]);
@@ -118,7 +122,7 @@ public sealed class PartitionTests
     }
 
     [Fact]
-    public void A_cut_that_outlasts_the_removal_records_heals_by_itself()
+    public void Cluster_recovers_from_a_partition_that_outlasts_the_removal_records()
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
 
@@ -133,7 +137,7 @@ public sealed class PartitionTests
     [Theory]
     [InlineData(20)]
     [InlineData(25 * 60)]
-    public void Nodes_that_joined_different_sides_of_a_cut_meet_when_it_heals(int seconds)
+    public void Nodes_that_joined_different_sides_of_a_partition_connect_when_it_heals(int seconds)
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(2);
 
@@ -154,7 +158,7 @@ public sealed class PartitionTests
     }
 
     [Fact]
-    public void A_link_that_is_dead_in_one_direction_makes_nobody_doubt_anybody_while_there_is_a_way_round()
+    public void One_way_link_failure_causes_no_suspicion_if_indirect_probes_succeed()
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
 
@@ -166,7 +170,7 @@ public sealed class PartitionTests
     }
 
     [Fact]
-    public void Without_a_way_round_a_link_that_is_dead_in_one_direction_hides_who_does_not_answer_and_heals()
+    public void One_way_link_failure_between_the_only_two_nodes_marks_both_down_until_it_heals()
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(2);
 
@@ -181,14 +185,14 @@ public sealed class PartitionTests
     }
 
     [Fact]
-    public void Two_islands_that_know_different_lives_of_one_address_agree_on_the_living_one_without_a_restart()
+    public void Partitions_that_know_different_incarnations_of_an_address_converge_on_the_live_one()
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
         var (a, b, c) = (nodes[0], nodes[1], nodes[2]);
         cluster.CutOff(a);
         cluster.Run(TimeSpan.FromSeconds(20));
 
-        // On the island of b and c, c is restarted often enough to have a counter far above that of its present life.
+        // Only b sees an incarnation of c with counter 900. The next process at that address starts lower, at 110.
         cluster.Kill(c);
         var later = cluster.Start("c:1", 900, "b:1");
         cluster.Run(5 * Second);

@@ -7,11 +7,11 @@ public sealed class PeerContactTests
     private static readonly TimeSpan Tick = TimeSpan.FromTicks(1);
 
     [Fact]
-    public void An_address_that_does_not_answer_is_greeted_every_second_for_an_hour_and_then_in_turn_with_the_others_for_ever()
+    public void Silent_addresses_are_contacted_every_second_for_an_hour_and_then_in_a_slow_rotation()
     {
         var driver = Started("b:1", "c:1", "d:1");
 
-        // The first was at its start.
+        // The first hello was sent at startup and is not counted.
         var contacted = ContactedIn(driver, TimeSpan.FromHours(1) - Tick);
         Assert.Equal(3599, contacted.Count(address => address == "b:1"));
         Assert.Equal(3599, contacted.Count(address => address == "c:1"));
@@ -22,7 +22,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void Who_holds_the_last_epoch_of_a_shard_asks_its_node_when_others_hold_a_later_one()
+    public void Unknown_later_epoch_of_a_member_triggers_a_handshake()
     {
         var driver = With(B);
         driver.AdvanceHearing(TimeSpan.FromSeconds(10), B);
@@ -42,7 +42,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void A_removed_node_is_greeted_again_every_second_although_it_was_never_a_seed()
+    public void Removed_node_is_contacted_every_second_even_if_it_is_not_a_seed()
     {
         var driver = With(B);
         driver.AdvanceHearing(TimeSpan.FromHours(2), B);
@@ -53,7 +53,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void A_node_that_left_gracefully_is_greeted_only_in_turn_with_the_long_lost()
+    public void Node_that_left_gracefully_is_contacted_only_in_the_slow_rotation()
     {
         var driver = With(B);
         driver.Receive(new MembershipMessage.Leaving(B));
@@ -62,7 +62,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void A_seed_that_left_gracefully_is_greeted_every_second_because_its_successor_will_be_there()
+    public void Seed_that_left_gracefully_is_contacted_every_second()
     {
         var driver = Started("b:1");
         driver.Receive(Welcome(B));
@@ -71,9 +71,9 @@ public sealed class PeerContactTests
         Assert.Equal(5, ContactedIn(driver, TimeSpan.FromSeconds(5)).Length);
     }
 
-    /// <summary>It may have met others that this node has not, and the turn of the long lost may come hours later.</summary>
+    /// <summary>The new node may know members that this node does not, and the slow rotation could take hours to reach it.</summary>
     [Fact]
-    public void Who_comes_to_a_long_lost_address_is_greeted_in_turn_like_anybody()
+    public void Hello_from_an_address_in_the_slow_rotation_is_returned_immediately()
     {
         var driver = Started("s:1");
         driver.Join(B);
@@ -84,7 +84,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void Of_a_life_that_has_left_hearsay_is_no_news_but_of_any_other_at_its_address_it_is()
+    public void Node_listed_in_a_welcome_is_contacted_unless_that_incarnation_has_left()
     {
         var driver = Started("b:1");
         driver.Receive(Hello(C));
@@ -97,7 +97,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void The_long_lost_are_greeted_from_the_own_address_on_and_every_second_time_a_seed()
+    public void Slow_rotation_starts_after_the_local_address_and_alternates_with_the_seeds()
     {
         var driver = new CoreDriver(Options("s:1", "t:1") with { SlowGreetingAfter = Second }, Node("c:1", 100));
         driver.Give(new MembershipInput.Started());
@@ -111,7 +111,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void When_the_address_book_is_full_of_members_a_further_hello_is_counted_and_not_answered()
+    public void Hello_is_rejected_as_a_violation_when_the_address_book_is_full_of_live_members()
     {
         var driver = Started(Options() with { AddressesMax = 2 });
         driver.Receive(Hello(B));
@@ -123,7 +123,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void When_there_is_no_other_room_the_member_that_has_been_down_longest_is_removed_for_who_comes()
+    public void Full_address_book_evicts_the_member_that_has_been_down_longest()
     {
         var driver = Started(Options("s:1") with { AddressesMax = 4 });
         var seed = Node("s:1", 1);
@@ -140,7 +140,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void A_member_that_is_down_and_was_known_by_another_spelling_only_has_no_place_to_give()
+    public void Down_member_known_only_through_a_seed_alias_is_not_evicted()
     {
         var driver = Started(Options("alias:1") with { AddressesMax = 2 });
         driver.Receive(Welcome(B) with { Target = "alias:1" });
@@ -152,7 +152,7 @@ public sealed class PeerContactTests
     }
 
     [Fact]
-    public void When_the_address_book_is_full_the_address_lost_longest_ago_makes_room_but_never_a_seed()
+    public void Full_address_book_evicts_the_longest_lost_address_but_never_a_seed()
     {
         var driver = Started(Options("s:1") with { AddressesMax = 4 });
         driver.Join(C, B, D);

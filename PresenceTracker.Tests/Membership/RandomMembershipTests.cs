@@ -3,9 +3,8 @@ using PresenceTracker.Tests.Simulation;
 namespace PresenceTracker.Tests.Membership;
 
 /// <summary>
-/// Random faults on a cluster of up to eight nodes, then none: whatever happened, each node's effects made sense at every step (the
-/// <see cref="Simulator.Checkers.MembershipOrder"/>), and in the end all see each other. MEMBERSHIP_RUNS sets how many runs,
-/// MEMBERSHIP_SEED the seed of the first.
+/// Injects random faults into a cluster of up to eight nodes, and then lets it recover. <see cref="Simulator.Checkers.MembershipOrder"/>
+/// checks the order of each node's effects. MEMBERSHIP_RUNS sets the number of runs, and MEMBERSHIP_SEED the first seed.
 /// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class RandomMembershipTests(ITestOutputHelper output)
@@ -23,17 +22,17 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
         "EpochRaised",
     ];
 
-    // Who is doubted by hearsay alone is told so by the next probe between the two, at most 2N - 1 periods later; who distrusts itself
-    // takes longer.
+    // A suspect learns of a second-hand suspicion from the next probe between the two nodes. That takes at most 2N - 1 periods, or longer
+    // with poor local health.
     private static readonly TimeSpan RefutedWithin = TimeSpan.FromSeconds(30);
 
-    // Then the longest suspicion, when too few are left to confirm it.
+    // Adds the longest suspicion timeout, which applies if too few nodes are left to confirm a suspicion.
     private static readonly TimeSpan DownWithin = RefutedWithin + SwimOptions.Lan.SuspicionMax(8);
 
     private static readonly string[] Addresses = ["a:1", "b:1", "c:1", "d:1", "e:1", "f:1", "g:1", "h:1"];
 
     [Fact]
-    public void After_any_faults_all_living_nodes_see_each_other()
+    public void All_live_nodes_see_each_other_after_random_faults_stop()
     {
         if (
             SeededRuns.Play(output, "MEMBERSHIP", nameof(RandomMembershipTests), wanted: [], Run, runsByDefault: 500)
@@ -109,7 +108,7 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
         }
     }
 
-    // The counter is drawn as if every machine's clock were wrong.
+    // A random counter simulates a wrong clock on every machine.
     private static void StartIfFree(VirtualCluster cluster, string address, Prng prng)
     {
         if (cluster.Nodes.Exists(node => node.Address == address))

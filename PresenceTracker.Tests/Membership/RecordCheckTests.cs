@@ -25,7 +25,7 @@ public sealed class RecordCheckTests
 
     [Theory]
     [MemberData(nameof(MalformedRecords))]
-    public void A_malformed_record_is_counted_and_changes_nothing(NodeRecord record)
+    public void Malformed_record_is_a_violation_and_changes_nothing(NodeRecord record)
     {
         AssertMalformed([
             new MembershipMessage.Hello(record, OwnAddress, ProtocolVersions.Own, "test", 8),
@@ -39,7 +39,7 @@ public sealed class RecordCheckTests
     }
 
     [Fact]
-    public void A_malformed_welcome_is_counted_and_changes_nothing()
+    public void Malformed_welcome_is_a_violation_and_changes_nothing()
     {
         AssertMalformed([
             Welcome(B, ulong.MaxValue),
@@ -53,7 +53,7 @@ public sealed class RecordCheckTests
     }
 
     [Fact]
-    public void Malformed_updates_are_counted_and_change_nothing()
+    public void Malformed_updates_are_a_violation_and_change_nothing()
     {
         ImmutableArray<MemberUpdate>[] malformed =
         [

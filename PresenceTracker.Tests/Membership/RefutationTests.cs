@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Membership;
 public sealed class RefutationTests
 {
     [Fact]
-    public void A_node_told_of_its_own_removal_refutes_it_and_greets_whoever_told_it()
+    public void Node_refutes_a_removal_notice_and_sends_a_hello_to_its_sender()
     {
         var driver = With(B);
         var self = driver.Core.Self.Node;
@@ -16,7 +16,7 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void Who_doubts_what_was_refuted_already_hears_of_that()
+    public void Outdated_suspicion_is_answered_with_the_existing_refutation()
     {
         var driver = With(B, C);
         var self = driver.Core.Self.Node;
@@ -30,7 +30,7 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void A_notice_that_was_refuted_already_or_removes_nothing_does_nothing()
+    public void Outdated_removal_notice_is_ignored()
     {
         var driver = With(B);
         var self = driver.Core.Self.Node;
@@ -41,7 +41,7 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void A_notice_about_another_node_or_beyond_any_refutation_is_counted_and_changes_nothing()
+    public void Notice_for_another_node_or_with_an_impossible_refutation_is_a_violation()
     {
         var driver = With(B);
         var self = driver.Core.Self;
@@ -55,7 +55,7 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void A_node_told_of_a_later_life_at_its_address_rises_above_it_at_once_and_tells_everybody()
+    public void Notice_of_a_higher_incarnation_makes_the_node_raise_its_own_and_notify_all_members()
     {
         var driver = With(B, C);
         var old = driver.Core.Self.Node;
@@ -70,11 +70,11 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void Supplanted_by_another_process_at_its_address_the_node_stops_once_it_hears_nobody()
+    public void Node_stops_if_another_process_has_its_address_and_all_members_are_silent()
     {
         var driver = With(B);
 
-        // The transport says so again at each attempt to reach the peer.
+        // The transport repeats the report on each attempt to reach the peer.
         var effects = new List<MembershipEffect>();
         for (var second = 0; second < 10; second++)
         {
@@ -86,7 +86,7 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void Said_to_be_supplanted_the_node_goes_on_for_as_long_as_anybody_is_heard()
+    public void Node_ignores_a_reported_address_conflict_if_members_keep_responding()
     {
         var driver = With(B);
 
@@ -97,7 +97,7 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void Forced_to_rise_three_times_within_a_minute_by_one_process_the_node_stops()
+    public void Node_stops_if_one_process_forces_it_to_raise_its_incarnation_three_times_in_a_minute()
     {
         var driver = With(B);
 
@@ -113,7 +113,12 @@ public sealed class RefutationTests
     [Theory]
     [InlineData(31, 9UL, 9UL, 9UL)]
     [InlineData(1, 9UL, 10UL, 11UL)]
-    public void Rising_seldom_or_above_several_dead_lives_is_no_reason_to_stop(int secondsBetween, ulong first, ulong second, ulong third)
+    public void Node_keeps_running_if_forced_raises_are_infrequent_or_caused_by_different_processes(
+        int secondsBetween,
+        ulong first,
+        ulong second,
+        ulong third
+    )
     {
         var driver = With(B);
         foreach (var processId in new[] { first, second, third })
@@ -127,7 +132,7 @@ public sealed class RefutationTests
     }
 
     [Fact]
-    public void Another_process_that_speaks_from_the_own_address_is_counted_and_risen_above()
+    public void Message_from_another_process_at_the_local_address_is_a_violation_and_raises_the_incarnation()
     {
         var driver = With(B);
 

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Membership;
 public sealed class RemovalTests
 {
     [Fact]
-    public void Whatever_comes_from_a_removed_life_is_dropped_and_answered_by_a_notice()
+    public void Messages_from_a_removed_incarnation_are_answered_with_a_removal_notice()
     {
         var driver = WithRemovedB();
         MembershipMessage[] messages = [Announcement(B), Hello(B), Announcement(B, 0), Welcome(B)];
@@ -15,7 +15,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_removed_life_that_refutes_it_is_up_again_and_a_late_message_from_before_is_still_dropped()
+    public void Removed_node_rejoins_with_a_higher_refutation_and_its_older_messages_are_still_rejected()
     {
         var driver = WithRemovedB();
 
@@ -28,7 +28,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_word_of_a_long_lost_life_that_refutes_its_removal_leads_to_greetings_every_second_first()
+    public void Refutation_from_a_long_removed_node_restarts_the_frequent_handshake_attempts()
     {
         var driver = WithRemovedB();
         driver.Advance(TimeSpan.FromMinutes(61));
@@ -42,7 +42,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_later_life_of_a_removed_node_is_a_newcomer_and_an_earlier_one_is_told_the_counter()
+    public void Later_incarnation_of_a_removed_node_is_admitted_and_an_earlier_one_gets_the_counter_to_exceed()
     {
         var driver = WithRemovedB();
 
@@ -51,7 +51,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_graceful_leave_removes_at_once_and_for_ever()
+    public void Graceful_leave_removes_the_incarnation_immediately_and_permanently()
     {
         var driver = With(B);
 
@@ -64,7 +64,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_leave_of_an_earlier_life_or_of_an_unknown_node_changes_nothing()
+    public void Leave_of_an_earlier_incarnation_or_an_unknown_node_changes_nothing()
     {
         var driver = With(B);
 
@@ -73,7 +73,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_leave_of_a_later_life_ends_the_known_one_as_down_and_keeps_both_out()
+    public void Leave_of_a_later_incarnation_removes_the_known_one_as_down_and_blocks_both()
     {
         var driver = With(B);
         var later = Node("b:1", 60);
@@ -85,7 +85,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_node_that_leaves_tells_every_member_and_then_says_and_hears_nothing_any_more()
+    public void Leaving_node_notifies_every_member_and_then_ignores_all_inputs()
     {
         var driver = With(B, C);
         var leaving = new MembershipMessage.Leaving(driver.Core.Self.Node);
@@ -109,7 +109,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void Beyond_their_limit_the_oldest_removal_record_is_forgotten()
+    public void Oldest_removal_record_is_dropped_above_the_limit()
     {
         var records = new RemovalRecords(3, TimeSpan.FromHours(24));
         string[] addresses = ["d:1", "a:1", "c:1", "b:1"];
@@ -126,7 +126,7 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public void A_record_that_reaches_less_far_does_not_replace_one_that_reaches_further()
+    public void Removal_record_is_not_replaced_by_a_lower_incarnation_or_refutation()
     {
         var records = new RemovalRecords(3, TimeSpan.FromHours(24));
         var left = new RemovalRecord(Node("a:1", 2), RemovalRecord.Permanent, LeaveReason.NodeLeft, new MonotonicTime(1));

@@ -2,13 +2,14 @@ using static PresenceTracker.Tests.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>How long a suspicion lasts, and how it is told on (SWIM §4.1 and §4.2, Lifeguard §IV-B).</summary>
+/// <summary>Tests the timeout and the dissemination of suspicions (SWIM §4.1 and §4.2, Lifeguard §IV-B).</summary>
 public sealed class SuspicionTests
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// With α = 4 and β = 6 of 10 nodes: 24 s alone, and 4 s once two others accuse too; of three nodes nobody could confirm.
+    /// With α = 4, β = 6 and 10 nodes, the timeout is 24 s without confirmations and 4 s with two. Three nodes are too few to confirm, so
+    /// they always use the minimum.
     /// </summary>
     [Theory]
     [InlineData(3, 0, 4_000)]
@@ -17,7 +18,7 @@ public sealed class SuspicionTests
     [InlineData(10, 2, 4_000)]
     [InlineData(10, 5, 4_000)]
     [InlineData(50, 2, 6_796)]
-    public void It_lasts_as_long_as_the_number_of_nodes_and_of_accusers_says(int nodes, int confirmations, int milliseconds)
+    public void Suspicion_timeout_depends_on_the_cluster_size_and_the_confirmations(int nodes, int confirmations, int milliseconds)
     {
         var members = Members(nodes - 1);
         var driver = Settled(members);
@@ -35,7 +36,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void The_same_accuser_counts_once_whoever_tells_of_it()
+    public void Accuser_counts_once_even_if_several_nodes_relay_its_accusation()
     {
         var members = Members(9);
         var driver = Settled(members);
@@ -50,7 +51,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void An_accuser_that_counts_is_told_on_and_one_too_many_is_not()
+    public void Accusations_are_forwarded_only_up_to_the_confirmation_limit()
     {
         var members = Members(9);
         var driver = Settled(members);
@@ -65,7 +66,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void A_refutation_ends_it_and_a_doubt_of_what_was_refuted_begins_none()
+    public void Refutation_ends_a_suspicion_and_outdated_reports_do_not_restart_it()
     {
         var members = Members(3);
         var driver = Settled(members);
@@ -96,15 +97,15 @@ public sealed class SuspicionTests
         Assert.Equal(MemberState.Down, driver.StateOf(members[0].Address));
     }
 
-    /// <summary>All others have heard the refutation, so that nobody tells of it any more.</summary>
+    /// <summary>This node may have missed a refutation that the other nodes no longer gossip.</summary>
     [Fact]
-    public void A_node_asks_the_suspect_itself_before_and_after_the_shortest_timeout()
+    public void Suspect_is_notified_directly_before_and_after_the_shortest_timeout()
     {
         var members = Members(9);
         var driver = Settled(members);
         driver.Receive(Told(members[1], UpdateKind.Suspect, members[0]));
 
-        // What others are told of the suspicion may come to the suspect too.
+        // Let the ordinary gossip about the suspicion finish, because it may also go to the suspect.
         driver.AdvanceAnswering(2 * Second, members);
         Assert.DoesNotContain(
             members[0].Address,
@@ -116,9 +117,9 @@ public sealed class SuspicionTests
         Assert.Equal(MemberState.Up, driver.StateOf(members[0].Address));
     }
 
-    /// <summary>As when nothing comes from the suspect to its accuser on the direct way.</summary>
+    /// <summary>The accuser can miss the refutation if the link from the suspect is broken.</summary>
     [Fact]
-    public void Who_accuses_a_member_that_has_refuted_that_is_told_so_and_who_tells_of_an_accuser_is_not()
+    public void Missed_refutation_is_sent_to_the_accuser_but_not_to_a_node_that_relays_the_accusation()
     {
         var members = Members(3);
         var driver = Settled(members);
@@ -137,7 +138,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void Nobody_is_told_that_a_member_has_refuted_which_is_down_since()
+    public void Refutation_is_not_resent_for_a_member_that_has_since_gone_down()
     {
         var members = Members(3);
         var driver = Settled(members);
@@ -147,9 +148,9 @@ public sealed class SuspicionTests
         Assert.Empty(driver.Receive(Told(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>());
     }
 
-    /// <summary>An accusation is broadcast there: it would be answered by everybody.</summary>
+    /// <summary>Accusations are broadcast in the overlay, so otherwise every node would respond.</summary>
     [Fact]
-    public void In_a_large_cluster_only_neighbours_tell_an_accuser_of_a_refutation()
+    public void Only_neighbors_send_a_missed_refutation_to_an_accuser_in_the_overlay()
     {
         var members = Members(3);
         var driver = Settled(members);
@@ -165,7 +166,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void A_node_that_stood_still_gives_its_suspects_the_time_that_it_missed()
+    public void Local_pause_extends_running_suspicions()
     {
         var members = Members(3);
         var driver = Settled(members);
@@ -180,7 +181,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void A_piece_of_news_is_told_as_often_as_the_number_of_nodes_says_and_then_no_more()
+    public void Update_is_piggybacked_exactly_up_to_its_transmission_limit()
     {
         var members = Members(9);
         var driver = Settled(members);
@@ -193,7 +194,7 @@ public sealed class SuspicionTests
     }
 
     [Fact]
-    public void A_message_carries_no_more_than_its_limit_and_first_what_was_told_least()
+    public void Message_carries_a_limited_number_of_updates_and_the_least_sent_go_first()
     {
         var members = Members(60);
         var driver = With(members);
@@ -211,7 +212,7 @@ public sealed class SuspicionTests
 
     private static NodeId[] Members(int count) => [.. Enumerable.Range(0, count).Select(i => Node($"m{i:d2}:1", 5))];
 
-    /// <summary>Whom the node names as accusers of the first member in what it answers another.</summary>
+    /// <summary>Pings the node repeatedly, and returns the accusers of the first member that its acks report.</summary>
     private static string[] AccusersTold(CoreDriver driver, NodeId[] members) =>
         [
             .. Enumerable

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Membership;
 public sealed class UpdateReceiverTests
 {
     [Fact]
-    public void Who_is_pinged_answers_at_once_with_its_own_record()
+    public void Ping_is_answered_with_the_local_record()
     {
         var driver = With(B);
 
@@ -13,7 +13,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void The_root_that_rests_rides_on_probes_and_answers_and_one_that_differs_is_reported()
+    public void Idle_root_hash_is_piggybacked_on_probes_and_a_different_one_is_reported()
     {
         var driver = With(B);
         Assert.Null(driver.Ping(B, root: 7).Root);
@@ -31,7 +31,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_suspect_that_speaks_at_the_refutation_that_is_doubted_is_told_so_and_is_up_once_it_has_raised_it()
+    public void Suspect_that_sends_a_message_is_notified_and_is_up_only_after_it_refutes()
     {
         var driver = With(B, C);
         driver.Receive(Told(C, UpdateKind.Suspect, B));
@@ -44,7 +44,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_down_node_is_told_so_by_whatever_it_is_answered_and_returns_in_the_same_life_once_it_has_refuted_it()
+    public void Down_node_is_notified_in_every_response_and_returns_after_it_refutes()
     {
         var driver = With(B, C);
         Assert.Equal([new MembershipEffect.NodeSuspected(B), new MembershipEffect.NodeDown(B)], driver.HearDown(C, B));
@@ -62,7 +62,7 @@ public sealed class UpdateReceiverTests
     [Theory]
     [InlineData(UpdateKind.Suspect)]
     [InlineData(UpdateKind.Down)]
-    public void A_node_that_hears_of_its_own_doubt_refutes_it_to_the_teller_at_once_and_to_all_by_what_it_sends(UpdateKind kind)
+    public void Node_refutes_its_own_suspicion_to_the_sender_and_gossips_the_refutation(UpdateKind kind)
     {
         var driver = With(B, C);
         var self = driver.Core.Self.Node;
@@ -70,7 +70,7 @@ public sealed class UpdateReceiverTests
         AssertRefuted();
         Assert.Contains(new MemberUpdate(self, 2, UpdateKind.Alive), driver.Ping(C).Updates);
 
-        // Told so again, it says so again: the teller has not heard it.
+        // A repeated suspicion means that the sender missed the refutation, so it is sent again.
         AssertRefuted();
 
         void AssertRefuted()
@@ -81,7 +81,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void That_the_own_life_has_left_is_counted_and_believed_by_nobody_here()
+    public void Report_that_the_local_node_has_left_is_a_violation_and_is_ignored()
     {
         var driver = With(B);
 
@@ -93,7 +93,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void Of_two_updates_at_one_refutation_the_worse_rules_and_a_higher_refutation_rules_over_all()
+    public void Higher_refutation_wins_and_the_worse_state_wins_a_tie()
     {
         var driver = With(B, C);
 
@@ -111,7 +111,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void What_is_said_of_another_life_at_the_address_changes_nothing_but_may_be_a_reason_to_greet()
+    public void Update_about_another_incarnation_changes_no_member_but_can_start_a_handshake()
     {
         var driver = With(B, C);
 
@@ -125,7 +125,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void An_unknown_node_that_others_tell_of_is_greeted_and_no_member_before_it_has_spoken_itself()
+    public void Node_reported_by_a_peer_becomes_a_member_only_after_its_own_handshake()
     {
         var driver = With(B);
 
@@ -135,7 +135,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void Who_joins_and_who_leaves_is_told_on()
+    public void Joins_and_leaves_are_gossiped()
     {
         var driver = With(B);
         driver.Receive(Hello(C));
@@ -146,7 +146,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_leave_that_is_heard_from_another_removes_at_once_and_whoever_still_speaks_of_the_node_is_told()
+    public void Gossiped_leave_removes_the_member_and_is_repeated_to_a_node_that_missed_it()
     {
         var driver = With(B, C);
         Assert.Equal([new MembershipEffect.NodeRemoved(C, LeaveReason.NodeLeft)], driver.Receive(Told(B, UpdateKind.Left, C)));
@@ -157,7 +157,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_word_from_an_unknown_address_is_answered_by_a_hello_at_most_once_per_second()
+    public void Message_from_an_unknown_address_triggers_at_most_one_hello_per_second()
     {
         var driver = Started();
 
@@ -168,7 +168,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_word_of_an_earlier_life_is_no_proof_of_life_and_answered_by_a_notice()
+    public void Message_from_an_earlier_incarnation_gets_a_notice_and_does_not_clear_a_suspicion()
     {
         var driver = With(B);
 
@@ -178,7 +178,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_later_life_at_the_address_removes_the_former_one_by_the_handshake_and_by_no_other_word()
+    public void Later_incarnation_replaces_the_earlier_one_only_through_a_handshake()
     {
         var latest = Node("b:1", 60);
         var driver = With(B);
@@ -200,7 +200,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_new_epoch_is_reported_once_and_a_lower_one_never()
+    public void New_epoch_is_reported_once_and_a_lower_epoch_is_ignored()
     {
         var driver = With(B);
 
@@ -226,7 +226,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void An_own_new_epoch_is_told_to_every_member_at_once()
+    public void New_local_epoch_is_announced_to_every_member_immediately()
     {
         var driver = With(B, C);
 
@@ -240,7 +240,7 @@ public sealed class UpdateReceiverTests
     }
 
     [Fact]
-    public void A_timer_that_was_overtaken_does_nothing()
+    public void Stale_timers_are_ignored()
     {
         var driver = With(B);
         MembershipTimer[] overtaken =

@@ -2,7 +2,7 @@ using PresenceTracker.Simulator.Time;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>The memberships of several nodes on virtual time, with a network that delays, loses and cuts.</summary>
+/// <summary>Several membership cores on virtual time, on a network with delays, message loss and partitions.</summary>
 internal sealed class VirtualCluster(ulong seed = 1)
 {
     public static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -16,7 +16,6 @@ internal sealed class VirtualCluster(ulong seed = 1)
 
     public List<VirtualNode> Nodes { get; } = [];
 
-    /// <summary>How many of 100 messages get lost.</summary>
     public int LossPercent { get; set; }
 
     public Func<MembershipOptions, MembershipOptions> Configure { get; set; } = options => options;
@@ -24,7 +23,7 @@ internal sealed class VirtualCluster(ulong seed = 1)
     /// <summary>Counts every message delivered.</summary>
     public long Delivered { get; private set; }
 
-    /// <summary>Starts a process. Its address may be taken: then both processes get what is sent there.</summary>
+    /// <summary>Starts a process. If another process has the same address, both receive the messages for it.</summary>
     public VirtualNode Start(string address, ulong counter, params string[] seeds)
     {
         var options = Configure(CoreDriver.Options(seeds));
@@ -40,14 +39,14 @@ internal sealed class VirtualCluster(ulong seed = 1)
         Nodes.Remove(node);
     }
 
-    /// <summary>Nothing that one of them sends to the other arrives any more.</summary>
+    /// <summary>Drops all messages between the two nodes, in both directions.</summary>
     public void Cut(VirtualNode left, VirtualNode right)
     {
         CutOneWay(left, right);
         CutOneWay(right, left);
     }
 
-    /// <summary>The same between the node and each other one that runs.</summary>
+    /// <summary>Partitions the node from all other running nodes.</summary>
     public void CutOff(VirtualNode node) => Nodes.FindAll(other => other != node).ForEach(other => Cut(node, other));
 
     public void CutOneWay(VirtualNode from, VirtualNode to) => _cuts.Add((from.Address, to.Address));
@@ -68,13 +67,13 @@ internal sealed class VirtualCluster(ulong seed = 1)
                 .SequenceEqual(Nodes.Where(other => other != node).Select(other => other.Address).Order(StringComparer.Ordinal))
         );
 
-    /// <summary>As <see cref="AllSeeEachOther"/>, but nodes that died just now may still be up for some.</summary>
+    /// <summary>Like <see cref="AllSeeEachOther"/>, but allows dead nodes to still be listed as up.</summary>
     public bool NobodyIsMissed() =>
         Nodes.TrueForAll(node => Nodes.TrueForAll(other => other == node || node.In(MemberState.Up).Contains(other.Address)));
 
     public void ClearEvents() => Nodes.ForEach(node => node.Events.Clear());
 
-    // As on a connection of Akka.Remote: what arrives keeps its order between two addresses.
+    // Messages between two addresses stay in order, as on an Akka.Remote connection.
     public void Send(string from, string to, MembershipMessage message)
     {
         if (_prng.Next(100) < LossPercent)

@@ -3,7 +3,7 @@ using PresenceTracker.Simulator.Nodes;
 
 namespace PresenceTracker.Tests.Membership;
 
-/// <summary>One process of a <see cref="VirtualCluster"/>: the part that knows who is in the cluster, with what it has decided.</summary>
+/// <summary>One process of a <see cref="VirtualCluster"/>. It runs a <see cref="MonitorPart"/> and records its effects.</summary>
 internal sealed class VirtualNode(VirtualCluster cluster, MembershipOptions options, NodeId self, Prng prng) : VirtualPart(cluster.Events)
 {
     private readonly MonitorPart _part = new(options, self, prng);
@@ -17,7 +17,7 @@ internal sealed class VirtualNode(VirtualCluster cluster, MembershipOptions opti
 
     public bool IsKilled { get; set; }
 
-    /// <summary>Everything but messages and timers, since the last <see cref="List{T}.Clear"/>.</summary>
+    /// <summary>The recorded effects, except messages and timers.</summary>
     public List<MembershipEffect> Events { get; } = [];
 
     public StopCause? StopCause => Events.OfType<MembershipEffect.StopNode>().SingleOrDefault()?.Cause;

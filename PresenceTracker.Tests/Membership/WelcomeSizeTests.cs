@@ -3,7 +3,7 @@ namespace PresenceTracker.Tests.Membership;
 public sealed class WelcomeSizeTests
 {
     [Fact]
-    public void A_welcome_of_a_full_cluster_fits_into_a_message_and_names_those_that_follow_its_sender()
+    public void Welcome_of_a_very_large_cluster_fits_into_a_message_and_lists_the_members_after_its_sender()
     {
         var members = Enumerable
             .Range(0, 990)

@@ -2,7 +2,7 @@ using static PresenceTracker.Tests.Overlay.OverlayDriver;
 
 namespace PresenceTracker.Tests.Overlay;
 
-/// <summary>How links are made and ended, effect by effect.</summary>
+/// <summary>Tests how the overlay (HyParView) adds and removes neighbors.</summary>
 public sealed class NeighborTests
 {
     private static readonly NodeId Ann = Node("ann");
@@ -14,7 +14,7 @@ public sealed class NeighborTests
     private readonly OverlayDriver _node = new();
 
     [Fact]
-    public void A_refused_node_is_not_taken_as_a_neighbour()
+    public void Node_that_rejects_a_request_does_not_become_a_neighbor()
     {
         var request = AskAnn();
         Assert.Equal(NeighborPriority.Low, request.Priority);
@@ -27,7 +27,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void Who_has_refused_is_asked_again_in_the_next_period_and_not_before()
+    public void Rejected_request_is_retried_only_in_the_next_shuffle_period()
     {
         _node.Receive(Ann, Refused(AskAnn().Token));
 
@@ -36,7 +36,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void Without_room_only_a_request_of_high_priority_is_granted_and_a_neighbour_makes_room()
+    public void Full_active_view_accepts_only_a_high_priority_request_and_drops_a_neighbor_for_it()
     {
         var neighbors = _node.Fill();
 
@@ -53,7 +53,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void Who_is_asked_makes_sure_of_its_own_neighbours_once_in_a_second_and_remembers_whom_it_refused()
+    public void Rejected_requesters_join_the_passive_view_and_trigger_at_most_one_link_check_per_second()
     {
         var neighbors = _node.Fill();
         var request = new OverlayMessage.NeighborRequest(1, NeighborPriority.Low);
@@ -70,7 +70,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void A_node_that_has_lost_its_last_neighbour_asks_one_node_with_high_priority_also_one_that_has_just_refused()
+    public void Node_without_neighbors_retries_a_rejected_request_with_high_priority()
     {
         var low = AskAnn();
         Assert.Equal([new OverlayEffect.NeighborDown(Bob)], _node.Give(new OverlayInput.PeerLost(Bob)));
@@ -79,7 +79,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void For_each_free_place_one_node_is_asked_at_the_same_time()
+    public void One_request_is_sent_in_parallel_for_each_free_slot()
     {
         _node.Fill(3);
 
@@ -103,20 +103,20 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void Who_does_not_answer_is_told_that_there_is_no_link_and_is_forgotten()
+    public void Request_timeout_disconnects_the_candidate_and_removes_it_from_the_passive_view()
     {
         var request = AskAnn();
 
         Assert.Equal([Sent(Ann, Disconnect), ContactWanted], GiveUpAnn(request));
         Assert.DoesNotContain(Ann, _node.Core.PassiveView);
 
-        // The answer comes after all: there would be a link with one end.
+        // A late acceptance would leave a one-sided link, so the node disconnects again.
         Assert.Equal([Violation(OverlayViolation.UnawaitedReply, Ann), Sent(Ann, Disconnect)], _node.Receive(Ann, Granted(request.Token)));
         Assert.Equal([Bob], _node.Core.ActiveView);
     }
 
     [Fact]
-    public void Requests_that_cross_make_one_link_whichever_is_refused()
+    public void Crossing_requests_create_one_link_even_if_one_is_rejected()
     {
         var request = AskAnn();
         _node.Connect(Ann);
@@ -126,7 +126,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void A_grant_for_a_place_that_was_taken_meanwhile_is_given_back()
+    public void Accepted_request_is_disconnected_if_the_free_slot_was_filled_meanwhile()
     {
         var request = AskAnn();
         _node.Fill(4);
@@ -136,11 +136,11 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void A_link_that_only_the_other_holds_is_ended_when_it_says_so() =>
+    public void KeepLink_from_a_node_that_is_not_a_neighbor_is_answered_with_Disconnect() =>
         Assert.Equal([Sent(Ann, Disconnect)], _node.Receive(Ann, KeepLink));
 
     [Fact]
-    public void A_node_that_is_being_asked_and_says_that_it_keeps_the_link_is_not_told_that_there_is_none()
+    public void KeepLink_from_a_node_with_a_pending_request_is_not_answered_with_Disconnect()
     {
         var request = AskAnn();
 
@@ -149,7 +149,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void Who_loses_most_of_its_neighbours_speaks_once_to_all_that_it_remembers()
+    public void Losing_most_neighbors_sends_KeepLink_to_the_whole_passive_view_once()
     {
         var neighbors = _node.Fill();
         _node.Tell(neighbors[0], Ann, Bob, Node("cid"), Node("dan"));
@@ -161,7 +161,7 @@ public sealed class NeighborTests
         Assert.Equal(_node.Core.PassiveView.Select(node => Sent(node, KeepLink)), remembered);
         Assert.Single(Lose(3));
 
-        // What follows, the last of it a request to another.
+        // Returns the effects after NeighborDown. The last one must be a request for a replacement.
         List<OverlayEffect> Lose(int neighbor)
         {
             var effects = _node.Give(new OverlayInput.PeerLost(neighbors[neighbor]));
@@ -172,7 +172,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void Who_is_spoken_to_by_a_stranger_makes_sure_of_its_own_neighbours()
+    public void KeepLink_from_an_unknown_node_triggers_a_check_of_all_links()
     {
         var neighbors = _node.Fill();
         _node.Now += TimeSpan.FromSeconds(1);
@@ -181,7 +181,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void A_lost_neighbour_is_replaced_from_the_passive_view_and_one_that_disconnects_goes_there()
+    public void Failed_neighbor_is_replaced_from_the_passive_view_and_a_disconnected_one_moves_into_it()
     {
         var neighbors = _node.Fill();
         Assert.Empty(_node.Tell(neighbors[0], Ann));
@@ -196,7 +196,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void A_node_that_left_takes_its_leave_refuses_everybody_and_can_be_started_again()
+    public void Node_that_leaves_the_overlay_disconnects_rejects_all_requests_and_can_restart()
     {
         var neighbors = _node.Fill(2);
         Assert.Equal(
@@ -215,7 +215,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void Who_refuses_even_a_node_without_neighbours_is_not_asked_again()
+    public void Contact_that_rejects_a_join_is_not_retried()
     {
         Assert.Empty(_node.Receive(Ann, Refused(_node.Join(Ann).Token)));
 
@@ -223,7 +223,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void A_node_with_room_that_remembers_nobody_wants_a_contact_once_in_each_period()
+    public void Node_with_free_slots_and_an_empty_passive_view_requests_a_contact_once_per_period()
     {
         _node.Connect(Bob);
         Assert.Equal([ContactWanted], ShuffleWithBob());
@@ -234,7 +234,7 @@ public sealed class NeighborTests
     }
 
     [Fact]
-    public void A_contact_that_is_dead_itself_is_replaced_at_once_but_not_without_end()
+    public void Unreachable_contact_is_replaced_immediately_up_to_a_limit_per_period()
     {
         var node = new OverlayDriver(new OverlayOptions { PassiveMax = 10 });
         for (var contact = 1; contact <= 10; contact++)
@@ -247,7 +247,7 @@ public sealed class NeighborTests
         Assert.Equal([ContactWanted], node.FireShuffle());
     }
 
-    /// <summary>Bob, its only neighbour, has told of Ann, and so it asks her to be one too.</summary>
+    /// <summary>Connects Bob, whose shuffle reports Ann. Returns the neighbor request that the node then sends to Ann.</summary>
     private OverlayMessage.NeighborRequest AskAnn()
     {
         _node.Connect(Bob);
@@ -257,7 +257,7 @@ public sealed class NeighborTests
     private List<OverlayEffect> GiveUpAnn(OverlayMessage.NeighborRequest request) =>
         _node.Give(new OverlayInput.TimerFired(new OverlayTimer.RequestOverdue(Ann, request.Token)));
 
-    /// <returns>What else happens in the new period.</returns>
+    /// <returns>The effects of the new period, other than the KeepLink and the Shuffle to Bob.</returns>
     private List<OverlayEffect> ShuffleWithBob()
     {
         var effects = _node.FireShuffle();

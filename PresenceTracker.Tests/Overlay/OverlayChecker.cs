@@ -2,16 +2,16 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Tests.Overlay;
 
-/// <summary>What must hold for an overlay at any moment, and what once it was left in peace.</summary>
+/// <summary>Checks the invariants of a simulated overlay, both during faults and after it has stabilized.</summary>
 internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
 {
     private readonly SortedDictionary<NodeId, SortedSet<NodeId>> _told = [];
 
-    /// <summary>How often something of that name was seen.</summary>
+    /// <summary>How often each message type or named situation has occurred.</summary>
     public SortedDictionary<string, int> Seen { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// To be called with each effect: what a core has told of its neighbours is what it holds, and its messages are bounded.
+    /// Call this for each effect. Checks that NeighborUp and NeighborDown alternate, and that messages are valid and bounded.
     /// </summary>
     public void Check(OverlayMeshNode node, OverlayEffect effect)
     {
@@ -21,10 +21,10 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
         switch (effect)
         {
             case OverlayEffect.NeighborUp up:
-                Assert.True(told.Add(up.Peer), $"{node.Id} tells twice that {up.Peer} is its neighbour");
+                Assert.True(told.Add(up.Peer), $"{node.Id} reported NeighborUp twice for {up.Peer}.");
                 break;
             case OverlayEffect.NeighborDown down:
-                Assert.True(told.Remove(down.Peer), $"{node.Id} tells that {down.Peer} is its neighbour no more, which it was not");
+                Assert.True(told.Remove(down.Peer), $"{node.Id} reported NeighborDown for {down.Peer}, which was not a neighbor.");
                 break;
             case OverlayEffect.SendMessage send:
                 Assert.NotEqual(node.Id.Address, send.To.Address);
@@ -32,12 +32,14 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
                 CheckSize(send.Message);
                 break;
             case OverlayEffect.ReportViolation { Violation: OverlayViolation.Malformed } malformed:
-                Assert.Fail($"{node.Id} takes what {malformed.From} sent for malformed");
+                Assert.Fail($"{node.Id} rejected a message from {malformed.From} as malformed.");
                 break;
         }
     }
 
-    /// <summary>To be called between inputs.</summary>
+    /// <summary>
+    /// Call this between inputs. Checks that the views are bounded, disjoint and consistent with the reported neighbors.
+    /// </summary>
     public void CheckViews()
     {
         foreach (var node in mesh.Living)
@@ -53,7 +55,9 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
         }
     }
 
-    /// <summary>To be called when nothing has gone wrong for some cycles.</summary>
+    /// <summary>
+    /// Call this after several shuffle periods without faults. Checks that links are symmetric and that the overlay is connected.
+    /// </summary>
     public void CheckRest()
     {
         var living = mesh.Living.ToList();
@@ -61,10 +65,10 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
         {
             foreach (var peer in node.Overlay.ActiveView)
             {
-                Assert.True(mesh.Find(peer) is { IsAlive: true }, $"{node.Id} holds {peer}, which is dead\n{Describe()}");
+                Assert.True(mesh.Find(peer) is { IsAlive: true }, $"{node.Id} has the dead neighbor {peer}.\n{Describe()}");
                 Assert.True(
                     mesh.Find(peer)!.Overlay.ActiveView.Contains(node.Id),
-                    $"{node.Id} holds {peer}, which does not hold it\n{Describe()}"
+                    $"The link from {node.Id} to {peer} is one-sided.\n{Describe()}"
                 );
             }
         }
@@ -72,7 +76,7 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
         Assert.True(Apart() is null, $"{Apart()?.Id} is not reached from {living[0].Id}\n{Describe()}");
     }
 
-    /// <summary>A node that is not in one component with the first one.</summary>
+    /// <summary>Returns a live node that has no path from the first node, or null if the overlay is connected.</summary>
     public OverlayMeshNode? Apart()
     {
         var first = mesh.Living.First();

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Overlay;
 
-/// <summary>One core without a network: an input goes in, and what the core asks for comes out, but for its timers.</summary>
+/// <summary>Runs one <see cref="OverlayCore"/> without a network. Each call returns the core's effects, except timers.</summary>
 internal sealed class OverlayDriver
 {
     public static readonly NodeId Self = Node("self");
@@ -28,11 +28,11 @@ internal sealed class OverlayDriver
 
     public static OverlayMessage Refused(ulong token) => new OverlayMessage.NeighborReply(token, IsGranted: false);
 
-    /// <summary>The only effect, a message.</summary>
+    /// <summary>Asserts that the only effect is a message, and returns it.</summary>
     public static OverlayEffect.SendMessage OnlyMessage(IEnumerable<OverlayEffect> effects) =>
         Assert.IsType<OverlayEffect.SendMessage>(Assert.Single(effects));
 
-    /// <summary>The only effect, a request to that node.</summary>
+    /// <summary>Asserts that the only effect is a neighbor request to that node, and returns it.</summary>
     public static OverlayMessage.NeighborRequest RequestTo(NodeId peer, IEnumerable<OverlayEffect> effects)
     {
         var (to, message) = OnlyMessage(effects);
@@ -54,17 +54,17 @@ internal sealed class OverlayDriver
 
     public List<OverlayEffect> FireShuffle() => Give(new OverlayInput.TimerFired(NextShuffle!));
 
-    /// <summary>That node asks to be a neighbour, and is granted it.</summary>
+    /// <summary>Delivers a neighbor request from the peer, and asserts that it is accepted.</summary>
     public void Connect(NodeId peer)
     {
         var effects = Receive(peer, new OverlayMessage.NeighborRequest(1, NeighborPriority.Low));
 
-        // Whether it makes sure of others meanwhile is for one test to know.
+        // Ignore link checks, which have their own test.
         effects.RemoveAll(effect => effect is OverlayEffect.SendMessage { Message: OverlayMessage.KeepLink });
         Assert.Equal([Sent(peer, Granted(1)), new OverlayEffect.NeighborUp(peer)], effects);
     }
 
-    /// <summary>As many neighbours as there is room for: n0, n1, …</summary>
+    /// <summary>Connects the neighbors n0, n1 and so on. By default, this fills the active view.</summary>
     public NodeId[] Fill(int count = 5)
     {
         NodeId[] peers = [.. Enumerable.Range(0, count).Select(number => Node($"n{number}"))];
@@ -72,8 +72,8 @@ internal sealed class OverlayDriver
         return peers;
     }
 
-    /// <summary>A neighbour tells of these nodes, and is answered.</summary>
-    /// <returns>What else follows: they are asked at once, if there is room.</returns>
+    /// <summary>Delivers a shuffle with these nodes from a neighbor, and asserts that the core replies.</summary>
+    /// <returns>The remaining effects: neighbor requests to the new nodes, if there are free slots.</returns>
     public List<OverlayEffect> Tell(NodeId neighbor, params NodeId[] nodes)
     {
         var effects = Receive(neighbor, new OverlayMessage.Shuffle(neighbor, 1, 0, [.. nodes]));
@@ -83,7 +83,7 @@ internal sealed class OverlayDriver
         return effects[1..];
     }
 
-    /// <summary>It is to join via that node, and asks it.</summary>
+    /// <summary>Makes the core join through the contact, and returns the message that it sends.</summary>
     public OverlayMessage.Join Join(NodeId contact)
     {
         var (to, message) = OnlyMessage(Give(new OverlayInput.JoinVia(contact)));
@@ -91,7 +91,7 @@ internal sealed class OverlayDriver
         return Assert.IsType<OverlayMessage.Join>(message);
     }
 
-    /// <summary>By which a request is given up: each has its own.</summary>
+    /// <summary>Returns the timeout timer that must accompany the effect, if the effect sends a request.</summary>
     private static OverlayTimer? TimerOfRequest(OverlayEffect effect) =>
         effect switch
         {

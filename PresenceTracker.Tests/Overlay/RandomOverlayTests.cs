@@ -5,9 +5,9 @@ using PresenceTracker.Tests.Simulation;
 namespace PresenceTracker.Tests.Overlay;
 
 /// <summary>
-/// Random faults on overlays of up to forty nodes, then none: views keep their bounds at every moment, and in the end every link has two
-/// living ends and all nodes are one component; seldom only after islands were told of each other, for who has as many neighbours as it
-/// wants and remembers only those looks for no others. OVERLAY_RUNS sets how many runs, OVERLAY_SEED the seed of the first.
+/// Injects random faults into overlays of up to 40 nodes, and then lets them recover. Views must stay bounded throughout. In the end,
+/// links must be symmetric and the overlay connected. In rare runs, a group of nodes has full views and knows no other node. HyParView
+/// cannot detect such an island, so the test gives it a contact. OVERLAY_RUNS sets the number of runs, and OVERLAY_SEED the first seed.
 /// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class RandomOverlayTests(ITestOutputHelper output)
@@ -28,7 +28,7 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public void After_any_faults_every_link_has_two_living_ends_and_all_nodes_are_one_component()
+    public void Overlay_is_symmetric_and_connected_after_random_faults_stop()
     {
         if (SeededRuns.Play(output, "OVERLAY", nameof(RandomOverlayTests), Wanted, Run) is var (coverage, runs))
         {
@@ -59,14 +59,14 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
         mesh.Loss = 0;
         mesh.AreDeadRefusing = true;
 
-        // A cycle in which each dead neighbour is noticed, and some in which those without neighbours find others.
+        // One period to detect the dead neighbors, and several more for isolated nodes to find new ones.
         mesh.Pass(options.ShufflePeriod * 6);
         checker.CheckViews();
         HashSet<NodeId> told = [];
         while (checker.Apart() is { } apart)
         {
-            // There may be several islands. Each is told once, and must be reached then.
-            Assert.True(told.Add(apart.Id), $"{apart.Id} was told of the others, and is still apart from them");
+            // There may be several islands. One contact must be enough to connect each.
+            Assert.True(told.Add(apart.Id), $"{apart.Id} is still disconnected after it was given a contact.");
             apart.Give(new OverlayInput.JoinVia(mesh.Living.First().Id));
             mesh.Pass(options.ShufflePeriod * 2);
         }
@@ -110,7 +110,7 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
                 mesh.AreDeadRefusing = prng.Chance(0.7);
                 break;
             case 8 when living.Count > 1:
-                // Two overlays have learnt of each other, or somebody thinks so.
+                // An extra join, as when the membership tries to merge two overlays.
                 mesh.GiveContact(node);
                 break;
         }

@@ -2,7 +2,7 @@ using static PresenceTracker.Tests.Overlay.OverlayDriver;
 
 namespace PresenceTracker.Tests.Overlay;
 
-/// <summary>Joins, shuffles, and what no correct peer would send, effect by effect.</summary>
+/// <summary>Tests the overlay's random walks for joins and shuffles, and its handling of invalid messages.</summary>
 public sealed class WalkTests
 {
     private static readonly NodeId Ann = Node("ann");
@@ -11,7 +11,7 @@ public sealed class WalkTests
     private readonly OverlayDriver _node = new();
 
     [Fact]
-    public void A_newcomer_is_taken_in_and_a_walk_begins_at_each_other_neighbour_once()
+    public void Join_is_accepted_and_starts_one_walk_at_each_other_neighbor()
     {
         var neighbors = _node.Fill(3);
 
@@ -27,7 +27,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void A_walk_goes_on_to_another_than_the_sender_and_leaves_the_newcomer_in_one_passive_view_on_its_way()
+    public void Walk_is_forwarded_to_another_neighbor_and_adds_the_joiner_to_the_passive_view_at_three_hops_left()
     {
         var neighbors = _node.Fill();
 
@@ -41,7 +41,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void At_its_end_a_walk_asks_the_newcomer_and_a_neighbour_makes_room_only_once_it_is_granted()
+    public void Last_node_of_a_walk_requests_a_link_and_drops_a_neighbor_only_after_it_is_accepted()
     {
         var neighbors = _node.Fill();
         var request = RequestTo(Ann, _node.Receive(neighbors[0], new OverlayMessage.ForwardJoin(Ann, 0)));
@@ -58,7 +58,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void A_walk_ends_where_there_is_nobody_else_to_go_to()
+    public void Walk_ends_early_if_there_is_no_other_neighbor()
     {
         _node.Connect(Bob);
 
@@ -66,7 +66,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void A_walk_that_comes_back_to_its_newcomer_or_a_later_life_of_it_does_nothing()
+    public void Walk_that_returns_to_its_origin_address_is_ignored()
     {
         _node.Connect(Bob);
 
@@ -78,10 +78,10 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void A_shuffle_names_neighbours_and_passive_nodes_and_its_answer_fills_the_passive_view()
+    public void Shuffle_sends_active_and_passive_nodes_and_its_reply_fills_the_passive_view()
     {
         var neighbors = _node.Fill();
-        NodeId[] told = [.. Enumerable.Range(0, 7).Select(number => Node($"told{number}"))];
+        NodeId[] told = [.. Enumerable.Range(0, 7).Select(number => Node($"passive{number}"))];
         _node.Tell(neighbors[0], told);
 
         var effects = _node.FireShuffle();
@@ -105,11 +105,11 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void In_a_full_passive_view_what_was_sent_to_the_other_makes_room_first()
+    public void Full_passive_view_first_evicts_the_nodes_that_it_sent_in_the_shuffle()
     {
         var node = new OverlayDriver(new OverlayOptions { PassiveMax = 4 });
         var neighbors = node.Fill();
-        NodeId[] told = [.. Enumerable.Range(0, 4).Select(number => Node($"told{number}"))];
+        NodeId[] told = [.. Enumerable.Range(0, 4).Select(number => Node($"passive{number}"))];
         node.Tell(neighbors[0], told);
 
         var (to, message) = OnlyMessage(node.Receive(neighbors[0], new OverlayMessage.Shuffle(Ann, 5, 0, [Bob])));
@@ -121,7 +121,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void Own_lives_never_come_into_a_view()
+    public void Incarnations_of_the_local_node_never_enter_a_view()
     {
         var later = Node("self", counter: 2);
         _node.Connect(Bob);
@@ -137,7 +137,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void A_restarted_node_is_another_and_takes_the_place_of_its_earlier_life()
+    public void Restarted_neighbor_replaces_its_earlier_incarnation()
     {
         var reborn = Node("ann", counter: 2);
         _node.Connect(Ann);
@@ -156,7 +156,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void What_no_correct_node_sends_is_counted_and_changes_nothing()
+    public void Invalid_messages_are_violations_and_change_nothing()
     {
         _node.Connect(Bob);
         var many = Enumerable.Range(0, 9).Select(number => Node($"m{number}"));
@@ -178,7 +178,7 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void Options_out_of_range_are_refused_with_their_name()
+    public void Option_out_of_range_throws_an_exception_that_names_it()
     {
         AssertRefused(new OverlayOptions { ActiveMax = 1 }, "ActiveMax");
         AssertRefused(new OverlayOptions { PassiveMax = 101 }, "PassiveMax");

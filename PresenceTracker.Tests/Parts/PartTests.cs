@@ -3,7 +3,7 @@ using PresenceTracker.Protocol;
 
 namespace PresenceTracker.Tests.Parts;
 
-/// <summary>Parts of a node alone. What they do together is for the simulator to try.</summary>
+/// <summary>Tests individual parts of a node against a fake context. The simulator tests them together.</summary>
 public sealed class PartTests : IPartContext
 {
     private static readonly NodeId Self = new("self:1", new Incarnation(1, 2));
@@ -53,7 +53,7 @@ public sealed class PartTests : IPartContext
     }
 
     [Fact]
-    public void A_node_whose_shards_have_not_started_answers_at_once_that_it_holds_no_lease()
+    public void Lease_requests_get_NotTracked_until_the_shards_have_started()
     {
         _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         for (ulong token = 1; token <= 2 * (ulong)Options.ServingMax; token++)
@@ -70,7 +70,7 @@ public sealed class PartTests : IPartContext
     }
 
     [Fact]
-    public void What_is_left_to_send_of_a_call_is_not_sent_once_the_caller_has_given_up()
+    public void Remaining_lease_calls_are_not_sent_after_the_caller_gives_up()
     {
         _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         var calls = new Calls(count: 5);
@@ -87,7 +87,7 @@ public sealed class PartTests : IPartContext
     }
 
     [Fact]
-    public void A_message_that_has_come_is_delivered_although_its_node_has_left_before_it_is_handled()
+    public void Queued_message_is_delivered_even_if_its_sender_has_left()
     {
         var delivery = new DeliveryPart(new DeliveryOptions(), Self);
         delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
@@ -100,9 +100,9 @@ public sealed class PartTests : IPartContext
         Assert.Single(_carried.OfType<DeliveryEffect.Deliver>());
     }
 
-    /// <summary>What a peer says to a process that has ended comes to the next one at its address.</summary>
+    /// <summary>An acknowledgement for a process that has stopped can reach the next process at the same address.</summary>
     [Fact]
-    public void The_streams_of_two_processes_at_one_address_have_other_numbers()
+    public void Two_processes_at_one_address_use_different_stream_numbers()
     {
         foreach (var process in new ulong[] { 1, 2 })
         {
@@ -120,9 +120,9 @@ public sealed class PartTests : IPartContext
         Assert.Equal(2, streams.Distinct().Count());
     }
 
-    /// <summary>Whoever has met the node under its first counter forgets what came from it by that name.</summary>
+    /// <summary>Peers discard the streams of the earlier incarnation.</summary>
     [Fact]
-    public void Messages_come_to_all_though_the_node_has_taken_a_higher_counter_after_it_met_them()
+    public void Delivery_starts_a_new_stream_when_the_handshake_raises_the_incarnation()
     {
         var delivery = new DeliveryPart(new DeliveryOptions(), Self);
         delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
@@ -132,7 +132,7 @@ public sealed class PartTests : IPartContext
             this
         );
 
-        // What goes out before it begins new streams must still go under the old name.
+        // The node id must not change before the streams restart.
         var raised = new NodeId(Self.Address, new Incarnation(5, 2));
         Assert.Equal(Self, delivery.Self);
         delivery.Receive(new MembershipEffect.Announceable(raised), this);
@@ -149,7 +149,7 @@ public sealed class PartTests : IPartContext
     }
 
     [Fact]
-    public void A_shard_that_stays_down_keeps_nothing_of_its_last_epoch()
+    public void Shard_that_stays_down_releases_its_core()
     {
         var identity = new ShardIdentity(Peer, 0);
         var shard = new ShardPart(identity, new ReplicationOptions(), () => PublishedState.Empty);
@@ -163,25 +163,25 @@ public sealed class PartTests : IPartContext
 
         Assert.Null(shard.Core);
 
-        // As when the node goes on under a higher incarnation.
+        // A raised incarnation restarts every shard, including one that stays down.
         Restart();
         shard.Stop(this);
 
         void Restart()
         {
-            shard.Crashed(new InvalidOperationException("the test has it crash"), this);
+            shard.Crashed(new InvalidOperationException("Injected crash."), this);
             shard.Start(this);
         }
     }
 
-    /// <summary>Otherwise it would stay in the digests, which would never be equal again.</summary>
+    /// <summary>Otherwise the replica would stay in this node's digests, which would never match those of its peers again.</summary>
     [Fact]
-    public void The_heartbeat_hears_of_a_node_that_was_removed_in_the_turn_behind_which_the_shard_crashed()
+    public void Replica_removal_reaches_the_gossip_even_if_the_shard_crashes_in_the_same_batch()
     {
         var shard = new ShardPart(new ShardIdentity(Self, 0), new ReplicationOptions(), () => PublishedState.Empty);
         shard.Start(this);
         shard.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
-        shard.BatchEnding = _ => throw new InvalidOperationException("the test has it crash");
+        shard.BatchEnding = _ => throw new InvalidOperationException("Injected crash.");
         var crash = Assert.Throws<InvalidOperationException>(() =>
             shard.Receive(new MembershipEffect.NodeRemoved(Peer, LeaveReason.NodeDown), this)
         );
@@ -202,9 +202,9 @@ public sealed class PartTests : IPartContext
 
     void IPartContext.Schedule(object message, TimeSpan after) { }
 
-    void IPartContext.Watch(object actor) => Assert.Fail("nobody is to be watched");
+    void IPartContext.Watch(object actor) => Assert.Fail("Unexpected call to Watch.");
 
-    void IPartContext.Unwatch(object actor) => Assert.Fail("nobody is watched");
+    void IPartContext.Unwatch(object actor) => Assert.Fail("Unexpected call to Unwatch.");
 
     private List<T> Sent<T>() => [.. _carried.OfType<LeaseEffect.SendMessage>().Select(send => send.Message).OfType<T>()];
 
@@ -226,6 +226,6 @@ public sealed class PartTests : IPartContext
 
         public override void Complete() => IsComplete = true;
 
-        public override void Refuse(int waitingMax) => Assert.Fail("nothing is refused");
+        public override void Refuse(int waitingMax) => Assert.Fail("The step was rejected.");
     }
 }

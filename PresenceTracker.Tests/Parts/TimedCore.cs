@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Parts;
 
-/// <summary>A core on virtual time: inputs go in, effects come out, timers fire when time is advanced over them.</summary>
+/// <summary>Base class that runs a protocol state machine on virtual time, and fires its timers as the time advances.</summary>
 internal abstract class TimedCore<TInput, TEffect>
 {
     private readonly PriorityQueue<TInput, (long Due, int Order)> _timers = new();
@@ -21,10 +21,10 @@ internal abstract class TimedCore<TInput, TEffect>
         return effects;
     }
 
-    /// <summary>Lets the time pass and fires no timer, as when the process stands still.</summary>
+    /// <summary>Advances the clock without firing timers, as during a process pause.</summary>
     public void Wait(TimeSpan span) => Now += span;
 
-    /// <summary>Lets the time pass and fires every timer that falls due; returns all that the core asked for meanwhile.</summary>
+    /// <summary>Advances the clock, fires every timer that becomes due, and returns the resulting effects.</summary>
     public List<TEffect> Advance(TimeSpan span)
     {
         var end = Now + span;
@@ -42,6 +42,6 @@ internal abstract class TimedCore<TInput, TEffect>
 
     protected abstract void Handle(TInput input, List<TEffect> effects);
 
-    /// <summary>What the core is to be given, and after which time, if the effect asks for a timer.</summary>
+    /// <summary>If the effect schedules a timer, returns the timer's input and delay; otherwise null.</summary>
     protected abstract (TInput Fired, TimeSpan After)? TimerOf(TEffect effect);
 }

@@ -10,16 +10,16 @@ public sealed class KeyPresencesTests
     private const string Key = "alice";
 
     /// <summary>
-    /// Which of 40 presences comes, or goes if it is there: so the sizes go up and down over the one at which an array becomes a tree.
+    /// Each number adds or removes one of 40 presences, so that the count crosses the threshold between array and tree storage.
     /// </summary>
     private static readonly Gen<int[]> Toggles = Gen.Int[0, 39].Array[0, 200];
 
     [Fact]
-    public void Whatever_comes_and_goes_the_view_lists_it_by_node_and_age() =>
+    public void Presences_stay_sorted_by_node_and_age_after_random_adds_and_removes() =>
         Toggles.ForAll(
             toggles =>
             {
-                // Two nodes, of which the later numbers are the earlier in the order of the list.
+                // Nodes alternate and dots descend, so that the index order differs from the expected order.
                 var all = Enumerable.Range(0, 40).Select(number => Made(node: 1 - (number % 2), dot: 1 + (ulong)(40 - number))).ToArray();
                 var view = TopicView.Empty(Topic);
                 var expected = new List<Presence>();
@@ -53,7 +53,7 @@ public sealed class KeyPresencesTests
     [InlineData(2)]
     [InlineData(16)]
     [InlineData(17)]
-    public void What_is_not_listed_cannot_leave(int others)
+    public void Removing_an_unlisted_presence_throws(int others)
     {
         var view = TopicView.Empty(Topic);
         for (var dot = 1; dot <= others; dot++)
@@ -63,7 +63,7 @@ public sealed class KeyPresencesTests
 
         Assert.Throws<InvariantViolationException>(() => view.Without(Made(node: 1, 1), view.Version + 1));
 
-        // Nor can one that only has its place.
+        // A different instance with the same replica and dot is not listed either.
         Assert.Throws<InvariantViolationException>(() => view.Without(Made(node: 0, 1), view.Version + 1));
     }
 

@@ -17,7 +17,7 @@ public sealed class MetaTests
     [InlineData("""{"a":1} x""")]
     [InlineData("[]")]
     [InlineData("")]
-    public void What_could_not_be_read_or_compared_later_is_no_meta(string json)
+    public void Malformed_ambiguous_or_reserved_JSON_is_rejected(string json)
     {
         Assert.Null(Meta.TryParse(json, out var error));
         Assert.NotNull(error);
@@ -26,10 +26,10 @@ public sealed class MetaTests
     [Theory]
     [InlineData(new byte[] { (byte)'{', (byte)'"', 0xFF, (byte)'"', (byte)':', (byte)'1', (byte)'}' })]
     [InlineData(new byte[] { (byte)'{', (byte)'"', (byte)'a', (byte)'"', (byte)':', (byte)'"', 0xC3, (byte)'"', (byte)'}' })]
-    public void Invalid_utf8_is_no_meta(byte[] utf8) => Assert.Null(Meta.TryParse(utf8, out _));
+    public void Invalid_UTF8_is_rejected(byte[] utf8) => Assert.Null(Meta.TryParse(utf8, out _));
 
     [Fact]
-    public void Whatever_is_taken_can_be_compared()
+    public void Every_accepted_meta_can_be_compared_structurally()
     {
         var text = Gen.OneOf("a", "ü", "\\ud83d", "\\ude00", "\\ud83d\\ude00", "\\n", "")
             .Array[0, 3]
@@ -47,9 +47,9 @@ public sealed class MetaTests
             });
     }
 
-    /// <summary>However many members there are, and however deep: no two of one object may have the same name.</summary>
+    /// <summary>Compares the fast check for duplicate names with System.Text.Json, for objects of varying size and depth.</summary>
     [Fact]
-    public void Just_objects_whose_members_differ_are_taken()
+    public void Only_objects_without_duplicate_or_reserved_members_are_accepted()
     {
         var name = Gen.OneOf("a", "ab", "b", "\\u0061", "phx_ref", "phx_refs")
             .Select(Gen.Int[0, 3], (text, number) => number == 0 ? text : text + number);

@@ -8,7 +8,7 @@ public sealed class PresenceTests
     [Theory]
     [InlineData("connection:c1", "F8x2Qm1A")]
     [InlineData("lease:Zoë 💜", "ref of Zoë")]
-    public void A_presence_gives_back_what_it_was_made_of(string owner, string @ref)
+    public void Both_constructors_preserve_all_fields(string owner, string @ref)
     {
         var id = new PresenceId("room:1", "zoë", owner);
         var ofStrings = new Presence(Replica, 7, id, @ref, Online, TimeSpan.FromSeconds(3), term: 2);
@@ -41,7 +41,7 @@ public sealed class PresenceTests
     [InlineData(0, 3)]
     [InlineData(256, 0)]
     [InlineData(256, 3)]
-    public void A_presence_takes_an_empty_or_a_long_ref_with_or_without_a_term(int length, int term)
+    public void Empty_and_long_refs_are_preserved_with_and_without_a_term(int length, int term)
     {
         var (id, @ref) = (new PresenceId("room:1", "alice", "lease:http"), new string('r', length));
 
@@ -51,7 +51,7 @@ public sealed class PresenceTests
     }
 
     [Fact]
-    public void Only_of_a_leave_it_is_written_why()
+    public void ToString_includes_the_reason_only_for_a_leave()
     {
         var presence = At(new PresenceId("room:1", "zoë", "connection:c1"), 1);
 
@@ -62,7 +62,7 @@ public sealed class PresenceTests
     }
 
     [Fact]
-    public void A_presence_is_found_by_its_id_and_by_another_of_the_same_id()
+    public void Identity_comparer_finds_a_presence_by_its_id_or_by_a_presence_with_the_same_id()
     {
         string[] names = ["a", "ab", "b", "ö", "öb", new string('ü', 300)];
         var presences = new LookupSet<Presence>(PresenceIdentity.Comparer);

@@ -9,7 +9,7 @@ public sealed class SortedTreeTests
     private static readonly int[] KeyCounts = [5, 40, 300, 3_000];
 
     /// <summary>
-    /// Batches of changes; each key comes, or goes if it is there. Few keys make trees that shrink to nothing, many make them deep.
+    /// Batches in which each number adds or removes a key. Small key ranges produce empty trees, and large ones produce deep trees.
     /// </summary>
     private static readonly Gen<int[][]> Batches =
         from size in Gen.Int[0, KeyCounts.Length - 1]
@@ -18,7 +18,7 @@ public sealed class SortedTreeTests
         select batches;
 
     [Fact]
-    public void Whatever_comes_and_goes_a_tree_is_what_a_sorted_table_is_and_earlier_ones_stay_as_they_were() =>
+    public void Tree_matches_a_sorted_dictionary_and_earlier_versions_stay_unchanged() =>
         Batches.ForAll(
             batches =>
             {
@@ -63,7 +63,7 @@ public sealed class SortedTreeTests
         );
 
     [Fact]
-    public void An_editor_goes_on_after_it_has_handed_out_a_tree_and_does_not_touch_that()
+    public void Further_edits_do_not_change_a_completed_tree()
     {
         var editor = Edit(SortedTree<int>.Empty);
         foreach (var key in Enumerable.Range(0, 100).Select(Text))
@@ -80,7 +80,7 @@ public sealed class SortedTreeTests
     }
 
     [Fact]
-    public void Trees_that_are_made_of_the_same_one_do_not_touch_each_other()
+    public void Trees_derived_from_the_same_tree_are_independent()
     {
         var editor = Edit(SortedTree<int>.Empty);
         editor.Set("a", 1);
@@ -104,7 +104,7 @@ public sealed class SortedTreeTests
     }
 
     [Fact]
-    public void A_value_is_replaced_and_what_is_not_there_is_not_removed()
+    public void Set_replaces_a_value_and_Remove_ignores_a_missing_key()
     {
         var editor = Edit(SortedTree<int>.Empty);
         editor.Set("b", 1);
@@ -121,7 +121,9 @@ public sealed class SortedTreeTests
         return editor;
     }
 
-    /// <summary>Keys that differ late, or in length alone, with the first and the last character there is.</summary>
+    /// <summary>
+    /// Returns keys that share long prefixes or differ only in length, and contain the lowest and the highest character.
+    /// </summary>
     private static string Strange(int number) => number == 0 ? "" : Strange((number - 1) / 3) + "\0a\uffff"[(number - 1) % 3];
 
     private static string Text(int number) => number.ToString("d4", CultureInfo.InvariantCulture);

@@ -11,7 +11,7 @@ public sealed class StableHashTests
     [InlineData(512)]
     [InlineData(513)]
     [InlineData(5_000)]
-    public void The_hash_of_any_text_is_that_of_its_bytes_in_utf8(int repeats)
+    public void Text_hash_equals_XxHash3_of_its_UTF8_bytes(int repeats)
     {
         foreach (var piece in (string[])["a", "é", "部", "😀", "\ud800"])
         {

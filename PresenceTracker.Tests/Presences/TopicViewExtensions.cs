@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Presences;
 
-/// <summary>Views with one change.</summary>
+/// <summary>Creates a copy of a topic view with one presence added or removed.</summary>
 internal static class TopicViewExtensions
 {
     public static TopicView With(this TopicView view, Presence presence, ulong version) =>

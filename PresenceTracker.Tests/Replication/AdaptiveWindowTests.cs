@@ -25,7 +25,7 @@ public sealed class AdaptiveWindowTests
     }
 
     [Fact]
-    public void The_window_outlasts_the_load_by_one_period()
+    public void The_window_shrinks_one_period_after_the_load_ends()
     {
         var core = new CoreDriver(options: Options);
         PeersWrite(core, writers: 50, changesEach: 8);
@@ -53,7 +53,7 @@ public sealed class AdaptiveWindowTests
     [InlineData(10, 2)]
     [InlineData(20, 4)]
     [InlineData(1_000, 4)]
-    public void Each_quiet_window_lets_one_more_change_go_at_once_up_to_four(int quietMs, int sentAtOnce)
+    public void Each_idle_window_allows_one_more_immediate_flush_up_to_four(int quietMs, int sentAtOnce)
     {
         var core = new CoreDriver(options: Options);
         var (_, wait) = WriteUntilOneWaits(core);
@@ -65,7 +65,7 @@ public sealed class AdaptiveWindowTests
     }
 
     [Fact]
-    public void A_busy_cluster_and_a_fixed_window_send_only_one_change_at_once()
+    public void Only_the_first_change_is_flushed_immediately_in_a_busy_cluster_or_with_a_fixed_window()
     {
         var busy = new CoreDriver(options: Options);
         PeersWrite(busy, writers: 50, changesEach: 8);
@@ -86,7 +86,7 @@ public sealed class AdaptiveWindowTests
     }
 
     [Fact]
-    public void Catching_up_by_pulls_is_not_load()
+    public void Pulled_changes_do_not_widen_the_window()
     {
         var core = new CoreDriver(options: Options);
         PeersWrite(core, writers: 100, changesEach: 10, isPulled: true);

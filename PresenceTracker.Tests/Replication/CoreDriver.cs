@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Replication;
 
-/// <summary>One replication core, and a peer.</summary>
+/// <summary>Runs one <see cref="ReplicationCore"/> on virtual time, and builds the messages of a fake peer.</summary>
 internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect>
 {
     public const string Room = "room:1";
@@ -22,10 +22,10 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
 
     public static ReplicaId PeerReplica { get; } = new(Other, 0, 0);
 
-    /// <summary>Of the start.</summary>
+    /// <summary>The effects that the core produced when it started.</summary>
     public IReadOnlyList<ReplicationEffect> Effects { get; }
 
-    /// <summary>A core that knows the peer.</summary>
+    /// <summary>Creates a core for which the peer is already up.</summary>
     public static CoreDriver WithPeer(int epoch = 0, PublishedState? before = null, ReplicationOptions? options = null)
     {
         var core = new CoreDriver(epoch, before, options);
@@ -48,7 +48,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
 
     public static PresenceId Id(string key) => new(Room, key, "connection:c1");
 
-    /// <summary>Dots 1 to n of the peer, each a presence of its own, as a push.</summary>
+    /// <summary>Builds a push from the peer with one new presence for each sequence number in (from, to].</summary>
     public static GossipEffect.DeliverDots PeerDots(ulong from, ulong to, ReplicaId? replica = null, ulong? horizon = null)
     {
         replica ??= PeerReplica;

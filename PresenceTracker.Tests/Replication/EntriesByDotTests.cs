@@ -9,7 +9,8 @@ public sealed class EntriesByDotTests
     private static readonly ReplicaId Replica = new(new NodeId("a:1", new Incarnation(1, 1)), 0, 0);
 
     /// <summary>
-    /// Runs of dots that come, each from a start with a step, or go: in order as a replica writes them, and otherwise as chunks bring them.
+    /// Random runs of dots (sequence numbers) to add or remove. Each run ascends, like the writes of a replica. Different runs overlap in
+    /// any order, like the chunks of a catch-up.
     /// </summary>
     private static readonly Gen<(ulong Start, int Step, int Count, bool Comes)[]> Runs = Gen.Select(
         Gen.ULong[1, 2_000],
@@ -19,7 +20,7 @@ public sealed class EntriesByDotTests
     ).Array[0, 20];
 
     [Fact]
-    public void Whatever_comes_and_goes_the_entries_are_what_a_sorted_table_has() =>
+    public void Entries_match_a_sorted_dictionary_after_random_adds_and_removes() =>
         Runs.ForAll(
             runs =>
             {
@@ -47,7 +48,7 @@ public sealed class EntriesByDotTests
         );
 
     [Fact]
-    public void Nothing_is_in_none()
+    public void Empty_collection_returns_no_entries()
     {
         var entries = new EntriesByDot();
 

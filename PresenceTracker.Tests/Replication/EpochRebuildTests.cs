@@ -2,13 +2,13 @@ using static PresenceTracker.Tests.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Replication;
 
-/// <summary>What waits while a shard begins an epoch after a crash.</summary>
+/// <summary>Tests the writes that are queued while a shard rebuilds its state after a crash.</summary>
 public sealed class EpochRebuildTests
 {
     private static readonly ReplicationOptions Options = new() { WaitingOperationsMax = 4, WaitingOperationsPerBatch = 2 };
 
     [Fact]
-    public void What_has_waited_is_carried_out_in_its_order_a_slice_in_each_turn()
+    public void Queued_writes_run_in_order_and_in_several_batches_after_the_rebuild()
     {
         var core = new CoreDriver(epoch: 1, options: Options);
         core.Write(Track("alice"));
@@ -20,7 +20,7 @@ public sealed class EpochRebuildTests
         Assert.Equal([1UL, 2UL], Tokens(first));
         Assert.Empty(core.Track("erin").OfType<ReplicationEffect.Written>());
 
-        // Each slice asks for the next.
+        // Each batch schedules the next one with a zero delay.
         var rest = core.Advance(TimeSpan.Zero);
         Assert.Equal([10UL, 3UL, 4UL], Tokens(rest));
         Assert.Equal(["alice"], Diffs(rest).SelectMany(diff => diff.KeysLeft));
@@ -29,7 +29,7 @@ public sealed class EpochRebuildTests
     }
 
     [Fact]
-    public void What_is_beyond_what_may_wait_is_refused_and_the_end_of_an_owner_is_not()
+    public void Full_queue_rejects_tracks_but_accepts_disconnects()
     {
         var core = new CoreDriver(epoch: 1, options: Options);
         Assert.Empty(core.Write(Track("alice"), Track("bob"), Track("carol")));
@@ -45,7 +45,7 @@ public sealed class EpochRebuildTests
     }
 
     [Fact]
-    public void A_timer_of_the_epoch_that_crashed_does_not_end_the_rebuild_of_the_next()
+    public void Timer_of_a_crashed_epoch_does_not_end_the_rebuild_of_the_next_epoch()
     {
         var crashed = new CoreDriver(epoch: 1, options: Options);
         var timer = RebuildTimer(crashed.Give(new ReplicationInput.Replayed(Epoch: 1, [], IsLast: true)));

@@ -2,7 +2,9 @@ using static PresenceTracker.Tests.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Replication;
 
-/// <summary>What becomes of presences that are held for their leave grace while their node is cut off, when the node is back.</summary>
+/// <summary>
+/// Tests held presences, which stay listed for their leave grace while their node is down. Each test starts with Ann and Bob held.
+/// </summary>
 public sealed class HeldPresenceTests
 {
     private static readonly TimeSpan Grace = TimeSpan.FromHours(1);
@@ -19,7 +21,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_left_meanwhile_leaves_and_the_others_stay()
+    public void Only_the_presence_that_was_untracked_during_the_outage_leaves_when_its_node_returns()
     {
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
 
@@ -30,7 +32,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_is_missing_from_the_whole_state_leaves()
+    public void Held_presence_leaves_if_the_snapshot_of_the_returned_node_omits_it()
     {
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
 
@@ -42,9 +44,9 @@ public sealed class HeldPresenceTests
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
     }
 
-    /// <summary>The node is shown a second after its return at the latest, and by then not all may have come.</summary>
+    /// <summary>A returned node is shown after at most one second, even if some of its data has not arrived yet.</summary>
     [Fact]
-    public void Who_was_updated_meanwhile_is_there_for_good_though_the_update_comes_late()
+    public void Held_presence_stays_listed_if_its_update_arrives_after_the_node_is_shown()
     {
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
         Chunk(0, 2, Bob);
@@ -60,7 +62,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_was_updated_and_then_left_before_the_node_is_shown_leaves()
+    public void Held_presence_leaves_if_it_is_updated_and_untracked_before_its_node_is_shown()
     {
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
         Deliver(2, 3, [Held("ann", 3, "r3")], [new Removal(3, Ann.Dot, RemovalCause.Updated)]);
@@ -71,7 +73,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_left_leaves_too_when_the_node_had_been_removed_and_is_back()
+    public void Held_presence_leaves_if_its_node_rejoins_without_it_after_being_removed()
     {
         _core.Give(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeDown));
         Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMinutes(1))));
@@ -84,7 +86,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void A_further_device_on_the_same_node_replaces_none_that_is_held()
+    public void Second_device_on_the_same_node_does_not_replace_a_held_presence()
     {
         var phone = new Presence(PeerReplica, 3, new PresenceId(Room, "ann", "connection:c2"), "r3", Meta.Empty, Grace);
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
@@ -96,11 +98,13 @@ public sealed class HeldPresenceTests
         Assert.Empty(shown.SelectMany(diff => diff.Leaves));
     }
 
-    /// <summary>The node is shown a moment after what comes of it.</summary>
+    /// <summary>
+    /// The leave of the old connection must wait until the node is shown, because only then is the new connection listed.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Who_reloaded_a_page_meanwhile_was_never_gone(bool isWholeState)
+    public void Key_stays_listed_if_the_user_reconnected_during_the_outage(bool isWholeState)
     {
         var again = new Presence(PeerReplica, 3, new PresenceId(Room, "ann", "connection:c2"), "r3", Meta.Empty, Grace);
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
@@ -119,7 +123,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_left_and_whose_node_goes_again_before_it_is_shown_leaves()
+    public void Untracked_presence_leaves_if_its_node_goes_down_again_before_being_shown()
     {
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
         Assert.Empty(Deliver(2, 3, [], [new Removal(3, Ann.Dot, RemovalCause.Untracked)]));
@@ -130,7 +134,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_left_leaves_too_when_the_shard_has_come_back_with_nobody_in_it()
+    public void Held_presences_leave_if_their_node_returns_with_an_empty_new_epoch()
     {
         var left = Diffs(_core.Give(new MembershipEffect.NodeReturned(new NodeRecord(Other, 0, [new ShardEpoch(0, 1, CompleteAt: 0)]))));
 
@@ -138,7 +142,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_is_missing_from_the_whole_state_leaves_though_another_node_told_a_part_before()
+    public void Held_presence_leaves_if_a_snapshot_that_follows_a_delta_omits_it()
     {
         var carol = Held("carol", 3, "r3");
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
@@ -154,7 +158,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_was_awaited_when_the_node_went_and_leaves_before_it_is_shown_leaves()
+    public void Untracked_presence_leaves_after_a_second_outage_interrupted_its_update()
     {
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
         _core.Advance(TimeSpan.FromSeconds(2));
@@ -170,7 +174,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Who_left_a_node_that_was_renamed_before_it_wrote_anything_leaves()
+    public void Held_presence_leaves_if_its_node_had_raised_its_incarnation_before_the_first_write()
     {
         var node = new NodeRecord(new NodeId(Other.Address, new Incarnation(2, Other.Incarnation.ProcessId)), 0, []);
         var replica = new ReplicaId(node.Node, 0, 0);
@@ -188,12 +192,9 @@ public sealed class HeldPresenceTests
         Assert.Equal([(ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
     }
 
-    /// <summary>
-    /// Whoever keeps the lease is there, and renews it through another node. A user's next connection does take the place of one that is
-    /// held.
-    /// </summary>
+    /// <summary>The lease's owner may still be alive and renew it through another node.</summary>
     [Fact]
-    public void A_lease_that_is_held_gives_way_to_nobody_else_with_its_key()
+    public void New_connection_replaces_a_held_connection_but_not_a_held_lease_of_the_same_key()
     {
         var lease = new Presence(PeerReplica, 3, new PresenceId(Room, "ann", "lease:bot"), "r3", Meta.Empty, Grace, term: 1);
         _core.Give(new MembershipEffect.NodeReturned(PeerRecord));
@@ -215,7 +216,7 @@ public sealed class HeldPresenceTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_lease_that_another_node_has_taken_over_is_not_held_when_its_first_holder_is_found_dead(bool hasEnded)
+    public void Lease_that_was_taken_over_leaves_without_a_grace_when_its_old_holder_goes_down(bool hasEnded)
     {
         var id = new PresenceId(Room, "carol", "lease:bot");
         var (first, track) = (
@@ -236,7 +237,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void A_lease_that_is_held_leaves_when_a_holder_from_before_takes_it_back()
+    public void Held_lease_leaves_when_an_earlier_holder_takes_it_back()
     {
         var (id, third) = (new PresenceId(Room, "carol", "lease:bot"), new NodeId("127.0.0.1:3", new Incarnation(1, 3)));
         var core = WithPeer();
@@ -270,7 +271,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void A_holder_is_told_that_a_lease_was_ended_also_where_its_presence_takes_the_place_of_a_held_one()
+    public void Lease_end_is_sent_to_a_new_holder_whose_presence_replaces_a_held_one()
     {
         var (id, third) = (new PresenceId(Room, "carol", "lease:bot"), new NodeId("127.0.0.1:3", new Incarnation(1, 3)));
         var core = WithPeer();
@@ -289,7 +290,7 @@ public sealed class HeldPresenceTests
         Assert.Equal([third], Give(third, term: 2).OfType<ReplicationEffect.RepeatEnds>().Select(repeat => repeat.Holder));
     }
 
-    /// <summary>A node that is back is shown after a second at the latest.</summary>
+    /// <summary>Advances time until the returned node is shown, which takes at most a second, and appends the resulting diffs.</summary>
     private List<TopicDiff> Shown(List<TopicDiff> before) => [.. before, .. Diffs(_core.Advance(TimeSpan.FromSeconds(2)))];
 
     private List<TopicDiff> Chunk(ulong from, ulong to, Presence entry) =>

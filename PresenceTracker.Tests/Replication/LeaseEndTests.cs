@@ -3,8 +3,7 @@ using static PresenceTracker.Tests.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Replication;
 
 /// <summary>
-/// Whoever counts a lease down and the shard know of its renewals at different times; a crash of the shard may lie between. A holder that
-/// may not have heard of the end of its lease is told again whenever it may have missed that.
+/// Tests the races between a lease's expiry timer and its renewals, and the resending of a lease end to a holder that may have missed it.
 /// </summary>
 public sealed class LeaseEndTests
 {
@@ -20,7 +19,7 @@ public sealed class LeaseEndTests
     );
 
     [Fact]
-    public void A_lease_runs_out_only_if_it_was_not_renewed_since()
+    public void Lease_expires_only_if_it_was_not_renewed_after_the_timer_started()
     {
         var core = new CoreDriver();
         var tracked = Written(core.Write(Track));
@@ -32,7 +31,7 @@ public sealed class LeaseEndTests
     }
 
     [Fact]
-    public void Nor_does_it_in_the_epoch_after_the_one_in_which_it_was_renewed()
+    public void Renewal_still_prevents_a_stale_expiry_after_a_shard_crash()
     {
         var before = new CoreDriver();
         var tracked = Written(before.Write(Track));
@@ -54,7 +53,7 @@ public sealed class LeaseEndTests
     }
 
     [Fact]
-    public void A_holder_that_is_listed_after_the_end_is_told_and_told_again_when_it_goes_on_under_another_name()
+    public void Lease_end_is_sent_when_a_holder_appears_and_each_time_it_raises_its_incarnation()
     {
         var core = WithPeer();
         core.Write(new WriteOperation.EndLease(Lease));
@@ -69,7 +68,7 @@ public sealed class LeaseEndTests
         var (second, third) = (new NodeId(Other.Address, new Incarnation(2, 2)), new NodeId(Other.Address, new Incarnation(3, 2)));
         var renamed = core.Give(new MembershipEffect.NodeRenamed(Other, PeerRecord with { Node = second }));
 
-        // Its presences have not come under the second name, as when another process had taken the address in between.
+        // No presences have arrived under the second incarnation. That happens if another process briefly used the address.
         var renamedAgain = core.Give(new MembershipEffect.NodeRenamed(second, PeerRecord with { Node = third }));
 
         Assert.Equal([Lease], Repeated(listed));
@@ -78,10 +77,10 @@ public sealed class LeaseEndTests
     }
 
     /// <summary>
-    /// As a node does for a program outside the cluster that ends a lease whose holder is cut off: all others still list it.
+    /// A node does this when an external client ends a lease whose holder is partitioned, because all other nodes still list it.
     /// </summary>
     [Fact]
-    public void A_holder_is_told_of_the_end_though_the_lease_was_taken_over_here_and_ran_out()
+    public void Lease_end_is_sent_to_a_returning_holder_even_after_a_local_takeover_has_expired()
     {
         var core = WithPeer();
         core.Give(
@@ -100,10 +99,10 @@ public sealed class LeaseEndTests
     }
 
     /// <summary>
-    /// As when this node was suspended, and another one has taken the lease over: that is no older presence of which nobody has told.
+    /// This happens if this node pauses and another takes over the new lease. The earlier end does not apply to that presence.
     /// </summary>
     [Fact]
-    public void Who_has_taken_over_what_was_tracked_here_after_an_end_is_not_told_to_end_it()
+    public void Lease_end_is_not_sent_to_a_node_that_took_over_a_lease_tracked_after_the_end()
     {
         var core = WithPeer();
         core.Write(new WriteOperation.EndLease(Lease));
@@ -121,7 +120,7 @@ public sealed class LeaseEndTests
     }
 
     [Fact]
-    public void A_lease_has_the_grace_that_was_asked_for_last()
+    public void Renewal_updates_the_leave_grace_of_a_lease()
     {
         var core = new CoreDriver();
         core.Write(Track);

@@ -10,7 +10,7 @@ public sealed class OperationLogTests
     public OperationLogTests() => _log = new OperationLog(_budget);
 
     [Fact]
-    public void The_budget_counts_the_memory_of_the_log_and_little_of_it_is_empty()
+    public void Budget_matches_the_capacity_and_spare_capacity_stays_within_a_quarter()
     {
         for (var i = 1; i <= Many; i++)
         {
@@ -21,7 +21,7 @@ public sealed class OperationLogTests
     }
 
     [Fact]
-    public void A_log_that_begins_anew_gives_its_memory_back()
+    public void Restarting_the_log_releases_its_memory()
     {
         AppendMany();
 
@@ -34,7 +34,7 @@ public sealed class OperationLogTests
     }
 
     [Fact]
-    public void A_log_that_forgets_its_older_half_gives_half_of_its_memory_back()
+    public void Dropping_the_older_half_releases_half_of_the_memory()
     {
         AppendMany();
 
@@ -51,7 +51,7 @@ public sealed class OperationLogTests
     }
 
     [Fact]
-    public void It_hands_out_what_was_asked_for_however_much_it_has_forgotten()
+    public void Between_returns_the_requested_range_after_each_trim()
     {
         AppendMany();
         for (var first = 1; first <= Many; first = Many - _log.Count + 1)
@@ -84,7 +84,7 @@ public sealed class OperationLogTests
     }
 
     [Fact]
-    public void A_log_of_the_default_size_holds_as_many_removals_as_the_manual_says()
+    public void Default_log_size_holds_the_documented_number_of_removals()
     {
         for (var i = 1; i <= 43_000; i++)
         {
@@ -95,7 +95,7 @@ public sealed class OperationLogTests
     }
 
     [Fact]
-    public void The_budget_counts_reason_texts_until_the_log_forgets_them()
+    public void Reason_texts_count_against_the_budget_until_they_are_dropped()
     {
         for (var i = 1UL; i <= 100; i++)
         {

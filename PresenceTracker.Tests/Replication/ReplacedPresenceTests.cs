@@ -3,8 +3,7 @@ using static PresenceTracker.Tests.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Replication;
 
 /// <summary>
-/// Somebody moves from one living node to another. This node hears of the end from the first and of the successor from the second, in
-/// either order.
+/// A user moves between two live nodes. This node receives the leave from the first and the join from the second, in either order.
 /// </summary>
 public sealed class ReplacedPresenceTests
 {
@@ -18,7 +17,7 @@ public sealed class ReplacedPresenceTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_user_who_moves_never_leaves(bool isEndFirst)
+    public void Key_stays_listed_when_a_connection_moves_to_another_node(bool isEndFirst)
     {
         var (before, after) = (Connection(PeerReplica), Connection(Third));
 
@@ -33,7 +32,7 @@ public sealed class ReplacedPresenceTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_lease_that_moves_never_leaves(bool isEndFirst)
+    public void Key_stays_listed_when_a_lease_moves_to_another_node(bool isEndFirst)
     {
         var (before, after) = (Lease(PeerReplica, term: 1), Lease(Third, term: 2));
 
@@ -48,7 +47,7 @@ public sealed class ReplacedPresenceTests
     [Theory]
     [InlineData(false, 2_000)]
     [InlineData(true, 250)]
-    public void A_presence_whose_successor_never_comes_leaves_soon_whatever_its_grace(bool isLease, int milliseconds)
+    public void Replaced_presence_leaves_after_a_short_wait_if_no_successor_arrives(bool isLease, int milliseconds)
     {
         var before = isLease ? Lease(PeerReplica, term: 1) : Connection(PeerReplica);
         Join(before);
@@ -59,7 +58,7 @@ public sealed class ReplacedPresenceTests
     }
 
     [Fact]
-    public void A_lease_whose_successor_has_come_and_gone_leaves_at_once()
+    public void Replaced_lease_leaves_immediately_if_its_successor_has_already_left()
     {
         var (before, after) = (Lease(PeerReplica, term: 1), Lease(Third, term: 2));
         Join(before);

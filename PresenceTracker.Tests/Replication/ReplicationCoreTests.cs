@@ -10,7 +10,7 @@ public sealed class ReplicationCoreTests
     private static readonly NodeId Renamed = Other with { Incarnation = Other.Incarnation with { Counter = 2 } };
 
     [Fact]
-    public void A_write_is_published_before_it_is_answered_and_leaves_at_once()
+    public void Write_is_published_and_pushed_before_it_is_acknowledged()
     {
         var core = new CoreDriver();
 
@@ -32,7 +32,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void After_the_first_change_one_batch_leaves_a_window()
+    public void Changes_after_the_first_are_pushed_as_one_batch_per_flush_window()
     {
         var core = new CoreDriver(options: FixedWindow);
         core.Track("alice");
@@ -46,7 +46,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_change_after_the_end_of_a_window_does_not_wait_for_its_late_timer()
+    public void Change_after_the_flush_window_does_not_wait_for_a_late_timer()
     {
         var core = new CoreDriver(options: FixedWindow);
         core.Track("alice");
@@ -59,7 +59,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_node_that_is_down_takes_no_part_in_digests_though_its_dots_still_arrive()
+    public void Down_node_is_excluded_from_digests_even_if_its_pushes_still_arrive()
     {
         var core = new CoreDriver();
 
@@ -73,7 +73,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_push_with_something_missing_before_it_is_asked_for_and_counts_as_handled()
+    public void Push_after_a_gap_reports_the_gap_and_counts_as_handled()
     {
         var core = WithPeer();
 
@@ -86,7 +86,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void The_first_push_of_several_that_make_a_batch_has_nothing_missing_before_it_and_nothing_is_asked_for()
+    public void First_part_of_a_split_batch_reports_no_gap()
     {
         var core = WithPeer();
 
@@ -96,7 +96,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_node_that_returned_is_shown_at_its_first_digest_or_a_second_after_its_last_return()
+    public void Returned_node_is_shown_after_its_first_digest_or_one_second_after_its_latest_return()
     {
         var core = WithPeer();
         core.Give(PeerDots(0, 1));
@@ -115,7 +115,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_node_that_raised_its_counter_before_it_wrote_anything_is_shown_under_the_new_one()
+    public void Node_that_raised_its_incarnation_before_writing_is_shown_under_the_new_incarnation()
     {
         var core = WithPeer();
 
@@ -133,7 +133,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_node_that_raised_its_counter_after_it_wrote_stays_visible_as_it_was_until_its_next_epoch_is_complete()
+    public void Node_that_raised_its_incarnation_keeps_its_old_presences_until_its_next_epoch_is_complete()
     {
         var core = WithPeer();
         core.Give(PeerDots(0, 1));
@@ -181,7 +181,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void Going_and_coming_of_many_presences_is_done_in_slices()
+    public void Presences_of_a_removed_node_leave_in_slices_of_1000()
     {
         var core = WithPeer();
         core.Give(PeerDots(0, 2_500));
@@ -193,7 +193,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void Who_is_held_after_a_node_that_was_taken_for_dead_and_then_said_goodbye_left_with_it()
+    public void Held_presence_leaves_as_NodeLeft_if_its_down_node_later_announces_a_graceful_shutdown()
     {
         var core = WithPeer();
         var ann = new Presence(PeerReplica, 1, CoreDriver.Id("ann"), "r1", Meta.Empty, leaveGrace: TimeSpan.FromSeconds(3));
@@ -207,7 +207,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void What_arrives_of_a_node_while_it_is_being_hidden_does_not_join_and_comes_with_its_return()
+    public void Presence_that_arrives_while_its_node_is_being_hidden_joins_only_after_the_node_returns()
     {
         var core = WithPeer();
         core.Give(PeerDots(1, 2));
@@ -225,7 +225,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_hold_that_ends_is_told_to_the_owner_watch_and_one_that_was_released_is_not()
+    public void Expired_leave_grace_is_reported_but_a_cancelled_one_is_not()
     {
         var core = new CoreDriver();
         core.Track("alice", Grace);
@@ -240,7 +240,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_shorter_grace_ends_first_though_a_longer_one_was_waited_for()
+    public void Shorter_leave_grace_expires_first_even_if_it_started_later()
     {
         var core = new CoreDriver();
         core.Track("alice", Grace);
@@ -253,7 +253,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_new_epoch_asks_for_what_there_was_and_lets_writes_wait_until_it_has_it()
+    public void Restarted_shard_queues_writes_until_it_has_restored_its_state()
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         Assert.Equal(
@@ -276,7 +276,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void What_has_gone_while_a_shard_was_down_is_told_as_a_later_version_than_the_last_one()
+    public void Leaves_during_a_shard_restart_are_published_with_a_higher_version()
     {
         var before = BeforeTheCrash();
         var core = new CoreDriver(epoch: 1, before);
@@ -285,11 +285,11 @@ public sealed class ReplicationCoreTests
         var turn = Assert.Single(core.Give(new ReplicationInput.Replayed(1, [], IsLast: true)).OfType<ReplicationEffect.Publish>()).Batch;
 
         Assert.Equal(["alice", "peer's 1"], turn.Diffs.SelectMany(diff => diff.KeysLeft).Order());
-        Assert.True(turn.Version > before.Version, $"{turn.Version} after {before.Version}: who watches a key takes it for old news");
+        Assert.True(turn.Version > before.Version, $"Key subscribers would ignore version {turn.Version} after {before.Version}.");
     }
 
     [Fact]
-    public void What_an_epoch_asked_for_that_crashed_before_the_answer_came_is_nothing_for_the_next_one()
+    public void Replay_for_an_earlier_epoch_is_ignored()
     {
         var core = WithPeer(epoch: 2, BeforeTheCrash());
         core.Give(new ReplicationInput.Introduced());
@@ -306,7 +306,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void A_peers_next_epoch_is_waited_for_as_far_as_it_was_announced()
+    public void Restarted_shard_waits_until_the_new_epoch_of_a_peer_is_complete()
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         var next = new ReplicaId(Other, 0, 1);
@@ -322,7 +322,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void Readers_learn_of_no_context_before_they_see_what_it_stands_for()
+    public void Restarted_shard_publishes_no_contexts_before_its_rebuild_is_complete()
     {
         var core = WithPeer(epoch: 1, BeforeTheCrash());
         core.Give(new ReplicationInput.Introduced());
@@ -342,7 +342,7 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void An_epoch_that_ends_takes_its_replicas_from_the_gossip_and_nothing_from_readers()
+    public void Ending_an_epoch_withdraws_its_replicas_from_gossip_without_affecting_readers()
     {
         var core = WithPeer();
 
@@ -364,7 +364,7 @@ public sealed class ReplicationCoreTests
         core.Give(new MembershipEffect.NodeReturned(PeerRecord));
     }
 
-    /// <summary>Alice, who is ours, and one presence of the peer.</summary>
+    /// <summary>Returns a published state with one local presence (Alice) and one presence of the peer.</summary>
     private static PublishedState BeforeTheCrash()
     {
         var core = WithPeer();

@@ -2,14 +2,14 @@ using static PresenceTracker.Tests.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Replication;
 
-/// <summary>What several callers ask and is carried out in one turn: each is answered as if it had been alone.</summary>
+/// <summary>When writes of several callers share a batch, each gets the result that it would get alone.</summary>
 public sealed class SharedBatchTests
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
     private static readonly Meta Away = Meta.TryParse("""{"away":true}""", out _)!;
 
     [Fact]
-    public void An_update_is_answered_with_the_presence_that_it_made_though_the_next_write_ends_it()
+    public void Update_returns_its_own_result_even_if_the_next_write_in_the_batch_untracks_the_presence()
     {
         var core = new CoreDriver();
         core.Track("alice");
@@ -33,7 +33,7 @@ public sealed class SharedBatchTests
     }
 
     [Fact]
-    public void What_gives_way_in_the_turn_in_which_it_was_tracked_is_told_to_have_ended_behind_the_answer()
+    public void Presence_that_is_tracked_and_replaced_in_one_batch_is_reported_as_ended_after_the_write_results()
     {
         var core = new CoreDriver();
 

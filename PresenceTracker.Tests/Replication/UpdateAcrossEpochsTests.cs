@@ -3,8 +3,8 @@ using static PresenceTracker.Tests.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Replication;
 
 /// <summary>
-/// A presence that a new epoch has updated since it began is missing from the first part of that epoch, and comes with a later one. Readers
-/// see an update all the same.
+/// A restarted shard begins a new epoch. A presence that it has updated since then is missing from the epoch's first message, and arrives
+/// in a later one. Readers must still see one update, not a leave and a join.
 /// </summary>
 public sealed class UpdateAcrossEpochsTests
 {
@@ -15,7 +15,7 @@ public sealed class UpdateAcrossEpochsTests
 
     [Theory]
     [MemberData(nameof(Parts))]
-    public void Of_a_peer_whose_shard_crashed(bool isDelta)
+    public void Remote_update_stays_one_event_after_the_remote_shard_restarts(bool isDelta)
     {
         var core = WithPeer();
         core.Give(PeerDots(0, 1));
@@ -27,7 +27,7 @@ public sealed class UpdateAcrossEpochsTests
 
     [Theory]
     [MemberData(nameof(Parts))]
-    public void Of_a_peer_when_the_own_shard_crashed(bool isDelta)
+    public void Remote_update_stays_one_event_after_the_local_shard_restarts(bool isDelta)
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         core.Give(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [NextEpoch])));
@@ -46,7 +46,7 @@ public sealed class UpdateAcrossEpochsTests
     }
 
     /// <summary>
-    /// The presence was tracked by 1 and updated by 2: as of 2, and in a part of a delta to 2, there is nothing in (0, 1].
+    /// Builds the message for sequence 1. It is empty, because sequence 2 has updated the presence that sequence 1 tracked.
     /// </summary>
     private static GossipEffect.DeliverDots FirstPart(bool isDelta) =>
         Deliver(

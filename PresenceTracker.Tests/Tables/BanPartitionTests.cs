@@ -16,7 +16,7 @@ public sealed class BanPartitionTests
     [InlineData(0, 20)]
     [InlineData(1, 20)]
     [InlineData(0, 25 * 60)]
-    public void An_unban_during_a_partition_holds_after_the_heal(int banningNode, int seconds)
+    public void Unban_during_a_partition_wins_after_the_partition_heals(int banningNode, int seconds)
     {
         Decide(_cluster.Nodes[banningNode], hours: 1, "spam");
         _cluster.Isolate(_cluster.Nodes[0]);
@@ -31,7 +31,7 @@ public sealed class BanPartitionTests
     [Theory]
     [InlineData(2)]
     [InlineData(0.5)]
-    public void A_ban_that_is_changed_during_a_partition_keeps_its_new_end(double hours)
+    public void Ban_changed_during_a_partition_keeps_its_new_expiry(double hours)
     {
         Decide(_cluster.Nodes[1], hours: 1, "spam");
         _cluster.Isolate(_cluster.Nodes[0]);
@@ -72,7 +72,7 @@ public sealed class BanPartitionTests
     [Theory]
     [InlineData(-3_600, false)]
     [InlineData(0, true)]
-    public void A_lease_without_a_stamp_bans_only_if_it_began_after_the_unban(int beganAfterSeconds, bool isBanned)
+    public void Legacy_ban_lease_applies_only_if_it_began_after_the_unban(int beganAfterSeconds, bool isBanned)
     {
         var node = _cluster.Nodes[0];
         Decide(_cluster.Nodes[1], hours: 0, "pardon");

@@ -43,7 +43,7 @@ public sealed class BanTableTests : IPartContext
     }
 
     [Fact]
-    public void Decisions_of_other_nodes_take_at_most_three_times_the_limit_and_evict_no_ban_in_force()
+    public void Remote_bans_and_unbans_use_at_most_three_times_the_limit_and_evict_no_active_ban()
     {
         _table.Write(Bob, BanValue.None.Next(Now, Now + Day, "spam"), Now, this);
 

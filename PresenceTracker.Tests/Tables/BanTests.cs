@@ -30,7 +30,7 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
     }
 
     [Fact]
-    public async Task A_lease_without_a_stamp_bans_and_can_be_lifted_and_replaced_through_any_node()
+    public async Task Legacy_ban_lease_bans_and_can_be_replaced_and_lifted_through_any_node()
     {
         await A.BanAsync("bob", Hour, "first");
         await A.UnbanAsync("bob");

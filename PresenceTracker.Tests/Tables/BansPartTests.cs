@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Tables;
 
-/// <summary>How a node ends the lease of a lifted ban that a node of release 0.2.0 holds.</summary>
+/// <summary>Tests an unban whose ban is still listed as a lease on a node of release 0.2.0.</summary>
 public sealed class BansPartTests : IPartContext
 {
     private const long UtcNow = UtcTicks.UnixEpoch + TimeSpan.TicksPerDay;
@@ -18,7 +18,7 @@ public sealed class BansPartTests : IPartContext
     public MonotonicTime Now { get; private set; } = new(TimeSpan.TicksPerHour);
 
     [Fact]
-    public void A_repeated_end_has_a_margin_for_the_error_of_the_holders_clock_estimate()
+    public void Resent_lease_end_adds_a_margin_for_clock_estimation_errors()
     {
         var user = Enumerable.Range(0, 100).Select(n => $"user {n}").First(key => ActingNode.Choose([Self, Old], key) == Self);
         var key = new BanKey(user, Topic: null);

@@ -22,7 +22,7 @@ internal sealed class TableCluster
 
     public void Pass(double seconds) => _cluster.Events.Pass(TimeSpan.FromSeconds(seconds));
 
-    /// <param name="except">A node that it can still reach.</param>
+    /// <param name="except">A node that the isolated node can still reach.</param>
     public void Isolate(SimulatedNode node, SimulatedNode? except = null)
     {
         foreach (var other in Nodes.Where(other => other != node && other != except))

@@ -12,7 +12,7 @@ public sealed class TableUpgradeTests
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     [Fact]
-    public async Task Bans_and_last_seen_times_cross_between_the_releases_and_survive_an_upgrade_and_a_rollback()
+    public async Task Bans_and_last_seen_times_replicate_between_releases_and_survive_an_upgrade_and_a_rollback()
     {
         using var folder = HostFolder.OfRelease("0.2.0");
         var release = new ReleaseContext(folder).LoadFromAssemblyName(new AssemblyName("PresenceTracker"));
@@ -21,15 +21,15 @@ public sealed class TableUpgradeTests
         await old.Tracker.BanAsync("dan", Hour, "pardoned");
         await old.Tracker.UnbanAsync("dan");
 
-        // Its lease has left the old node before this one starts, so only that node knows when.
+        // Dan's ban lease ended before the new node starts, so its last-seen time must come from the old node.
         var current = await StartAsync(typeof(Tracker).Assembly, (string)old.Tracker.Self.Address);
         Tracker tracker = current.Tracker;
         var seen = tracker.LastSeen(PresenceBan.KeyPrefix + "dan");
         Assert.NotNull(seen);
         Assert.Equal("before", tracker.FindBan(Room, "ann")?.Reason);
 
-        // Each of the three decisions is made on each of the two nodes, in all combinations. Ten rounds vary the order in which
-        // a request and the gossip about it arrive.
+        // Ban, change and unban run on either node, in all combinations. Ten rounds vary the order in which a request and the gossip
+        // about it arrive.
         dynamic[] nodes = [old, current];
         for (var combination = 0; combination < 8 * 10; combination++)
         {

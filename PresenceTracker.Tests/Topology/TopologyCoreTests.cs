@@ -2,13 +2,15 @@ using static PresenceTracker.Tests.Topology.TopologyDriver;
 
 namespace PresenceTracker.Tests.Topology;
 
-/// <summary>When a node speaks to all others, and when to its neighbours.</summary>
+/// <summary>
+/// Tests when a node switches between the full mesh and the overlay. "The limit" is <see cref="TopologyOptions.FullMeshLimit"/>.
+/// </summary>
 public sealed class TopologyCoreTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void Below_four_fifths_of_the_limit_a_node_asks_nobody_and_refuses_everybody()
+    public void Node_stays_out_of_the_overlay_below_80_percent_of_the_limit()
     {
         var node = new TopologyDriver(limit: 4);
         node.Up(1, 2);
@@ -21,9 +23,9 @@ public sealed class TopologyCoreTests
         Assert.Equal((Node(1), new OverlayMessage.NeighborReply(1, IsGranted: false)), (sent.To, sent.Message));
     }
 
-    /// <summary>The others may have been more, and then they still speak to their neighbours alone.</summary>
+    /// <summary>Other nodes may have seen a larger cluster, and still send only to their neighbors.</summary>
     [Fact]
-    public void From_there_to_the_limit_it_has_neighbours_that_it_hears_and_speaks_to_all()
+    public void Node_joins_the_overlay_but_keeps_the_full_mesh_between_80_percent_and_the_limit()
     {
         var node = new TopologyDriver(limit: 5);
         node.Up(1, 2, 3);
@@ -40,7 +42,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void Beyond_it_a_node_joins_via_another_and_speaks_to_its_neighbours_alone_once_it_has_had_some_for_a_while()
+    public void Node_switches_to_the_overlay_above_the_limit_after_the_settle_time()
     {
         var node = new TopologyDriver(limit: 4);
         node.Up(1, 2, 3);
@@ -61,7 +63,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void A_neighbour_that_the_membership_doubts_is_sent_no_payloads()
+    public void Suspect_neighbor_is_sent_no_payloads()
     {
         var node = Settled(limit: 3, others: 3, neighbors: [1, 2]);
         node.Tell(new MembershipEffect.NodeSuspected(Node(1)));
@@ -74,7 +76,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void A_node_goes_back_below_four_fifths_of_the_limit_at_once_and_still_passes_on_broadcasts_for_a_minute()
+    public void Node_returns_to_the_full_mesh_below_80_percent_of_the_limit_and_forwards_broadcasts_for_a_minute()
     {
         var node = Settled(limit: 5, others: 5, neighbors: [1, 2]);
         node.Leave(5);
@@ -102,7 +104,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void A_node_that_is_beyond_the_limit_again_within_that_minute_does_not_leave()
+    public void Node_stays_in_the_overlay_if_the_cluster_grows_again_within_a_minute()
     {
         var node = Settled(limit: 5, others: 5, neighbors: [1, 2]);
         node.Leave(5);
@@ -117,7 +119,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void Without_neighbours_a_node_speaks_to_all()
+    public void Node_without_neighbors_falls_back_to_the_full_mesh()
     {
         var node = Settled(limit: 4, others: 4, neighbors: [1]);
 
@@ -127,7 +129,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void If_a_contact_cannot_be_reached_or_does_not_answer_another_is_asked_at_once()
+    public void Unreachable_or_silent_contact_is_replaced_immediately()
     {
         var node = new TopologyDriver(limit: 5);
         node.Up(1, 2, 3);
@@ -144,7 +146,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void Who_is_no_member_is_not_heard_and_not_spoken_to_whoever_names_it()
+    public void Non_members_are_ignored_and_never_contacted_even_if_a_neighbor_reports_them()
     {
         var node = Settled(limit: 4, others: 5, neighbors: [1]);
 
@@ -168,7 +170,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void A_node_that_is_down_is_no_neighbour_any_more()
+    public void Down_node_is_removed_from_the_neighbors()
     {
         var node = Settled(limit: 4, others: 6, neighbors: [1, 2]);
 
@@ -178,9 +180,9 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void A_node_that_has_returned_is_asked_in_lest_two_overlays_stay_apart_and_so_is_one_that_holds_something_else_at_rest()
+    public void Node_joins_through_a_member_that_has_returned_or_has_a_different_root_hash()
     {
-        // As many members as neighbours at most: then everybody asks.
+        // With no more members than active view slots, the probability of a join is 1.
         var node = Settled(limit: 4, others: 5, neighbors: [1]);
         node.Tell(new MembershipEffect.NodeDown(Node(4)));
         node.Advance(60 * Second);
@@ -194,7 +196,7 @@ public sealed class TopologyCoreTests
     }
 
     [Fact]
-    public void Under_a_higher_counter_a_node_begins_anew_and_timers_of_the_former_life_say_nothing()
+    public void Raising_the_incarnation_restarts_the_overlay_and_ignores_old_timers()
     {
         var node = Settled(limit: 4, others: 4, neighbors: [1, 2]);
         var next = Node(0, counter: 101);
@@ -210,7 +212,7 @@ public sealed class TopologyCoreTests
         Assert.Equal([Node(3)], node.TakeNeighbors()!);
     }
 
-    /// <summary>A node that speaks to these neighbours alone, and of which nothing else was asked.</summary>
+    /// <summary>Creates a node in overlay mode with these neighbors, and clears its recorded effects.</summary>
     private static TopologyDriver Settled(int limit, int others, int[] neighbors)
     {
         var node = new TopologyDriver(limit);

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Topology;
 
-/// <summary>One topology core; what it asks for is taken kind by kind.</summary>
+/// <summary>Runs one <see cref="TopologyCore"/> on virtual time, and records its effects.</summary>
 internal sealed class TopologyDriver : TimedCore<TopologyInput, TopologyEffect>
 {
     private readonly List<TopologyEffect> _effects = [];
@@ -39,10 +39,10 @@ internal sealed class TopologyDriver : TimedCore<TopologyInput, TopologyEffect>
 
     public void Receive(int number, BroadcastMessage message) => Give(new TopologyInput.BroadcastReceived(Node(number), message));
 
-    /// <summary>Becomes the neighbour of the node.</summary>
+    /// <summary>Delivers a high-priority neighbor request from that node.</summary>
     public void Link(int number) => Receive(number, new OverlayMessage.NeighborRequest(1, NeighborPriority.High));
 
-    /// <summary>Everything asked of that kind since the last time; the rest counts as seen too.</summary>
+    /// <summary>Returns the recorded effects of that type, and clears all recorded effects.</summary>
     public T[] Take<T>()
         where T : TopologyEffect
     {
@@ -51,7 +51,7 @@ internal sealed class TopologyDriver : TimedCore<TopologyInput, TopologyEffect>
         return found;
     }
 
-    /// <summary>What the others were told of the links last, after everything since the last time.</summary>
+    /// <summary>Asserts that exactly one neighbor change was recorded, and returns its neighbors. Null means the full mesh.</summary>
     public NodeId[]? TakeNeighbors() => Assert.Single(Take<TopologyEffect.NeighborsChanged>()).Neighbors?.ToArray();
 
     protected override void Handle(TopologyInput input, List<TopologyEffect> effects)

@@ -15,7 +15,7 @@ public sealed class KnownRangesLaws(ITestOutputHelper output)
     ).Array[1, 14];
 
     [Fact]
-    public void Ranges_say_what_a_model_says_that_keeps_a_version_for_every_dot() =>
+    public void Ranges_match_a_model_that_stores_a_version_for_every_dot() =>
         Law.Check(
             output,
             nameof(KnownRangesLaws),
@@ -38,7 +38,7 @@ public sealed class KnownRangesLaws(ITestOutputHelper output)
                     ranges.Cover(from, to, asOf, isDelta);
                     foreach (var dot in Dots(0, DotsMax))
                     {
-                        // Zero is a dot of which nothing is known.
+                        // A version of zero means that the dot is unknown.
                         var isLifted = isDelta && model[dot] > 0 && model[dot] >= from;
                         if (isLifted || (dot > from && dot <= to))
                         {

@@ -6,8 +6,8 @@ using CsCheck;
 namespace PresenceTracker.Tests.Replication.Laws;
 
 /// <summary>
-/// Runs a law over random cases. A failure names CsCheck's seed of its smallest case and the one line that replays it; a success prints
-/// how often each class of cases came up, and is none if one that the law needs was rare.
+/// Runs a property-based test (a law) on random cases. On failure, it prints the command that replays the shrunk case. On success, it
+/// prints how often each required <see cref="LawClass"/> occurred, and still fails if one was too rare.
 /// </summary>
 internal static class Law
 {

@@ -2,7 +2,7 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>A node that knew some early version pulls from one that goes on writing.</summary>
+/// <summary>A property test case in which an outdated receiver catches up by pulling from a node that keeps writing.</summary>
 internal sealed class LawCatchUp
 {
     private readonly LawCatchUpCase _case;
@@ -35,7 +35,7 @@ internal sealed class LawCatchUp
             Track($"k{i:d2}");
         }
 
-        // From here on only chunks help whoever has nothing newer.
+        // Overflow the operation log, so that the receiver needs snapshot chunks instead of deltas.
         for (var i = 0; i <= _case.LogRemovals; i++)
         {
             Update();
@@ -45,8 +45,8 @@ internal sealed class LawCatchUp
         _relay.Merge(Origin.Set);
         for (var pull = 0; !Pull(); pull++)
         {
-            // Each answer has an entry at least that none before had.
-            Assert.True(pull <= _case.Presences, "the catch-up does not end");
+            // Each response has at least one new entry, which bounds the number of pulls.
+            Assert.True(pull <= _case.Presences, "The catch-up did not complete.");
             for (var i = 0; i < _case.OperationsPerPull; i++)
             {
                 Change();
@@ -63,7 +63,7 @@ internal sealed class LawCatchUp
         return _seen | _world.Seen;
     }
 
-    /// <summary>Whether the receiver is now as new as what it asked.</summary>
+    /// <summary>Pulls once, and returns whether the receiver has caught up with the origin.</summary>
     private bool Pull()
     {
         if (_case.IsRelayed)
@@ -72,7 +72,7 @@ internal sealed class LawCatchUp
             _seen |= LawClass.Relay;
         }
 
-        // A message holds one operation at least, and one more is for the next chunk: the least that keeps up and makes progress.
+        // The smallest limit that guarantees progress: one message per new operation, plus one for the next chunk.
         var partsMax = _case.OperationsPerPull + 1;
         foreach (var part in _receiver.Pull(_case.IsRelayed ? _relay.Set : Origin.Set, History, partsMax))
         {
@@ -114,15 +114,15 @@ internal sealed class LawCatchUp
     }
 }
 
-/// <param name="Presences">How many there are when the catch-up begins.</param>
-/// <param name="KnownAtStart">How many of them the receiver knew, long ago.</param>
+/// <param name="Presences">The number of presences when the catch-up begins.</param>
+/// <param name="KnownAtStart">How many of them the receiver already has.</param>
 /// <param name="LogRemovals">How many removals the log holds.</param>
 /// <param name="OperationsPerPull">
-/// How many operations happen between two pulls; half a log, because a full log forgets its older half.
+/// The number of operations between two pulls. At most half of the log, because a full log drops its older half.
 /// </param>
-/// <param name="MessageBytes">The limit of one message.</param>
-/// <param name="IsRelayed">Whether a node in between answers, which itself keeps up with the origin.</param>
-/// <param name="Seed">Of the operations.</param>
+/// <param name="MessageBytes">The size limit of a message.</param>
+/// <param name="IsRelayed">Whether the receiver pulls from an up-to-date third node instead of the origin.</param>
+/// <param name="Seed">The seed of the random operations.</param>
 internal sealed record LawCatchUpCase(
     int Presences,
     int KnownAtStart,

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>The kinds of cases that a generator must produce; each law names those that it needs, and fails where one is rare.</summary>
+/// <summary>
+/// Situations that a random test case can cover. Each property test lists those that it requires, and fails if one is rare. The Under, At
+/// and Over flags mean one below, exactly at and one above the limit of the log, of a message, or of a visibility slice.
+/// </summary>
 [Flags]
 internal enum LawClass
 {
@@ -31,10 +34,10 @@ internal enum LawClass
     WalkAt = 1 << 23,
     WalkOver = 1 << 24,
 
-    /// <summary>More happened during a catch-up than the log holds.</summary>
+    /// <summary>More operations occurred during a catch-up than the log holds.</summary>
     LogOutrun = 1 << 25,
 
-    /// <summary>A node ended its presence of a lease, because another has a newer one.</summary>
+    /// <summary>A node ended its presence of a lease, because another node took the lease over.</summary>
     Yield = 1 << 26,
 
     Messages = ThreeReplicas | Update | Split | Chunk | Relay | Loss | Repetition | Disorder,
@@ -43,14 +46,14 @@ internal enum LawClass
     All = Messages | Membership | Thresholds | Yield,
 }
 
-/// <summary>How an answer lies to the limits of a set.</summary>
+/// <summary>Determines which boundary cases of the log and message size limits a pull response covers.</summary>
 internal static class LawSizes
 {
     public static int BytesOf(Dots dots) =>
         (dots.Entries.Length * LawWorld.EntryBytes) + (dots.IsDelta ? dots.Removals.Length * LawWorld.RemovalBytes : 0);
 
-    /// <param name="parts">The answer to a pull from <paramref name="from"/>.</param>
-    /// <param name="version">Where the sender stands.</param>
+    /// <param name="parts">The response to a pull from <paramref name="from"/>.</param>
+    /// <param name="version">The sender's version of the replica.</param>
     public static LawClass Of(ImmutableArray<Dots> parts, ulong from, ulong version, ReplicaHistory history, PresenceSetOptions options)
     {
         if (parts.IsEmpty)

@@ -1,9 +1,11 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>What the nodes of a law's world hear of each other, in the order in which a membership core would tell it.</summary>
+/// <summary>
+/// Simulates the membership events of a <see cref="LawWorld"/>, in an order that the real membership core could produce.
+/// </summary>
 internal sealed class LawMembership(LawWorld world)
 {
-    /// <summary>The node hears nothing of the other any more, or that it left.</summary>
+    /// <summary>Reports to <paramref name="node"/> that <paramref name="other"/> is down or removed.</summary>
     public void Hide(LawNode node, LawNode other, bool isRemoval, int choice)
     {
         var peer = node.Peers[other.Address];
@@ -31,7 +33,10 @@ internal sealed class LawMembership(LawWorld world)
         }
     }
 
-    /// <summary>The node hears from the other: the next record that it has not heard of, or the newest.</summary>
+    /// <summary>
+    /// Delivers the next membership record of <paramref name="other"/> to <paramref name="node"/>, or the latest one if
+    /// <paramref name="isLast"/> is set.
+    /// </summary>
     public void Learn(LawNode node, LawNode other, bool isLast, int choice)
     {
         var peer = node.Peers[other.Address];
@@ -79,7 +84,7 @@ internal sealed class LawMembership(LawWorld world)
         }
     }
 
-    /// <summary>The other's first digest is here, or its time to catch up is over; perhaps late.</summary>
+    /// <summary>Shows a returned node, as after its first digest or after the catch-up timeout. The event may be stale.</summary>
     public void Show(LawNode node, LawNode other, int choice)
     {
         var peer = node.Peers[other.Address];

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
 /// <summary>
-/// The messages between the nodes of a law's world. Each is compared with the history of its replica when it is made, and what a node
-/// holds is compared with it whenever the node claims to be caught up.
+/// Simulates the network of a <see cref="LawWorld"/>. It checks each message against its replica's history, and also checks the state of
+/// each node that reports being caught up.
 /// </summary>
 internal sealed class LawNetwork(LawWorld world)
 {
@@ -22,7 +22,9 @@ internal sealed class LawNetwork(LawWorld world)
         }
     }
 
-    /// <summary>Asks as the protocol does; the answer is under way.</summary>
+    /// <summary>
+    /// Pulls a random replica from the node's real position. The response stays in flight until a later step delivers it.
+    /// </summary>
     public void Pull(LawNode node, LawNode from, int choice)
     {
         var replica = AnyReplica(node, choice);
@@ -32,7 +34,7 @@ internal sealed class LawNetwork(LawWorld world)
         }
     }
 
-    /// <summary>Asks from where nobody may ever have stood, so that ranges of all kinds meet.</summary>
+    /// <summary>Pulls from an arbitrary position, to produce overlapping ranges of all kinds.</summary>
     public void PullAnything(LawNode node, LawNode from, int choice)
     {
         var replica = AnyReplica(node, choice);
@@ -43,7 +45,7 @@ internal sealed class LawNetwork(LawWorld world)
         _inFlight.AddRange(Serve(from, replica, position, 1 + (choice % ReplyPartsMax)).Select(part => (node, part)));
     }
 
-    /// <summary>One pull for each replica, answered at once.</summary>
+    /// <summary>Pulls every live replica once, and applies the responses immediately.</summary>
     public void Exchange(LawNode node, LawNode from)
     {
         foreach (var replica in node.Set.LiveReplicas.Where(replica => replica != node.Set.Self).ToList())
@@ -97,7 +99,7 @@ internal sealed class LawNetwork(LawWorld world)
         }
     }
 
-    /// <summary>What was delayed until everything is over tells nothing new.</summary>
+    /// <summary>Delivers the messages that are still in flight after convergence, and asserts that they change nothing.</summary>
     public void DeliverLeftovers()
     {
         foreach (var (to, dots) in _inFlight)
@@ -110,7 +112,7 @@ internal sealed class LawNetwork(LawWorld world)
     {
         var entries = node.Set.Serve(replica, new PullPosition(0, 0, 0), int.MaxValue).SelectMany(part => part.Entries);
         var live = world.HistoryOf(replica).LiveAt(node.Set.PositionOf(replica)!.Value.Context);
-        Assert.True(live.SequenceEqual(entries), "what is caught up holds what was live at its context");
+        Assert.True(live.SequenceEqual(entries), "A caught-up replica differs from its history.");
     }
 
     private static ReplicaId AnyReplica(LawNode node, int choice)
@@ -158,15 +160,15 @@ internal sealed class LawNetwork(LawWorld world)
         foreach (var part in parts)
         {
             var history = world.HistoryOf(part.Replica);
-            Assert.True(part.IsWellFormed(shardCount: null), "a message is well-formed");
-            Assert.True(part.Horizon <= history.Version, "the horizon is no higher than the replica ever was");
-            Assert.True(LawSizes.BytesOf(part) <= world.Options.MessageBytesMax, "a message keeps to its limit");
+            Assert.True(part.IsWellFormed(shardCount: null), "A message is malformed.");
+            Assert.True(part.Horizon <= history.Version, "A message's horizon exceeds the replica's version.");
+            Assert.True(LawSizes.BytesOf(part) <= world.Options.MessageBytesMax, "A message exceeds the size limit.");
             var isWhole = history.LiveThrough(part.AsOf, part.Horizon).Where(IsIn).All(part.Entries.Contains);
-            Assert.True(isWhole, "a message names what was live at its version and still at its horizon");
-            Assert.True(part.Entries.All(history.LiveAt(part.AsOf).ToList().Contains), "a message names only what was live at its version");
+            Assert.True(isWhole, "A message omits an entry that was live from its version to its horizon.");
+            Assert.True(part.Entries.All(history.LiveAt(part.AsOf).ToList().Contains), "A message contains a dead entry.");
             if (part.IsDelta)
             {
-                Assert.True(history.RemovalsIn(part.From, part.To).SequenceEqual(part.Removals), "a delta names every removal");
+                Assert.True(history.RemovalsIn(part.From, part.To).SequenceEqual(part.Removals), "A delta has the wrong removals.");
             }
 
             bool IsIn(Presence presence) => presence.Dot > part.From && presence.Dot <= part.To;

@@ -1,6 +1,8 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>One node of a law's world: a presence set, its reader, what it knows of the others, and the record of what it did.</summary>
+/// <summary>
+/// A node of a <see cref="LawWorld"/>: its presence set, a subscriber, its view of the other nodes, and the history of its writes.
+/// </summary>
 internal sealed class LawNode
 {
     private readonly LawWorld _world;
@@ -17,7 +19,7 @@ internal sealed class LawNode
 
     public string Address { get; }
 
-    /// <summary>What the node ever said of itself; the last is true now.</summary>
+    /// <summary>All membership records that the node has announced. The last is the current one.</summary>
     public List<NodeRecord> Records { get; } = [];
 
     public NodeRecord Record => Records[^1];
@@ -80,7 +82,7 @@ internal sealed class LawNode
         }
     }
 
-    // One at a time, so that it is known what ended when the set ends a hold by itself.
+    // Only one presence is in its leave grace at a time, so that the history can tell which one the set has ended.
     public void Disconnect(PresenceId id)
     {
         if (_held is null && Set.GetLocal(id) is { } existing && existing.LeaveGrace > TimeSpan.Zero)
@@ -97,7 +99,9 @@ internal sealed class LawNode
         NoteEnded(RemovalCause.ConnectionLost);
     }
 
-    /// <summary>After any call that may have ended a hold, or a lease that another node has too.</summary>
+    /// <summary>
+    /// Adds the removals that the set made on its own to the history. Call this after anything that may end a leave grace or a lease.
+    /// </summary>
     public void NoteEnded(RemovalCause cause)
     {
         if (Set.Context == History.Version)
@@ -117,7 +121,7 @@ internal sealed class LawNode
                 continue;
             }
 
-            Assert.True(ended.Term > 0, "only a hold or a lease ends by itself");
+            Assert.True(ended.Term > 0, "The set ended a presence that is neither held nor a lease.");
             History.Remove(ended, RemovalCause.Replaced);
             _world.Saw(LawClass.Yield);
         }
@@ -126,7 +130,9 @@ internal sealed class LawNode
         Read(turn);
     }
 
-    /// <summary>The shard crashes and comes back with the next epoch, and the node perhaps under a higher incarnation.</summary>
+    /// <summary>
+    /// Simulates a shard crash and its restart in the next epoch. <paramref name="node"/> may have a higher incarnation.
+    /// </summary>
     public void StartEpoch(NodeId node)
     {
         CompleteTurn();
@@ -161,7 +167,7 @@ internal sealed class LawNode
         CompleteTurn();
     }
 
-    /// <summary>Another process starts at the address, and knows of nothing.</summary>
+    /// <summary>Simulates a new process with empty state at the same address.</summary>
     public void Restart(NodeId node)
     {
         Records.Add(new NodeRecord(node, 1, []));
@@ -227,10 +233,10 @@ internal sealed class LawNode
     }
 }
 
-/// <summary>What one node of a law's world believes of another.</summary>
+/// <summary>One node's view of another node.</summary>
 internal sealed class LawPeer
 {
-    /// <summary>Which of the other's records it has heard last.</summary>
+    /// <summary>The index of the last of the peer's <see cref="LawNode.Records"/> that this node has received.</summary>
     public int RecordIndex { get; set; }
 
     public LawPeerState State { get; set; }

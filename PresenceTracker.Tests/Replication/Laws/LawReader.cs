@@ -2,7 +2,9 @@ using PresenceTracker.Reading;
 
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>A subscriber of every topic of one node: folds the diffs, and believes nothing that the histories do not bear out.</summary>
+/// <summary>
+/// A subscriber to all topics of one node. It applies each diff to its own list, and checks each event against the replica histories.
+/// </summary>
 internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory> historyOf)
 {
     private readonly SortedDictionary<string, TopicView> _views = new(StringComparer.Ordinal);
@@ -20,16 +22,16 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
 
     public IEnumerable<Presence> ListedOf(NodeId node) => Listed.Where(presence => presence.Node == node);
 
-    /// <summary>The list as text, by which two nodes are compared.</summary>
+    /// <summary>The listed presences as sorted text, for comparing nodes.</summary>
     public string Text => string.Join(", ", Listed.Select(TextOf).Order(StringComparer.Ordinal));
 
     public static string TextOf(Presence presence) =>
         $"{presence.Topic}/{presence.Key}/{presence.Owner}@{presence.Node.Address}:{presence.Ref}{presence.Meta}";
 
-    /// <summary>From now on no presence of the replica may join any more.</summary>
+    /// <summary>Marks the replica as replaced. Any later join from it fails the test.</summary>
     public void Supersede(ReplicaId replica) => _superseded.Add(replica);
 
-    /// <summary>The replica was purged: whatever comes of it later is new.</summary>
+    /// <summary>Forgets a purged replica, so that its presences may join again.</summary>
     public void Forget(ReplicaId replica)
     {
         _forgotten.Add(replica);
@@ -41,7 +43,10 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
 
     public void Read(Turn turn)
     {
-        Assert.True(_version == ulong.MaxValue || turn.Version == _version + (turn.IsEmpty ? 0UL : 1UL), "versions count the turns");
+        Assert.True(
+            _version == ulong.MaxValue || turn.Version == _version + (turn.IsEmpty ? 0UL : 1UL),
+            "The version must increase by one for each non-empty batch."
+        );
         _version = turn.Version;
         foreach (var diff in turn.Diffs)
         {
@@ -62,7 +67,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
                 .Values.Where(view => view.Contains(key))
                 .Select(view => view.Topic)
                 .SequenceEqual(_published.TopicsOf(key, TopicsByKey.HashOf(key)));
-            Assert.True(isTrue, "the topics of a key are those that list it");
+            Assert.True(isTrue, "The index of topics by key differs from the topic views.");
         }
 
         var now = _keys.Where(IsPresent).ToList();
@@ -75,8 +80,11 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
     private void Fold(TopicDiff diff)
     {
         var before = _views.GetValueOrDefault(diff.Topic, TopicView.Empty(diff.Topic));
-        Assert.True(ReferenceEquals(before, diff.Before) || (before.MetaCount == 0 && diff.Before.MetaCount == 0), "diffs follow on");
-        Assert.True(diff.After.Version > diff.Before.Version, "a later view has a higher version");
+        Assert.True(
+            ReferenceEquals(before, diff.Before) || (before.MetaCount == 0 && diff.Before.MetaCount == 0),
+            "A diff does not start where the previous one ended."
+        );
+        Assert.True(diff.After.Version > diff.Before.Version, "A diff did not increase the version.");
         if (!_folded.TryGetValue(diff.Topic, out var folded))
         {
             _folded[diff.Topic] = folded = [];
@@ -95,7 +103,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         foreach (var presence in diff.After)
         {
             var isFolded = folded.TryGetValue((presence.Ref, presence.Node.Address), out var known) && known.LooksSameToReaders(presence);
-            Assert.True(isFolded, "the folded diffs are not the list");
+            Assert.True(isFolded, "Applying the diffs does not produce the list.");
         }
     }
 
@@ -117,13 +125,13 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         if ((change.Kind == PresenceEventKind.Left ? change.Presence : change.Previous) is { } previous)
         {
             var isListed = folded.Remove((previous.Ref, previous.Node.Address), out var known) && known.LooksSameToReaders(previous);
-            Assert.True(isListed, "what changes or leaves is listed");
+            Assert.True(isListed, "An update or leave refers to a presence that is not listed.");
         }
 
         if (change.Kind != PresenceEventKind.Left)
         {
             var isNew = folded.TryAdd((change.Presence.Ref, change.Presence.Node.Address), change.Presence);
-            Assert.True(isNew, "one ref is listed once");
+            Assert.True(isNew, "A ref is listed twice.");
         }
     }
 
@@ -133,7 +141,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         if (_endedDots.TryGetValue((presence.Replica, presence.Id), out var ended))
         {
             var isNew = historyOf(presence.Replica).WasEnded(presence.Id, ended, presence.Dot);
-            Assert.True(isNew, "what joins again was ended between its leave and its join");
+            Assert.True(isNew, "A presence left and rejoined without having been untracked.");
         }
     }
 
@@ -142,13 +150,13 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         Assert.Equal(previous.Id, presence.Id);
         if (previous.Replica == presence.Replica && !_forgotten.Contains(presence.Replica))
         {
-            Assert.True(previous.Dot < presence.Dot, "an update leads to a later dot");
+            Assert.True(previous.Dot < presence.Dot, "An update went back to an earlier dot.");
         }
     }
 
     private void CheckLeave(Presence presence, LeaveReason reason)
     {
-        // The end of a hold, or an old epoch whose place the new one took without this presence.
+        // These leaves have no removal in the history: the node is gone, a leave grace was cut short, or a new epoch lacks the presence.
         var isOnlyHidden =
             reason is LeaveReason.NodeDown or LeaveReason.NodeLeft
             || (reason == LeaveReason.Replaced && presence.LeaveGrace > TimeSpan.Zero)
@@ -156,7 +164,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         if (!isOnlyHidden)
         {
             var isEnded = historyOf(presence.Replica).WasEnded(presence.Id, presence.Dot, ulong.MaxValue);
-            Assert.True(isEnded, "what leaves was ended");
+            Assert.True(isEnded, "A presence left without having been untracked.");
             _endedDots[(presence.Replica, presence.Id)] = presence.Dot;
         }
     }

@@ -3,9 +3,9 @@ using CsCheck;
 namespace PresenceTracker.Tests.Replication.Laws;
 
 /// <param name="Nodes">How many nodes there are.</param>
-/// <param name="LogRemovals">How many removals the logs of a set hold together.</param>
-/// <param name="MessageBytes">The limit of one message.</param>
-/// <param name="WalkEntries">How many entries a slice walks over.</param>
+/// <param name="LogRemovals">How many removals fit into the operation logs of a set.</param>
+/// <param name="MessageBytes">The size limit of a message.</param>
+/// <param name="WalkEntries">How many entries are shown or hidden per slice.</param>
 internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes, int WalkEntries, ImmutableArray<LawStep> Steps)
 {
     private static readonly Gen<int> AnyMessageBytes = Gen.Select(
@@ -51,16 +51,16 @@ internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes,
         (1, LawAction.Rename),
     ];
 
-    /// <summary>Everything that can happen.</summary>
+    /// <summary>Scenarios with writes, messages and membership changes.</summary>
     public static readonly Gen<LawScenario> Any = Of([.. Operations, .. Messages, .. Membership], stepsMin: 30, stepsMax: 110);
 
-    /// <summary>Everybody stays up.</summary>
+    /// <summary>Scenarios with writes and messages, in which all nodes stay up.</summary>
     public static readonly Gen<LawScenario> OnlyMessages = Of([.. Operations, .. Messages], stepsMin: 20, stepsMax: 70);
 
-    /// <summary>Nobody hears of anybody.</summary>
+    /// <summary>Scenarios with only local writes.</summary>
     public static readonly Gen<LawScenario> OnlyOperations = Of(Operations, stepsMin: 10, stepsMax: 30);
 
-    /// <summary>So few that a handful of messages can tell all of it.</summary>
+    /// <summary>Scenarios with so few writes that a handful of messages can replicate them all.</summary>
     public static readonly Gen<LawScenario> FewOperations = Of(Operations, stepsMin: 5, stepsMax: 12);
 
     public override string ToString() =>

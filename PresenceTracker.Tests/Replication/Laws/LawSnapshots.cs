@@ -1,6 +1,8 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>What the nodes of a world wrote without ever talking to each other, as they would have told it at different times.</summary>
+/// <summary>
+/// Runs a scenario of isolated writers, and records the replication messages that each would have sent after each batch.
+/// </summary>
 internal sealed class LawSnapshots
 {
     private readonly LawWorld _world;
@@ -22,11 +24,12 @@ internal sealed class LawSnapshots
         _world.Run(Take);
     }
 
-    /// <summary>The snapshots, and deltas and chunks from anywhere.</summary>
+    /// <summary>The messages of all snapshots, plus deltas and chunks from random positions.</summary>
     public IEnumerable<Dots> Messages => _messages;
 
     /// <summary>
-    /// At most so many messages about a random replica, in random order, which together tell all of it; none if that takes more.
+    /// Returns at most <paramref name="countMax"/> shuffled messages that together contain the final state of a random replica. Returns
+    /// none if that state needs more messages.
     /// </summary>
     public IReadOnlyList<Dots> Few(int countMax, Prng prng)
     {

@@ -1,8 +1,6 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>
-/// What one node may hold of some replicas that it does not write: an element of the lattice that merging is the join of.
-/// </summary>
+/// <summary>A read-only copy of several replicas, used as an operand in the tests of the merge properties.</summary>
 internal sealed class LawState
 {
     private readonly LawReader _reader;
@@ -31,7 +29,7 @@ internal sealed class LawState
 
     public int EventCount => _reader.EventCount;
 
-    /// <summary>Contexts, entries and list; equal for equal states.</summary>
+    /// <summary>The contexts, entries and listed presences as text, for comparing states.</summary>
     public string Text =>
         string.Join(
             '\n',
@@ -50,7 +48,8 @@ internal sealed class LawState
     }
 
     /// <summary>
-    /// Applies all messages again and again in random order, some twice, until each replica is as new as its newest message.
+    /// Applies all messages in random order and with duplicates. Repeats until each replica has reached the version of its newest
+    /// message.
     /// </summary>
     public LawState ApplyAll(IEnumerable<Dots> messages, Prng prng)
     {
@@ -58,14 +57,14 @@ internal sealed class LawState
         return ApplyUntilNew(all, () => [.. all.Concat(all.Where(_ => prng.Next(4) == 0)).OrderBy(_ => prng.NextUInt64())]);
     }
 
-    /// <summary>As <see cref="ApplyAll"/>, but always in this order.</summary>
+    /// <summary>Like <see cref="ApplyAll"/>, but in the given order.</summary>
     public LawState ApplyInOrder(IReadOnlyList<Dots> messages) => ApplyUntilNew(messages, () => messages);
 
     private LawState ApplyUntilNew(IReadOnlyList<Dots> all, Func<IReadOnlyList<Dots>> pass)
     {
         for (var passes = 0; all.Any(message => Set.PositionOf(message.Replica)!.Value.Context < message.AsOf); passes++)
         {
-            Assert.True(passes <= all.Count, "messages that cover everything do not bring it up to date");
+            Assert.True(passes <= all.Count, "The state is still behind after all messages were applied.");
             foreach (var message in pass())
             {
                 Apply(message);
@@ -75,7 +74,7 @@ internal sealed class LawState
         return this;
     }
 
-    /// <summary>Pulls from the other until it has nothing newer.</summary>
+    /// <summary>Pulls from the other state until that has nothing newer.</summary>
     public LawState Merge(LawState other) => Merge(other.Set);
 
     public LawState Merge(PresenceSet other)
@@ -102,7 +101,7 @@ internal sealed class LawState
         return parts;
     }
 
-    /// <summary>Exactly what the history says of each replica at the version where this state stands.</summary>
+    /// <summary>Asserts that each replica has exactly the entries that its history had at the same version.</summary>
     public LawState CheckContents()
     {
         foreach (var history in Histories)

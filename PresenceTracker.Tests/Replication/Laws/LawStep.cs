@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <param name="Node">Who acts.</param>
-/// <param name="Peer">With whom.</param>
-/// <param name="Choice">Whatever else is to be chosen.</param>
+/// <param name="Node">Selects the node that performs the action.</param>
+/// <param name="Peer">Selects the other node, if the action involves one.</param>
+/// <param name="Choice">A random value for the action's remaining choices, such as the key.</param>
 internal readonly record struct LawStep(LawAction Action, byte Node, byte Peer, byte Choice)
 {
     public override string ToString() => $"{Action} {Node} {Peer} {Choice}";
@@ -14,7 +14,7 @@ internal enum LawAction
     Update,
     Untrack,
 
-    /// <summary>Several updates and untracks in one turn.</summary>
+    /// <summary>Several updates and untracks in one batch.</summary>
     Burst,
     Disconnect,
     Expire,

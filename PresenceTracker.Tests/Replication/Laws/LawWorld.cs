@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
 /// <summary>
-/// A few nodes, the messages between them, and what they believe of each other, driven by the steps of a scenario. Every message is
-/// compared with the history of its replica, every diff is folded, and every replica that is caught up is compared with the truth.
+/// A small simulated cluster of presence sets for property tests, driven by the steps of a scenario. It checks every message, every diff
+/// and every caught-up replica against <see cref="ReplicaHistory"/>, the reference model.
 /// </summary>
 internal sealed class LawWorld
 {
@@ -15,7 +15,7 @@ internal sealed class LawWorld
 
     public static readonly Meta[] Metas = [.. Enumerable.Range(0, 10).Select(i => Meta.TryParse($$"""{"v":{{i}}}""", out _)!)];
 
-    // One with a leave grace, one of leases, one that is neither.
+    // An owner with a leave grace, a plain owner, and a lease.
     private static readonly string[] Owners = [Graceful, "p1", Lease];
 
     private readonly SortedDictionary<ReplicaId, ReplicaHistory> _histories = [];
@@ -73,7 +73,7 @@ internal sealed class LawWorld
 
     public ReplicaHistory BeginHistory(ReplicaId replica) => _histories[replica] = new ReplicaHistory(replica);
 
-    /// <param name="afterTurn">Called with a node when its turn is over.</param>
+    /// <param name="afterTurn">Called after a node has completed a batch.</param>
     public void Run(Action<LawNode, LawStep>? afterTurn = null)
     {
         foreach (var step in _scenario.Steps)
@@ -85,7 +85,9 @@ internal sealed class LawWorld
             Saw(LawClass.ThreeReplicas);
     }
 
-    /// <summary>The network heals, everybody hears of everybody, and nothing more changes. No class of cases counts from here on.</summary>
+    /// <summary>
+    /// Heals the network, brings all nodes up, and lets them converge. Nothing that happens from here on counts as coverage.
+    /// </summary>
     public void Quiesce()
     {
         _isQuiet = true;
@@ -108,24 +110,24 @@ internal sealed class LawWorld
         {
             for (var slice = 0; node.Set.HasWalks; slice++)
             {
-                Assert.True(slice < 100, "a walk does not end");
+                Assert.True(slice < 100, "Showing or hiding a node did not complete.");
                 _membership.RunWalks(node);
             }
         }
 
-        // Walks may have ended holds, which are operations.
+        // Showing a node may have replaced presences in their leave grace, and those removals must replicate too.
         PassTime();
         CatchUp();
         _network.DeliverLeftovers();
     }
 
-    /// <summary>All nodes list what is true, no lease twice, and hold nothing else.</summary>
+    /// <summary>Asserts that every node lists exactly the live presences, lists no lease twice, and stores no obsolete replica.</summary>
     public void CheckAgreement()
     {
         var live = Nodes.SelectMany(node => node.History.LiveAt(node.History.Version)).ToList();
         var leases = live.Where(presence => IsLease(presence.Id)).ToList();
         Assert.Equal(leases.DistinctBy(presence => presence.Id), leases);
-        Assert.All(leases, presence => Assert.True(presence.Term > 0, "a lease keeps its term"));
+        Assert.All(leases, presence => Assert.True(presence.Term > 0, "A lease has lost its term."));
         var truth = string.Join(", ", live.Select(LawReader.TextOf).Order(StringComparer.Ordinal));
         var replicas = Nodes.Select(node => node.Set.Self).Order().ToList();
         foreach (var node in Nodes)
@@ -208,7 +210,7 @@ internal sealed class LawWorld
         }
     }
 
-    /// <summary>Any other node; one with which the action means something, if there is one.</summary>
+    /// <summary>Picks another node, preferably one for which the step's action has an effect.</summary>
     private LawNode PeerOf(LawNode node, LawStep step)
     {
         bool IsWorthwhile(LawNode other)
@@ -230,7 +232,7 @@ internal sealed class LawWorld
 
     private static bool IsBehind(LawNode node, LawNode other) => node.Set.PositionOf(other.Set.Self)?.Context != other.Set.Context;
 
-    // Mostly a presence that there is.
+    // Usually picks an existing presence, so that most operations have an effect.
     private static PresenceId AnyOwn(LawNode node, int choice, PresenceId otherwise)
     {
         var own = node.History.LiveAt(node.History.Version).ToList();
@@ -273,7 +275,7 @@ internal sealed class LawWorld
             Assert.True(round < 100, "the nodes do not converge");
             foreach (var (node, other) in behind)
             {
-                // In turn from the origin and from whoever else is there, who may know no more.
+                // Alternate between the origin and a third node, which may have nothing newer.
                 _network.Exchange(node, round % 2 == 0 ? other : Nodes[round / 2 % Nodes.Count], other.Set.Self);
             }
 

@@ -3,7 +3,10 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>What holds for every history, however its messages are cut, mixed, lost and repeated. See docs/internals/testing.md.</summary>
+/// <summary>
+/// Properties of <see cref="PresenceSet"/> that hold however messages are split, reordered, lost or duplicated. See
+/// docs/internals/testing.md.
+/// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class PresenceSetLaws(ITestOutputHelper output)
 {
@@ -13,10 +16,10 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
         LawClass.LogUnder | LawClass.LogAt | LawClass.LogOver | LawClass.MessageUnder | LawClass.MessageAt | LawClass.MessageOver;
 
     [Fact]
-    public void Any_split_order_loss_and_repetition_through_relays_converges_and_diffs_fold_to_the_list_at_every_step() =>
+    public void Nodes_converge_and_diffs_match_the_list_despite_split_reordered_lost_duplicated_and_relayed_messages() =>
         Check(LawScenario.Any, LawClass.All, scenario =>
         {
-            // The readers check the diffs.
+            // LawReader checks each diff.
             var world = new LawWorld(scenario);
             world.Run();
             world.Quiesce();
@@ -25,10 +28,10 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
         });
 
     [Fact]
-    public void No_chunking_of_any_history_turns_an_update_into_a_leave_and_a_join() =>
+    public void Update_never_appears_as_a_leave_and_a_join_however_messages_are_split() =>
         Check(LawScenario.OnlyMessages, LawClass.Messages | Sizes, scenario =>
         {
-            // The readers check it, of every replica that they have not been told to hide.
+            // The assertions are in LawReader, which checks each leave and join against the history.
             var world = new LawWorld(scenario);
             world.Run();
             return world.Seen;
@@ -55,7 +58,7 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
         });
 
     [Fact]
-    public void Messages_in_any_order_and_number_lead_to_one_state() =>
+    public void Reordered_and_duplicated_messages_produce_the_same_state() =>
         Check(Gen.Select(LawScenario.OnlyOperations, Gen.ULong, Gen.ULong), Cuts, one =>
         {
             var (scenario, first, second) = one;
@@ -67,9 +70,9 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
             return history.Seen;
         });
 
-    /// <summary>Of one replica, for those of different ones do not touch each other.</summary>
+    /// <summary>Uses one replica, because messages of different replicas are independent.</summary>
     [Fact]
-    public void Up_to_five_messages_lead_to_one_state_in_each_of_all_orders() =>
+    public void Every_permutation_of_up_to_five_messages_produces_the_same_state() =>
         Check(
             Gen.Select(LawScenario.FewOperations, Gen.Frequency((8, Gen.Const(3)), (4, Gen.Const(4)), (1, Gen.Const(5))), Gen.ULong),
             LawClass.Chunk | LawClass.Split,
@@ -84,7 +87,7 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
         );
 
     [Fact]
-    public void Catch_up_ends_while_more_operations_than_the_log_holds_are_applied() =>
+    public void Catch_up_completes_even_if_concurrent_writes_overflow_the_log() =>
         Check(LawCatchUpCase.Any, LawClass.Update | LawClass.Chunk | LawClass.Split | LawClass.Relay | LawClass.LogOutrun, one =>
             new LawCatchUp(one).Run()
         );

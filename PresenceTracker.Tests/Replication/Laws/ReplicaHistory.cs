@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Replication.Laws;
 
-/// <summary>Everything that one replica ever did, told naively: the truth that the presence sets are compared with.</summary>
+/// <summary>The reference model for property tests: a plain list of all operations of one replica.</summary>
 internal sealed class ReplicaHistory(ReplicaId replica)
 {
     private readonly List<Written> _written = [];
@@ -30,7 +30,9 @@ internal sealed class ReplicaHistory(ReplicaId replica)
 
     public IEnumerable<Presence> LiveAt(ulong version) => LiveThrough(version, version);
 
-    /// <summary>What was live at <paramref name="version"/> and still at <paramref name="horizon"/>.</summary>
+    /// <summary>
+    /// Returns the presences that were live at <paramref name="version"/> and still live at <paramref name="horizon"/>.
+    /// </summary>
     public IEnumerable<Presence> LiveThrough(ulong version, ulong horizon) =>
         from written in _written
         where written.Presence.Dot <= version && written.DiedAt > horizon
