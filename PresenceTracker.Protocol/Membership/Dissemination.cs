@@ -34,7 +34,7 @@ internal sealed class Dissemination(MembershipState state)
 
     /// <summary>
     /// Returns an update for a node that may have missed a member's failure. The update says that this node suspects the member, not that
-    /// the member is down. Deviation: SWIM spreads a failure only for a while, so a node that was partitioned then never learns of it. If
+    /// the member is down. Deviation: SWIM reports a failure only for a while, so a node that was partitioned then never learns of it. If
     /// the update said "down", nodes that return together from the other side of a partition would hide each other.
     /// </summary>
     public MemberUpdate Accusation(Member down) => new(down.Node, down.Record.Refutation, UpdateKind.Suspect, state.Self.Address);

@@ -36,7 +36,7 @@ public abstract record MembershipEffect
     public sealed record NodeDown(NodeId Node) : MembershipEffect;
 
     /// <summary>
-    /// A down node has refuted its failure, so its presences must be shown again. An <see cref="EpochRaised"/> has already reported each
+    /// A down node has proved to be alive, so its presences must be shown again. An <see cref="EpochRaised"/> has already reported each
     /// new epoch.
     /// </summary>
     public sealed record NodeReturned(NodeRecord Node) : MembershipEffect;

@@ -150,7 +150,7 @@ internal sealed class UpdateReceiver(
                 contacts.ContactUnlessRecent(update.Node.Address, step);
                 break;
 
-            // The sender has not heard that this node has left.
+            // The sender does not know that the reported node has left.
             case Precedence.Removed when state.Members.LeaveUpdateFor(update.Node.Address) is { } leave:
                 state.Updates.Add(leave);
                 break;

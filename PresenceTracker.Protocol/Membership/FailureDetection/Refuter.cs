@@ -10,7 +10,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
 
     /// <summary>
     /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number, and others forward the new number. Deviation:
-    /// it refutes its failure in the same way, although failure is final in the paper. Lifeguard §IV-A: a suspicion is a sign that this
+    /// it refutes being down in the same way, although that is final in the paper. Lifeguard §IV-A: a suspicion is a sign that this
     /// node itself is unhealthy.
     /// </summary>
     /// <returns>Whether the sender must be notified of the refutation.</returns>

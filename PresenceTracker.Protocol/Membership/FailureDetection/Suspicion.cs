@@ -15,7 +15,7 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     private MonotonicTime _notBefore = since;
     private bool _isReportedDown;
 
-    /// <summary>The address of the first accuser that this node heard of.</summary>
+    /// <summary>The address of the first accuser that this node learned of.</summary>
     public string FirstAccuser { get; } = accuser;
 
     /// <summary>The token of the pending timer.</summary>

@@ -89,7 +89,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// Deviation from SWIM §4.1, which spreads a failure only for a while. A member that has refuted a suspicion may have been
+    /// Deviation from SWIM §4.1, which reports a failure only for a while. A member that has refuted a suspicion may have been
     /// partitioned and missed some failures. This node notifies it of them, because no other node would confirm its suspicions of the
     /// dead. This node waits one contact interval after the refutation, so that the nodes that were partitioned with the member have
     /// returned too.
