@@ -205,6 +205,12 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.node-queue-bytes-max", "NUMBER", "134217728", "Maximum bytes that wait to be sent to all clients of this node"),
         new("hub.allow-anonymous", "on/off", "on", "Whether clients without the API key can read"),
         new("hub.close-on-authentication-expiration", "on/off", "on", "Whether connections close when their authentication expires"),
+        new(
+            "hub.wrap-socket-payloads",
+            null,
+            Off,
+            "Send Phoenix and Supabase clients a payload that is not an object as the `value` of an object"
+        ),
         new("hub.enricher-timeout", "TIME", "500 ms", "Maximum time that clients wait for the enricher"),
         new("hub.enricher-cache-time", "TIME", "30 s", "Time to cache the enricher's results"),
     ];

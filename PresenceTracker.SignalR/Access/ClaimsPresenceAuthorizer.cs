@@ -38,7 +38,7 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
 
     /// <inheritdoc/>
     public ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
-        Decide(caller, (claim, user) => key != user ? $"User {user} cannot join as {key}: the key must be the token's sub."
+        Decide(caller, (claim, user) => key != user ? $"User {user} cannot join as {key}: the key must be the token's user id."
             : claim.MayJoin(topic, user) ? null
             : $"The token does not allow joining {topic}.");
 

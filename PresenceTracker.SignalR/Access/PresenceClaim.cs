@@ -67,6 +67,16 @@ internal sealed class PresenceClaim
             _ => [.. value.EnumerateArray().Select(pattern => Checked(pattern.GetString()))],
         };
 
+    private static Meta? MetaOf(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Null => null,
+
+            // PHP writes an empty map as an empty array.
+            JsonValueKind.Array when value.GetArrayLength() == 0 => null,
+            _ => Metas.Parse(value.GetRawText()),
+        };
+
     private void Read(JsonProperty member)
     {
         switch (member.Name)
@@ -81,7 +91,7 @@ internal sealed class PresenceClaim
                 _friends = PatternsOf(member.Value);
                 break;
             case "meta":
-                Meta = member.Value.ValueKind == JsonValueKind.Null ? null : Metas.Parse(member.Value.GetRawText());
+                Meta = MetaOf(member.Value);
                 break;
             default:
                 throw new FormatException($"Unknown member '{member.Name}'. Expected join, list, friends or meta.");

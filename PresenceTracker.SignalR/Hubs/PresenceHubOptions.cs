@@ -15,6 +15,12 @@ public sealed class PresenceHubOptions
     /// </summary>
     public bool AllowAnonymous { get; set; } = true;
 
+    /// <summary>
+    /// Whether Phoenix and Supabase clients receive a message payload that is not a JSON object as <c>{"value": payload}</c>. Their
+    /// Python, Java and Kotlin libraries accept only objects. Default: false.
+    /// </summary>
+    public bool WrapSocketPayloads { get; set; }
+
     /// <summary>The most topics that a connection can join at a time. At least 1. Default: 100, as in Phoenix.</summary>
     public int TopicsMax { get; set; } = 100;
 

@@ -65,18 +65,26 @@ internal sealed partial class ClientSession
     }
 
     /// <param name="key">The key under which the connection is present in the topic; null if it is not.</param>
-    /// <param name="joinable">A key that the connection can send under if it may join with it; null if it must be present.</param>
+    /// <param name="joinable">
+    /// A key that the connection sends under if it may join with it; otherwise its user id is tried. Null if it must be present.
+    /// </param>
     /// <returns>The sender's key.</returns>
     public async Task<string?> CheckSendAsync(string topic, string? key, string? joinable, string name, CancellationToken cancellationToken)
     {
-        if (key is null && joinable is not null && await _policy.CheckJoinAsync(Requester, topic, joinable, cancellationToken) is null)
+        if (key is null && joinable is not null)
         {
-            key = joinable;
+            if (await MayJoinAsync(joinable))
+                key = joinable;
+            else if (_client.Caller.UserId is { } user && user != joinable && await MayJoinAsync(user))
+                key = user;
         }
 
         (await _policy.CheckSendAsync(Requester, topic, key, name, cancellationToken))?.Throw();
         ThrowIfClosedOrBanned(topic, key);
         return key;
+
+        async ValueTask<bool> MayJoinAsync(string candidate) =>
+            await _policy.CheckJoinAsync(Requester, topic, candidate, cancellationToken) is null;
     }
 
     /// <summary>Counts a join, a list or a lookup against the rate limit.</summary>

@@ -15,6 +15,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _replied = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private bool _wrapsPayloads;
 
     /// <summary>Null until <see cref="StartAsync"/>.</summary>
     public MessageListener? Listener { get; private set; }
@@ -27,6 +28,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     /// <exception cref="PresenceException">The topic is invalid, or the node has stopped.</exception>
     public async Task StartAsync(ConnectionPresences presences)
     {
+        _wrapsPayloads = presences.Session.Registry.Options.WrapSocketPayloads;
         Listener = presences.NewListener(channel.Room, this);
         try
         {
@@ -65,7 +67,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
                 : channel.IsRealtime
                     ? WireFormat.SupabaseV2
                     : WireFormat.PhoenixV2;
-        await connection.SendAsync(message.Encoded(format, Encode), channel.PushStart);
+        await connection.SendAsync(message.Encoded<byte[]>(format, _wrapsPayloads ? EncodeWrapped : Encode), channel.PushStart);
     }
 
     // The protocol cannot report a gap, so the channel fails and the client rejoins. Its presence stays, and others see no leave.
@@ -77,6 +79,15 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
 
         _ = Listener.EndAsync();
         await connection.SendAsync(SocketFrames.Crashed(connection.Version, channel.JoinRef, channel.Topic, Outbox.TooSlow));
+    }
+
+    private static byte[] EncodeWrapped(TopicMessage message, WireFormat format)
+    {
+        if (message.Payload.Span.TrimStart(" \t\r\n"u8) is [(byte)'{', ..])
+            return Encode(message, format);
+
+        byte[] wrapped = [.. "{\"value\":"u8, .. message.Payload.Span, .. "}"u8];
+        return Encode(new TopicMessage(message.Topic, message.Name, wrapped, message.Sender), format);
     }
 
     /// <summary>The part of a push that is the same for all channels.</summary>

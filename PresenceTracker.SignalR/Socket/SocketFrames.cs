@@ -42,6 +42,7 @@ internal static class SocketFrames
         {
             json.WriteStartObject();
             json.WriteString("extension", "system");
+            json.WriteString("channel", topic[SocketJoin.RealtimePrefix.Length..]);
             json.WriteString("status", "error");
             json.WriteString("message", reason.Message);
             json.WriteString("code", reason.Code.ToString());

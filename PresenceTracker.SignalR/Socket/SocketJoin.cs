@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
@@ -10,7 +11,7 @@ namespace PresenceTracker.SignalR.Socket;
 internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
 {
     // Topics of clients of Supabase Realtime. Their private channels have the same names as the public ones, and are other rooms.
-    private const string RealtimePrefix = "realtime:";
+    public const string RealtimePrefix = "realtime:";
     private const string PrivatePrefix = "realtime-private:";
     private const string PrivateConfig = "config: {private: true}";
 
@@ -51,7 +52,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     /// <summary>The member of a payload as a meta; an empty one if there is none.</summary>
     /// <exception cref="InvalidMetaException">It is no JSON object that can be a meta.</exception>
     public static Meta MetaIn(JsonElement payload, string member) =>
-        Member(payload, member) is { ValueKind: not JsonValueKind.Null } meta ? Metas.Parse(JsonMarshal.GetRawUtf8Value(meta)) : Meta.Empty;
+        Member(payload, member) is { ValueKind: not JsonValueKind.Null } meta ? Metas.Parse(WithoutRefs(meta)) : Meta.Empty;
 
     /// <returns>Null if the payload has no such text.</returns>
     public static string? TextIn(JsonElement payload, string member) =>
@@ -60,6 +61,33 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     /// <summary>The member of a payload as JSON; <c>{}</c> if there is none.</summary>
     public static ReadOnlyMemory<byte> JsonIn(JsonElement payload, string member) =>
         Member(payload, member) is { } value ? JsonMarshal.GetRawUtf8Value(value).ToArray() : "{}"u8.ToArray();
+
+    // Supabase's C# client sends these members as null, and other clients send back a meta that they received. The server assigns both.
+    private static ReadOnlySpan<byte> WithoutRefs(JsonElement meta)
+    {
+        if (meta.ValueKind != JsonValueKind.Object || !meta.EnumerateObject().Any(IsRef))
+            return JsonMarshal.GetRawUtf8Value(meta);
+
+        // Copies the raw text, because a JSON writer would throw on invalid strings before the meta is validated.
+        var json = new ArrayBufferWriter<byte>();
+        json.Write("{"u8);
+        foreach (var member in meta.EnumerateObject().Where(member => !IsRef(member)))
+        {
+            json.Write(json.WrittenCount == 1 ? "\""u8 : ",\""u8);
+            json.Write(JsonMarshal.GetRawUtf8PropertyName(member));
+            json.Write("\":"u8);
+            json.Write(JsonMarshal.GetRawUtf8Value(member.Value));
+        }
+
+        json.Write("}"u8);
+        return json.WrittenSpan;
+    }
+
+    private static bool IsRef(JsonProperty member)
+    {
+        var name = JsonMarshal.GetRawUtf8PropertyName(member);
+        return name.SequenceEqual("phx_ref"u8) || name.SequenceEqual("phx_ref_prev"u8);
+    }
 
     private static SocketJoin OfPhoenix(string topic, JsonElement payload)
     {

@@ -211,7 +211,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     [Theory]
     [InlineData("""{"key":""}""")]
     [InlineData("""{"key":"k","meta":[]}""")]
-    [InlineData("""{"key":"k","meta":{"phx_ref":"mine"}}""")]
+    [InlineData("""{"key":"k","meta":{"phx_ref":"mine","a":1,"a":2}}""")]
     [InlineData("""{"key":"k","meta":{"long":"LONG"}}""")]
     public async Task A_join_beyond_a_limit_is_refused_and_others_are_unaffected(string parameters)
     {
