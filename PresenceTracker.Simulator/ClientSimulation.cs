@@ -1,15 +1,16 @@
 namespace PresenceTracker.Simulator;
 
 /// <summary>
-/// One run that is judged by what clients see, as a test judges real processes: five nodes with default options, backends that keep leases
-/// through any of them, and one or two faults at a time with calm after each. In the end all nodes must list what the backends keep.
+/// A run that checks only what clients see, like the random fault test for real Hosts. Backends maintain leases through five nodes with
+/// default options, while one or two faults at a time alternate with quiet periods. At the end, all nodes must list exactly the backends'
+/// leases.
 /// </summary>
 internal sealed class ClientSimulation
 {
     private const int Nodes = 5;
     private const int BreachesShown = 20;
 
-    // Any number: the cluster draws from the seed itself.
+    // An arbitrary number that separates this random sequence from the cluster's, which uses the plain seed.
     private const ulong Salt = 0x636c69656e7473;
 
     private static readonly TimeSpan FaultyTime = TimeSpan.FromMinutes(1);
@@ -36,7 +37,7 @@ internal sealed class ClientSimulation
         _schedule = new DisturbanceSchedule(prng, Nodes, LongestFault);
     }
 
-    /// <param name="trace">Where the trace goes; null if it is only hashed.</param>
+    /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
     public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null) =>
         new ClientSimulation(seed, isTraced, trace).Run();
 
@@ -72,7 +73,7 @@ internal sealed class ClientSimulation
         };
     }
 
-    /// <summary>Faults and calm in turn until the time has passed, calm at the end.</summary>
+    /// <summary>Alternates faults and quiet periods, ending with a quiet period.</summary>
     private void Play()
     {
         for (var slot = 0; slot < Nodes; slot++)

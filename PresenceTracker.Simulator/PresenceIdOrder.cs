@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator;
 
-/// <summary>By topic, key and owner, each ordinal.</summary>
+/// <summary>Orders presence ids by topic, key and owner, using ordinal comparison.</summary>
 internal sealed class PresenceIdOrder : IComparer<PresenceId>
 {
     public static readonly PresenceIdOrder Instance = new();

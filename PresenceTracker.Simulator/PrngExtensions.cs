@@ -1,14 +1,14 @@
 namespace PresenceTracker.Simulator;
 
-/// <summary>The draws that a simulation needs.</summary>
+/// <summary>Random distributions for simulations.</summary>
 internal static class PrngExtensions
 {
-    /// <summary>A generator for another purpose, so that one more draw here changes nothing there.</summary>
+    /// <summary>Creates an independent generator, so that drawing from one does not change the other's sequence.</summary>
     public static Prng Fork(this Prng prng) => new(prng.NextUInt64());
 
     public static bool Chance(this Prng prng, double probability) => prng.NextDouble() < probability;
 
-    /// <summary>Uniform; both ends can come up.</summary>
+    /// <summary>Returns a uniformly distributed integer. Both bounds are inclusive.</summary>
     public static int Between(this Prng prng, int min, int max) => min + prng.Next(max - min + 1);
 
     public static double Between(this Prng prng, double min, double max) => min + ((max - min) * prng.NextDouble());
@@ -19,7 +19,7 @@ internal static class PrngExtensions
 
     public static T Pick<T>(this Prng prng, IReadOnlyList<T> items) => items[prng.Next(items.Count)];
 
-    /// <summary>That many of the items, in random order.</summary>
+    /// <summary>Returns a random sample without replacement, in random order.</summary>
     public static List<T> Pick<T>(this Prng prng, IEnumerable<T> items, int count)
     {
         var left = items.ToList();

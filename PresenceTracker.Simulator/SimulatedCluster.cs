@@ -2,10 +2,13 @@ using System.Globalization;
 
 namespace PresenceTracker.Simulator;
 
-/// <summary>All processes of a run, alive or not, and what they share: time, network, clients, and who looks on.</summary>
+/// <summary>
+/// The processes of a run, and what they share: virtual time, the network, the workload and the checkers. A slot is the index of a machine,
+/// and determines its address.
+/// </summary>
 internal sealed class SimulatedCluster
 {
-    // Any moment of our days; a node knows it only as the number that its counter begins with.
+    // An arbitrary recent time, measured from the Unix epoch.
     private static readonly TimeSpan WallClockStart = TimeSpan.FromSeconds(1_700_000_000);
 
     private static readonly TimeSpan LocalDelayMax = TimeSpan.FromMicroseconds(100);
@@ -71,7 +74,7 @@ internal sealed class SimulatedCluster
 
     public ImmutableArray<string> SeedAddresses { get; }
 
-    /// <summary>Every process that lives, by slot and age.</summary>
+    /// <summary>All live processes, ordered by slot and then by start time.</summary>
     public IEnumerable<SimulatedNode> Running => _running.SelectMany(nodes => nodes);
 
     public static string AddressOf(int slot) => $"node{slot}:4053";
@@ -87,7 +90,7 @@ internal sealed class SimulatedCluster
         var counter = (ulong)WallClockOf(slot).TotalSeconds;
         if (_haveSteppedClocks[slot])
         {
-            // Until now nobody has read it: a process that runs never does.
+            // Count the clock jump now, when it first affects an incarnation counter.
             _haveSteppedClocks[slot] = false;
             Marks.Add(FaultKind.ClockStep);
         }
@@ -108,7 +111,7 @@ internal sealed class SimulatedCluster
         return node;
     }
 
-    /// <summary>To be told by the process itself.</summary>
+    /// <summary>Called by a process when it ends.</summary>
     public void Ended(SimulatedNode node, string reason)
     {
         Trace.Write(node, $"ends: {reason}");
@@ -116,10 +119,10 @@ internal sealed class SimulatedCluster
         Check(checker => checker.Ended(node));
     }
 
-    /// <summary>The wall clock of a machine is set; only processes that start later take notice.</summary>
+    /// <summary>Shifts the wall clock of a machine.</summary>
     public void SetWallClock(int slot, TimeSpan by) => _wallClockOffsets[slot] += by;
 
-    /// <summary>As <see cref="SetWallClock"/>, while a process runs there.</summary>
+    /// <summary>Shifts the wall clock while the machine's process keeps running.</summary>
     public void StepWallClock(int slot, TimeSpan by)
     {
         SetWallClock(slot, by);
@@ -129,10 +132,10 @@ internal sealed class SimulatedCluster
     /// <summary>What the wall clock of a machine shows, as the time since 1970.</summary>
     public TimeSpan WallClockOf(int slot) => WallClockStart + (Events.Now - default(MonotonicTime)) + _wallClockOffsets[slot];
 
-    /// <summary>How long a message takes from one mailbox of a node to another.</summary>
+    /// <summary>Returns a random delay for a message between two parts of a node.</summary>
     public TimeSpan LocalDelay(SimulatedNode node) => (LocalDelayMax + node.Slowness) * _localDelays.NextDouble();
 
-    /// <summary>How much later than on time a slow node gets to what comes from outside, or to a timer.</summary>
+    /// <summary>Returns a random extra delay for a slow node's incoming messages and timers.</summary>
     public TimeSpan Lateness(SimulatedNode node)
     {
         if (node.Slowness == TimeSpan.Zero)

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator;
 
 /// <summary>
-/// One run: first a phase with faults, in which nothing wrong may be shown; then no more faults, and all nodes must come to list the same,
-/// stay so, and come to rest.
+/// One simulation run. Faults are injected while the checkers verify their invariants. The faults then stop, and the nodes must converge,
+/// stay converged and become idle.
 /// </summary>
 internal sealed class Simulation
 {
@@ -10,7 +10,7 @@ internal sealed class Simulation
     private static readonly TimeSpan StartsWithin = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    // The presences of a node that is down leave 3 s later, and a lost seed is tried each second. The rest is for catching up.
+    // Covers the 3 s leave grace of a down node's presences, the retry of a lost seed, and catching up.
     private static readonly TimeSpan CatchesUpWithin = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan RestFor = TimeSpan.FromSeconds(4);
@@ -25,29 +25,29 @@ internal sealed class Simulation
 
     private Simulation(SimulatedCluster cluster) => _cluster = cluster;
 
-    // Two probes of a node are at most 2N - 1 periods apart, and the second may find that the first was lost. Before, whoever was slow
-    // itself needs a success for each step back to its usual period. Then the longest suspicion.
+    // The longest failure detection. A node that was slow first returns to its normal probe rate, one step per successful probe. Two probes
+    // of the same peer are then at most 2N - 1 periods apart, and the longest suspicion timeout follows.
     private TimeSpan DownWithin
     {
         get
         {
             var swim = _cluster.Options.Membership.Swim;
             var nodes = _cluster.Options.Nodes;
-            // In an overlay a node that no neighbour is left of is found in one period of ten.
+            // In an overlay, nodes that are not neighbours are probed only in every tenth period.
             var periods = _cluster.Options.IsOverlay ? 10 : 1;
             return (swim.ProtocolPeriod * ((2 * nodes * periods) + (swim.LocalHealthMax * (swim.LocalHealthMax + 1) / 2)))
                 + swim.SuspicionMax(nodes);
         }
     }
 
-    // Rounds stop some time after the last change, with a last one that may have begun by then.
+    // Digest rounds stop some time after the last change. The extra seconds let the last round finish.
     private TimeSpan RestsAfter =>
         (_cluster.Options.Gossip.IdleAfter * (_cluster.Options.IsOverlay ? DigestRounds.LinkedFactor : 1)) + (2 * Second);
 
-    // A broadcast may be missing on several hops. One node after the other then asks for it, and each asks several neighbours.
+    // A broadcast may need a repair on several hops in sequence, and each node may have to try several neighbours.
     private static TimeSpan TrialTime => 5 * BroadcastOptions.GraftTimeoutMax;
 
-    /// <param name="trace">Where the trace goes; null if it is only hashed.</param>
+    /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
     public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null)
     {
         var options = SwarmOptions.Draw(seed);
@@ -131,7 +131,7 @@ internal sealed class Simulation
 
     private void Converge()
     {
-        // A node that was asked to leave while it stood still has a moment to do so.
+        // Let a node that was asked to leave during a pause finish leaving.
         Pass(PollInterval, PollInterval);
         var missing = "not checked";
         while (_cluster.Events.Now - _calmSince < DownWithin + CatchesUpWithin)
@@ -152,7 +152,7 @@ internal sealed class Simulation
 
     private void Rest()
     {
-        // A node that was down last is purged by then, and its replicas have left the digests.
+        // The time until the last down node is purged and its replicas are gone from the digests.
         var purged = _cluster.Options.Membership.RemovedAfter + (2 * Second) + RestsAfter;
         var settled = _cluster.Events.Now;
         var idle = settled;
@@ -161,8 +161,8 @@ internal sealed class Simulation
             if (_cluster.Running.Any(node => node.Reporter is { IsIdle: false }))
                 idle = _cluster.Events.Now;
 
-            // Messages from before the last fault may come late, also the first one of a node that is gone by now. A node that is slow
-            // itself takes long to hear that a suspicion was refuted. A node asks suspected ones for their digest each second.
+            // Restart the wait while membership is still changing. Delayed messages can introduce a node that has since stopped, and slow
+            // nodes learn of refutations late. Suspects are asked for a digest every second, so such a cluster is not idle.
             if (
                 IsUnsettled(_cluster.Events.Now - _calmSince, purged) || _cluster.Running.Any(node => node.Reporter is { IsSettled: false })
             )
@@ -187,8 +187,7 @@ internal sealed class Simulation
     }
 
     /// <summary>
-    /// Whether a node holds one as alive that is gone, doubts one that lives, or has missed a new epoch, of which the probes beyond the
-    /// neighbours tell at last; fails once it has had its time.
+    /// Whether a node has not yet detected a failure, cleared a false suspicion or learned of a new epoch. Throws if that is overdue.
     /// </summary>
     private bool IsUnsettled(TimeSpan calmFor, TimeSpan purged)
     {
@@ -213,7 +212,7 @@ internal sealed class Simulation
         return undead is not null || suspected is not null || unheard is not null;
     }
 
-    /// <summary>Where all nodes speak to neighbours only, two of them broadcast what changes nothing, again and again.</summary>
+    /// <summary>If all nodes use the overlay, sends empty broadcasts from two of them to test the broadcast tree.</summary>
     private void TryTree()
     {
         var nodes = _cluster.Running.ToList();
@@ -236,8 +235,8 @@ internal sealed class Simulation
     }
 
     /// <summary>
-    /// Somebody joins at a node that speaks to all, and at one that speaks to its neighbours only, if there are such: all list that without
-    /// waiting for digests. Only islands of an overlay may wait for those.
+    /// Checks that a new presence replicates without waiting for digests, from one full-mesh node and one overlay node if they exist. Nodes
+    /// in a disconnected part of the overlay are exempt.
     /// </summary>
     private void TryPush()
     {
@@ -263,7 +262,7 @@ internal sealed class Simulation
         }
     }
 
-    /// <summary>Whatever has happened, what callers of any node say now comes to all who listen.</summary>
+    /// <summary>Checks that an application message from each node reaches all subscribers.</summary>
     private void TryMessages()
     {
         var nodes = _cluster.Running.ToList();

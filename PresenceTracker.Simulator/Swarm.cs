@@ -2,14 +2,12 @@ using System.Collections.Concurrent;
 
 namespace PresenceTracker.Simulator;
 
-/// <summary>
-/// Runs many seeds beside each other, one on each core. None knows of another, so that each leaves the trace that it would leave alone.
-/// </summary>
+/// <summary>Runs seeds in parallel, one per CPU core. The runs share no state, so each stays deterministic.</summary>
 internal static class Swarm
 {
-    /// <param name="run">What is done with a seed; called by several threads at once.</param>
+    /// <param name="run">Runs one seed. It is called concurrently.</param>
     /// <param name="from">The first seed.</param>
-    /// <param name="ended">Takes each report as soon as there is one, in any order, but one at a time.</param>
+    /// <param name="ended">Receives each report as its run ends. Calls never overlap.</param>
     public static void Run(Func<ulong, RunReport> run, ulong from, int count, Action<RunReport> ended)
     {
         var gate = new Lock();

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace PresenceTracker.Simulator;
 
-/// <summary>Everything that a run is set to, drawn from its seed.</summary>
+/// <summary>The settings of one run, generated from its seed.</summary>
 internal sealed record SwarmOptions
 {
-    // Below this an entry of the workload does not fit into a message.
+    // The smallest message limit that fits one presence of the workload.
     private const int MessageBytesMin = 700;
 
     private const double OverlayShare = 0.25;
 
-    // Any number.
+    // Arbitrary numbers that derive independent random sequences from the seed.
     private const ulong OverlaySalt = 0x6f7665726c6179;
     private const ulong LimitsSalt = 0x6c696d697473;
 
@@ -21,15 +21,15 @@ internal sealed record SwarmOptions
 
     public required int Nodes { get; init; }
 
-    /// <summary>How many of the nodes are everybody's seeds.</summary>
+    /// <summary>The number of nodes that all nodes use as seeds.</summary>
     public required int SeedNodes { get; init; }
 
     public required ImmutableArray<FaultKind> Faults { get; init; }
 
-    /// <summary>How long faults come, before the run must converge.</summary>
+    /// <summary>How long faults are injected before the cluster must converge.</summary>
     public required TimeSpan FaultyTime { get; init; }
 
-    /// <summary>How long it takes on average from one fault of a kind to the next.</summary>
+    /// <summary>The mean time between two faults of the same kind.</summary>
     public required TimeSpan FaultGap { get; init; }
 
     public required double Loss { get; init; }
@@ -38,13 +38,13 @@ internal sealed record SwarmOptions
 
     public required TimeSpan DelayMin { get; init; }
 
-    /// <summary>Of the exponential part, beside the least delay.</summary>
+    /// <summary>The mean of the exponentially distributed delay that is added to <see cref="DelayMin"/>.</summary>
     public required TimeSpan DelayMean { get; init; }
 
-    /// <summary>Whether who sends to an address without a process is told so, as by a refused connection.</summary>
+    /// <summary>Whether a send to an address without a process fails with a refused connection, instead of silently.</summary>
     public required bool RefusesConnections { get; init; }
 
-    /// <summary>How often each node's clients do something in a second.</summary>
+    /// <summary>The rate of client operations on each node.</summary>
     public required double OperationsPerSecond { get; init; }
 
     public required int Topics { get; init; }
@@ -64,15 +64,13 @@ internal sealed record SwarmOptions
     /// <summary>The settings with which the nodes report events to a receiver; null if they do not.</summary>
     public ReportingOptions? Reporting { get; init; }
 
-    /// <summary>Whether the nodes are more than speak to all.</summary>
+    /// <summary>Whether the cluster is too large for a full mesh.</summary>
     public bool IsOverlay => Nodes > Topology.FullMeshLimit;
 
-    /// <summary>
-    /// Whether a node does not start what it runs beside its membership, so that more nodes can be simulated in the same time.
-    /// </summary>
+    /// <summary>Whether nodes run only the membership protocol, which makes large clusters faster to simulate.</summary>
     public bool IsMembershipAlone { get; init; }
 
-    /// <summary>Whether a node does not start its membership, and the coordinator is told who is there.</summary>
+    /// <summary>Whether the membership protocol is disabled. The caller then sends membership changes to the coordinators.</summary>
     public bool IsMembershipGiven { get; init; }
 
     /// <summary>Whether the nodes replicate their tables. Measurements of other parts leave them out.</summary>
@@ -84,10 +82,8 @@ internal sealed record SwarmOptions
 
     public int Shards => Gossip.ShardCount;
 
-    /// <summary>
-    /// What the product has by default, on a healthy network of one site, where all nodes are everybody's seeds; without clients or faults.
-    /// </summary>
-    /// <param name="shards">Null: as many as by default.</param>
+    /// <summary>Returns the product's default options on a healthy LAN, without clients or faults. Every node is a seed.</summary>
+    /// <param name="shards">The number of shards, or null for the default.</param>
     public static SwarmOptions Default(ulong seed, int nodes, int? shards = null)
     {
         var gossip = new GossipOptions();
@@ -125,7 +121,7 @@ internal sealed record SwarmOptions
         var shards = prng.Between(1, 2);
         var nodes = prng.Between(2, 7);
 
-        // From a generator of their own, so that what is drawn for the others stays as it was.
+        // A separate generator keeps these draws from affecting the other options.
         var overlay = new Prng(seed ^ OverlaySalt);
         var topology = new TopologyOptions();
         var isOverlay = overlay.Chance(OverlayShare);
@@ -257,7 +253,7 @@ internal sealed record SwarmOptions
         };
 
     /// <summary>
-    /// What is far off by default, and is reached only after hours or in large clusters, comes soon; and the slowest preset.
+    /// Lowers limits that normally take hours or a large cluster to reach, and sometimes selects the slowest detector preset.
     /// </summary>
     private static SwarmOptions DrawLimits(SwarmOptions options, Prng prng) =>
         options with
@@ -285,7 +281,7 @@ internal sealed record SwarmOptions
             },
         };
 
-    // Half as it is by default; the presets, what a preset may be changed to, and each of Lifeguard's rules off.
+    // Half of the runs use the defaults. The others use the local preset or random values, which can turn off Lifeguard's rules.
     private static SwimOptions DrawSwim(Prng prng)
     {
         if (prng.Chance(0.5))
@@ -311,7 +307,8 @@ internal sealed record SwarmOptions
         };
     }
 
-    // A swarm finds more than a run with everything at once: what is left out lets the rest reach further. A third has one kind only.
+    // Swarm testing: random subsets of faults find more bugs than all at once, because faults can mask each other. A third of the runs have
+    // only one kind.
     private static ImmutableArray<FaultKind> DrawFaults(Prng prng)
     {
         var all = Enum.GetValues<FaultKind>();

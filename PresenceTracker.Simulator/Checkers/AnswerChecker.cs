@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>Callers that are refused hear the true reason, and a node that leaves in order has told the others.</summary>
+/// <summary>Checks that the results and errors returned to callers are true, and that a leaving node notifies its peers.</summary>
 internal sealed class AnswerChecker : Checker
 {
     private readonly SortedSet<ulong> _leaving = [];
@@ -41,7 +41,7 @@ internal sealed class AnswerChecker : Checker
 
     public override void OwnersDisconnected(SimulatedNode node, ImmutableArray<PresenceId> ids)
     {
-        // A connection that is told before would be told of its own leave.
+        // The presences must end first. Otherwise the connection would be notified of its own leave.
         if (ids.Any(id => node.Cluster.Truth.RefOf(node, id) is not null))
             throw Breach($"{node} disconnects the owner of {ids[0]}, which has not ended");
     }

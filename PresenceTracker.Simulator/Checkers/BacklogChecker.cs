@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Checkers;
 /// <summary>However long the receiver is down, a reporter's memory stays within its limits.</summary>
 internal sealed class BacklogChecker : Checker
 {
-    // The net changes of the topics.
+    // Room for the net change of each topic, which a full backlog still keeps.
     private const int ExtraBytesMax = 8 * 1024;
 
     public override string Rule => "the memory of a reporter is bounded";

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// From the deadline on, every node has the moderator's latest decision for each key and topic. At rest the bans topic lists exactly the
-/// bans in force. A decision may be lost only if every node that had it has ended. With wrong wall clocks, a decision must still win over
-/// those that its node knew.
+/// Checks that after the recovery deadline, every node has the moderator's latest decision for each key and topic. In an idle cluster, the
+/// bans topic must list exactly the active bans. A decision may be lost only if every node that had it has stopped. Even with wrong wall
+/// clocks, a decision must win over those that its node had seen.
 /// </summary>
 internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
 {

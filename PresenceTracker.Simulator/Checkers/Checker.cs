@@ -1,11 +1,11 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// One rule that every run must keep. Told of everything that happens, it remembers what it needs, and throws at the first breach.
+/// An invariant of every simulation run. The simulator calls these methods as events occur, and a checker throws at the first violation.
 /// </summary>
 internal abstract class Checker
 {
-    /// <summary>The rule that must hold, as a report names it.</summary>
+    /// <summary>The invariant, as printed in a failure report.</summary>
     public abstract string Rule { get; }
 
     /// <summary>A process is about to start.</summary>
@@ -17,43 +17,43 @@ internal abstract class Checker
     /// <summary>The process is gone, for whatever reason.</summary>
     public virtual void Ended(SimulatedNode node) { }
 
-    /// <summary>The node is about to end, for it was asked to leave and says that it has told the others.</summary>
+    /// <summary>The node has completed a graceful leave, and is about to stop.</summary>
     public virtual void Left(SimulatedNode node) { }
 
-    /// <summary>A caller is told why a shard has not done what it was asked.</summary>
+    /// <summary>A caller's request to a shard has failed.</summary>
     public virtual void RequestFailed(SimulatedNode node, RequestFault fault) { }
 
-    /// <summary>A caller is told that nothing of an owner is left in a shard, because somebody has ended all of it.</summary>
+    /// <summary>A shard confirms to a caller that it has removed all presences of the owner.</summary>
     public virtual void OwnerUntracked(SimulatedNode node, string owner, int shard) { }
 
-    /// <summary>Another node has had these presences ended, and the connections that own them are told to end too.</summary>
+    /// <summary>The node closes the connections that own these presences, at the request of another node.</summary>
     public virtual void OwnersDisconnected(SimulatedNode node, ImmutableArray<PresenceId> ids) { }
 
-    /// <summary>Every second.</summary>
+    /// <summary>Called at least once per simulated second.</summary>
     public virtual void TimePassed(SimulatedCluster cluster) { }
 
-    /// <summary>The monitor of a node sends a message to whoever is at that address.</summary>
+    /// <summary>A node sends a membership message.</summary>
     public virtual void MembershipSent(SimulatedNode node, string address, MembershipMessage message) { }
 
-    /// <summary>The monitor of a node is about to handle a message.</summary>
+    /// <summary>A node is about to handle a membership message.</summary>
     public virtual void MembershipHandled(SimulatedNode node, SimulatedNode from, MembershipMessage message) { }
 
-    /// <summary>The monitor of a node has decided something.</summary>
+    /// <summary>A node's membership core has produced an effect, such as marking another node down.</summary>
     public virtual void MembershipDecided(SimulatedNode node, MembershipEffect effect) { }
 
-    /// <summary>The gossip of a node is about to handle an input.</summary>
+    /// <summary>A node's gossip part is about to handle an input.</summary>
     public virtual void GossipGiven(SimulatedNode node, GossipInput input) { }
 
-    /// <summary>The gossip of a node says for the first time that the node has caught up.</summary>
+    /// <summary>A node has completed its initial synchronization.</summary>
     public virtual void BecameSynced(SimulatedNode node) { }
 
     public virtual void GossipSent(SimulatedNode node, NodeId to, GossipMessage message) { }
 
     public virtual void DeliverySent(SimulatedNode node, DeliveryMessage message) { }
 
-    /// <summary>A message of a caller of another node has come.</summary>
-    /// <param name="number">From 1, among the messages of that node.</param>
-    /// <param name="before">The number of the last one that came from there; 0 if none did.</param>
+    /// <summary>An application message from another node has arrived.</summary>
+    /// <param name="number">The sender's sequence number, starting at 1.</param>
+    /// <param name="before">The number of the previous message received from that sender, or 0.</param>
     public virtual void Delivered(SimulatedNode node, NodeId from, int number, int before) { }
 
     /// <summary>The overlay of a node is about to handle an input.</summary>
@@ -64,60 +64,58 @@ internal abstract class Checker
     /// <summary>The overlay of a node has handled an input.</summary>
     public virtual void OverlayHandled(SimulatedNode node) { }
 
-    /// <summary>The overlay of a node sends a message of a broadcast.</summary>
+    /// <summary>A node sends a message of the broadcast protocol.</summary>
     public virtual void BroadcastSent(SimulatedNode node, BroadcastMessage message) { }
 
-    /// <summary>A broadcast has come to a node.</summary>
-    /// <param name="payload">The payload that the origin has broadcast.</param>
+    /// <summary>A node has received a broadcast for the first time.</summary>
     public virtual void BroadcastDelivered(SimulatedNode node, Envelope payload) { }
 
     /// <summary>A shard begins an epoch.</summary>
     public virtual void EpochBegan(SimulatedNode node, ReplicaId replica) { }
 
-    /// <summary>A shard is about to hear of a decision of the membership.</summary>
+    /// <summary>A shard is about to handle a membership change.</summary>
     public virtual void ShardTold(SimulatedNode node, int shard, MembershipEffect effect) { }
 
-    /// <summary>A shard tells the gossip something.</summary>
+    /// <summary>A shard sends an input to its node's gossip part.</summary>
     public virtual void ShardReported(SimulatedNode node, int shard, GossipInput input) { }
 
-    /// <summary>A shard is about to end a presence of its own by itself.</summary>
+    /// <summary>A shard is about to end one of its own presences without a caller's request, for example after a lease takeover.</summary>
     public virtual void Yielded(SimulatedNode node, PresenceId id) { }
 
-    /// <summary>A subscriber has been told the list that it begins with.</summary>
+    /// <summary>A subscriber has received its initial snapshot.</summary>
     public virtual void SubscriberBegan(SimulatedNode node, Subscriber subscriber, TopicView view) { }
 
-    /// <summary>A shard is about to change what readers see.</summary>
-    /// <param name="isRelease">Whether the turn puts the state of a new epoch in the place of what readers saw of the last one.</param>
+    /// <summary>A shard is about to publish changes to readers.</summary>
+    /// <param name="isRelease">Whether this is the first batch after a shard restart, which replaces the previous epoch's view.</param>
     public virtual void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease) { }
 
-    /// <summary>A subscriber has taken in a diff.</summary>
+    /// <summary>A subscriber has applied a diff.</summary>
     public virtual void SubscriberTold(SimulatedNode node, Subscriber subscriber, TopicDiff diff) { }
 
     /// <summary>A node sends an event to the receiver for the first time.</summary>
     public virtual void Reported(SimulatedNode node, KeyEvent report) { }
 
-    /// <summary>Faults have ended, every node lists the same, and nothing changes any more.</summary>
+    /// <summary>The idle phase begins: faults have ended, the nodes have converged, and clients make no changes.</summary>
     public virtual void RestBegan(SimulatedCluster cluster) { }
 
-    /// <summary>Some seconds later: also what was kept of dead nodes is gone by now.</summary>
+    /// <summary>The idle phase ends. By now, the state of dead nodes must have been purged.</summary>
     public virtual void AtRest(SimulatedCluster cluster) { }
 
-    /// <summary>At rest one node is about to broadcast something that changes nothing.</summary>
+    /// <summary>After the idle phase, a node is about to send an empty broadcast to test the broadcast tree.</summary>
     public virtual void TrialBegan(SimulatedNode origin) { }
 
-    /// <summary>There was time enough for it.</summary>
+    /// <summary>The test broadcast has had enough time to reach every node.</summary>
     public virtual void TrialEnded(SimulatedNode origin) { }
 
-    /// <summary>All trials are over.</summary>
     public virtual void TrialsEnded() { }
 
     protected CheckFailedException Breach(string what) => new(GetType().Name, Rule, what);
 }
 
-/// <summary>Something was not as it must be; ends the run.</summary>
-/// <param name="by">The checker that found the fault.</param>
-/// <param name="rule">The rule that was broken.</param>
-/// <param name="what">The state that the checker found instead.</param>
+/// <summary>An invariant was violated. This ends the run.</summary>
+/// <param name="by">The name of the checker.</param>
+/// <param name="rule">The violated invariant.</param>
+/// <param name="what">What the checker observed.</param>
 internal sealed class CheckFailedException(string by, string rule, string what) : Exception($"{rule}: {what}")
 {
     public string By { get; } = by;

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>A context of a replica never goes back while its node is remembered, and is never ahead of the replica itself.</summary>
+/// <summary>
+/// Checks each node's context of a replica, which is the sequence up to which it has applied that replica's operations. It must not
+/// decrease unless the replica's node is removed, and must not exceed what the replica has written.
+/// </summary>
 internal sealed class ContextChecker : Checker
 {
     private readonly SortedDictionary<(ulong Process, int Shard), SortedDictionary<ReplicaId, ulong>> _contexts = [];

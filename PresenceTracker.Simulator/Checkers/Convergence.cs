@@ -1,10 +1,10 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>Whether every node is ready, holds every other as up, and lists exactly what the clients of all nodes have tracked.</summary>
+/// <summary>Checks whether every node is ready, sees all others as up, and lists exactly the presences that clients have tracked.</summary>
 internal static class Convergence
 {
-    /// <param name="readers">The nodes whose lists count; null for all.</param>
-    /// <returns>A text that names what is still missing; null if nothing is.</returns>
+    /// <param name="readers">The nodes whose lists to compare, or null for all.</param>
+    /// <returns>A description of the first difference, or null if the cluster has converged.</returns>
     public static string? Missing(SimulatedCluster cluster, IEnumerable<SimulatedNode>? readers = null)
     {
         var nodes = cluster.Running.ToList();
@@ -41,7 +41,7 @@ internal static class Convergence
         return (readers ?? nodes).Select(node => MissingPresence(node, expected)).FirstOrDefault(missing => missing is not null);
     }
 
-    /// <returns>Which node holds one as up or suspect that does not run; null if none does.</returns>
+    /// <summary>Describes a stopped node that another node has not marked down yet. Returns null if there is none.</summary>
     public static string? Undead(SimulatedCluster cluster)
     {
         var running = new SortedSet<NodeId>(cluster.Running.Select(node => node.Directory.Self));
@@ -53,17 +53,17 @@ internal static class Convergence
         ).FirstOrDefault();
     }
 
-    /// <returns>Which node does not hold one that runs as up; null if each holds all.</returns>
+    /// <summary>Describes a running node that another node does not see as up. Returns null if there is none.</summary>
     public static string? Suspected(SimulatedCluster cluster)
     {
         var nodes = cluster.Running.ToList();
         return nodes.Select(node => MissingMember(node, nodes)).FirstOrDefault(member => member is not null);
     }
 
-    /// <returns>
-    /// Which node has not heard that a shard of another began anew; null if each has. An empty one is in no digest, so that is not missing
-    /// from any list.
-    /// </returns>
+    /// <summary>
+    /// Describes a restarted shard whose new epoch another node does not know yet. Returns null if there is none. Comparing lists would
+    /// miss this if the shard is empty.
+    /// </summary>
     public static string? Unheard(SimulatedCluster cluster)
     {
         var living = cluster.Running.SelectMany(node => node.Shards).Select(shard => shard.Core.Self).ToList();
@@ -90,7 +90,8 @@ internal static class Convergence
 
     private static string? MissingPresence(SimulatedNode node, SortedSet<string> expected)
     {
-        // Of a process that has ended, they are held until somebody else has the key; but a lease that is kept has moved.
+        // Ignore a stopped process's presences that are still in their long leave grace. Active leases are the exception, because another
+        // node must have taken them over.
         var running = new SortedSet<ulong>(node.Cluster.Running.Select(other => other.ProcessId));
         var listed = node
             .Shards.SelectMany(shard => shard.View.Topics)
@@ -109,12 +110,11 @@ internal static class Convergence
     private static string Line(string @ref, PresenceId id, Meta meta) => $"{@ref} {id.Topic}/{id.Key} {id.Owner} {meta}";
 }
 
-/// <summary>Compares the list of a node with the one that it must have.</summary>
+/// <summary>Compares a node's list with the expected list.</summary>
 internal static class ListDifference
 {
-    /// <param name="who">As a report names the node.</param>
-    /// <param name="expected">A line for each presence.</param>
-    /// <returns>Null if the node lists just that, and each once.</returns>
+    /// <param name="expected">One line per presence.</param>
+    /// <returns>A description of the difference, or null if the node lists each expected presence once and nothing else.</returns>
     public static string? Of(string who, SortedSet<string> expected, IReadOnlyCollection<string> listed)
     {
         var repeated = listed

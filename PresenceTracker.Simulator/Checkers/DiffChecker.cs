@@ -1,6 +1,8 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>Each diff begins where the one before ended, and what a subscriber folds is the list, at every step.</summary>
+/// <summary>
+/// Checks that each diff starts where the previous one ended, and that applying the diffs always produces the current list.
+/// </summary>
 internal sealed class DiffChecker : Checker
 {
     public override string Rule => "applying the diffs produces the list";

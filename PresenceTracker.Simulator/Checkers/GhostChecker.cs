@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>Whatever is shown was tracked by somebody, reads as it was tracked, and is of a node that is held as up.</summary>
+/// <summary>Checks that every listed presence was really tracked, with the same content, and belongs to a node that is not down.</summary>
 internal sealed class GhostChecker : Checker
 {
     private readonly NodesAsTold _told = new();
@@ -37,7 +37,7 @@ internal sealed class GhostChecker : Checker
                 throw Breach($"{node} shows {presence} {presence.Meta}, which was tracked as {entry.Presence} {entry.Presence.Meta}");
             }
 
-            // When a new epoch is released, it may list presences that are held, or that are about to be hidden slice by slice.
+            // The first batch after a shard restart may include presences that are in their leave grace, or are about to be hidden.
             if (change.Kind == PresenceEventKind.Joined && !isRelease && entry.Node != node && !_told.IsVisible(node, shard, presence.Node))
             {
                 throw Breach($"{presence} joined on {node}, where its node is not marked up");

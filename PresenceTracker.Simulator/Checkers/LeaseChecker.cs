@@ -1,8 +1,6 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>
-/// A node that lists a newer presence of a lease than its own has ended its own in the same turn, and gives way to no other.
-/// </summary>
+/// <summary>Checks that a node gives up a lease as soon as it lists a newer holder's presence for it, and never without one.</summary>
 internal sealed class LeaseChecker : Checker
 {
     public override string Rule => "a holder yields to a newer one";

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// A presence leaves a list for a cause only: its owner ended it or is gone, another node took it over, or its node was said to be gone; an
-/// update is no end of it. After a crash of the shard that lists it, what could not be caught up with of other nodes in time may leave too;
-/// it comes back, or the end of the run will show that it has not.
+/// Checks that a presence leaves a list only for a valid reason: its owner ended it or is gone, another node took it over, or its node was
+/// marked down. An update must not appear as a leave. A restarted shard may temporarily drop presences of other nodes; the final
+/// convergence check verifies that they return.
 /// </summary>
 internal sealed class LostChecker : Checker
 {
-    // A node that returned is shown 1 s later, in slices; what was held of it may run out until then.
+    // A returning node's presences are shown gradually, after 1 s. Their leave grace may expire in the meantime.
     private static readonly TimeSpan ShowWithin = TimeSpan.FromSeconds(2.5);
     private static readonly TimeSpan ShowSlowlyWithin = TimeSpan.FromSeconds(40);
 

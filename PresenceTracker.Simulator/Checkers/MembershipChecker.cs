@@ -3,11 +3,11 @@ namespace PresenceTracker.Simulator.Checkers;
 /// <summary>
 /// Two nodes that could always reach each other never mark each other down. The first node that marks a running node down has given it
 /// the shortest suspicion timeout to refute that. A node is removed only if it has left, was superseded, or was silent for as long as
-/// down nodes are kept. No running node is suspected at rest, and no node stops unless another process has its address.
+/// down nodes are kept. No running node is suspected when idle, and no node stops unless another process has its address.
 /// </summary>
 internal sealed class MembershipChecker : Checker
 {
-    // Beside the longest suspicion: what it takes to notice a silence, and to hear of the doubts of others.
+    // Added to the longest suspicion timeout: the time to notice a missing response, and for the suspicion to spread.
     private static readonly TimeSpan NoticedWithin = TimeSpan.FromSeconds(20);
 
     private readonly SortedDictionary<(ulong At, ulong Of), MonotonicTime> _heard = [];
@@ -79,7 +79,7 @@ internal sealed class MembershipChecker : Checker
             _ => null,
         };
 
-    // A message of a node is no proof of life if others hold the node as down at the refutation that it names.
+    // A message does not prove that a down node is alive unless it has a higher refutation number.
     private static bool IsSuspected(SimulatedNode node, NodeRecord record) =>
         node.Monitor.Members.Any(member =>
             member.Node == record.Node && member.State == MemberState.Down && member.Refutation >= record.Refutation

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Checks the decisions of one node about others. Each change makes sense after the one before. A life that was superseded, or removed
-/// without a refutation since, never comes back while its removal is remembered.
+/// Checks that one node's membership changes are valid state transitions. While its removal is remembered, an incarnation can return only
+/// with a higher refutation number, and never once it is superseded.
 /// </summary>
 internal sealed class MembershipOrder(MembershipOptions options)
 {
@@ -76,7 +76,7 @@ internal sealed class MembershipOrder(MembershipOptions options)
     {
         if (_nodes.TryGetValue(record.Node.Address, out var known))
         {
-            // Where few removals are remembered, one may be forgotten before its time.
+            // If the limit on removal records is small, a record may be evicted before it expires.
             var isNews =
                 now - _removals.GetValueOrDefault(record.Node.Address) >= options.RemovalRecordLifetime
                 || options.RemovalRecordsMax < _nodes.Count

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Checkers;
 
-/// <summary>The logs of a shard never take more than they may, over all replicas.</summary>
+/// <summary>Checks that the operation logs of each shard stay within their total size limit.</summary>
 internal sealed class MemoryChecker : Checker
 {
     public override string Rule => "memory is bounded";

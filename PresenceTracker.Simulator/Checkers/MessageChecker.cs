@@ -1,15 +1,15 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// No message is too large, and never is more pushed to a peer than its window holds. Bytes are the protocol's own upper bounds. What
-/// callers say comes once, and in its order.
+/// Checks the size limits of messages and of each peer's push window, using the protocol's own size estimates. Also checks that application
+/// messages are never duplicated or reordered.
 /// </summary>
 internal sealed class MessageChecker : Checker
 {
-    // Envelope, range and address of a message, which stand around its entries and removals.
+    // The overhead around a message's entries and removals: envelope, range and address.
     private const int EnvelopeBytesMax = 512;
 
-    // Of each node, what is said of its shards and of its former lives; the most seen is 96.
+    // The allowance per node for its shard epochs and earlier incarnations. The largest observed value is 96.
     private const int NodeBytes = 256;
 
     private const int AnnouncementBytes = 128;
@@ -108,7 +108,7 @@ internal sealed class MessageChecker : Checker
             _unacknowledged[(node.ProcessId, to)] = sent = [];
         }
 
-        // A single push may be larger than a small window: it is let through when nothing else is under way.
+        // A single push may exceed a small window, but only if no other push is unacknowledged.
         sent.Enqueue((push.Number, DotsSize.Of(push.Dots)));
         var bytes = sent.Sum(unacknowledged => unacknowledged.Bytes);
         if (sent.Count > 1 && bytes > node.Options.Gossip.PushBytesMax)
@@ -117,7 +117,7 @@ internal sealed class MessageChecker : Checker
         }
     }
 
-    /// <summary>A message that tells of nodes, and of no presence, grows with the number of nodes and with nothing else.</summary>
+    /// <summary>The size of a message without presences may depend only on the number of nodes.</summary>
     private void RequireShort(SimulatedNode node, int bytes, object message) =>
         Require(bytes, EnvelopeBytesMax + (NodeBytes * node.Options.Nodes), message);
 

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Remembers what each shard has been told of other nodes in its present epoch. This decides which presences it may show.
+/// Records which nodes each shard considers visible, from the membership changes that it has received in its current epoch.
 /// </summary>
 internal sealed class NodesAsTold
 {
@@ -32,10 +32,10 @@ internal sealed class NodesAsTold
         }
     }
 
-    /// <summary>Whether the shard may show presences of that life.</summary>
+    /// <summary>Whether the shard may show the presences of the other node.</summary>
     public bool IsVisible(SimulatedNode node, int shard, NodeId other) => Find(node, shard, other) is { IsVisible: true };
 
-    /// <summary>Whether the shard was told so lately that the life was away that it may still hold and end what it had of it.</summary>
+    /// <summary>Whether the other node is unknown to the shard, is hidden, or was hidden within the given time.</summary>
     public bool WasHiddenWithin(SimulatedNode node, int shard, NodeId other, TimeSpan span) =>
         Find(node, shard, other) is not { } told
         || !told.IsVisible
@@ -48,7 +48,7 @@ internal sealed class NodesAsTold
     {
         var nodes = _byShard[(node.ProcessId, shard)];
 
-        // News of a process under a later counter holds for its presences under an earlier one too.
+        // A process can raise its incarnation counter. The change also applies to presences from its earlier counters.
         foreach (var earlier in nodes.Keys.Where(known => IsSameProcess(known, other)).Append(other).Distinct().ToList())
         {
             var hiddenAt = isVisible ? nodes.GetValueOrDefault(earlier)?.HiddenAt : now;
@@ -61,7 +61,7 @@ internal sealed class NodesAsTold
     private static bool IsSameProcess(NodeId left, NodeId right) =>
         left.Address == right.Address && left.Incarnation.ProcessId == right.Incarnation.ProcessId;
 
-    /// <param name="Since">Of that being so.</param>
-    /// <param name="HiddenAt">When it was last hidden; null if never.</param>
+    /// <param name="Since">When the visibility was last set.</param>
+    /// <param name="HiddenAt">When the node was last hidden, or null if it never was.</param>
     private sealed record Told(bool IsVisible, MonotonicTime Since, MonotonicTime? HiddenAt);
 }

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Views are bounded and hold no node twice, nor the node itself; a request is given up by its own timer only. At rest each link has two
-/// ends; and a broadcast comes to all that links lead to, mostly by the tree, without being asked for.
+/// Checks the overlay. Views are bounded, and contain neither duplicates nor the node itself. A stale timer does not cancel a newer
+/// request. In an idle cluster, links are symmetric, and broadcasts reach all connected nodes without constant repairs.
 /// </summary>
 internal sealed class OverlayChecker : Checker
 {
-    // A node that says that it drops another, and that one, see the link differently while the message is under way.
+    // A link is one-way while a Disconnect message is in flight.
     private static readonly TimeSpan OneWayMax = TimeSpan.FromSeconds(1.5);
 
     private readonly SortedDictionary<(ulong From, NodeId To), ulong> _lastRequests = [];
@@ -60,7 +60,7 @@ internal sealed class OverlayChecker : Checker
         RequireOthers(node, overlay.ActiveView);
         RequireOthers(node, overlay.PassiveView);
 
-        // The next life of a neighbour may be known before it has spoken.
+        // Compare ids instead of addresses, because a neighbour's next incarnation may already be in the passive view.
         if (overlay.ActiveView.Intersect(overlay.PassiveView).FirstOrDefault() is { } both)
             throw Breach($"{node} has its neighbour {both} in its passive view");
     }
@@ -131,7 +131,7 @@ internal sealed class OverlayChecker : Checker
         repaired.Add(_isRepaired);
     }
 
-    /// <summary>The processes to which links lead from that one, itself among them.</summary>
+    /// <summary>Returns the ids of the processes that are reachable from the origin over overlay links, including its own.</summary>
     public static SortedSet<ulong> LinkedTo(SimulatedNode origin)
     {
         var linked = new SortedSet<ulong>();
@@ -153,7 +153,7 @@ internal sealed class OverlayChecker : Checker
 
     public override void TrialsEnded()
     {
-        // The first one may find out what the last fault has broken.
+        // The first broadcast may still repair damage from the last fault.
         foreach (var (origin, repaired) in _trials)
         {
             if (repaired.Skip(1).All(isRepaired => isRepaired))

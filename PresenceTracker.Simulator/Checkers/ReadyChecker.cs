@@ -1,14 +1,15 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Who calls itself ready lists what each ready peer had when the two began to talk: clients would see others go and come otherwise.
+/// Checks that a ready node lists the presences that its ready peers had at first contact. Otherwise clients that reconnect to it would see
+/// other users leave and rejoin.
 /// </summary>
 internal sealed class ReadyChecker : Checker
 {
-    // A node that joins reads three peers. Where there are more, these may lag behind the others.
+    // A joining node synchronizes with three peers. In a larger cluster, those three may lag behind the others.
     private const int NodesMax = 4;
 
-    // A shard that begins an epoch has not all at first, also for who joins then.
+    // A restarted shard is incomplete at first, and so is the state that a joining node copies from it.
     private static readonly ImmutableArray<FaultKind> BeginsEpochs =
     [
         FaultKind.ShardCrash,
@@ -17,13 +18,13 @@ internal sealed class ReadyChecker : Checker
         FaultKind.ClockStep,
     ];
 
-    // Mailboxes pass on within this what the gossip says before.
+    // The time for the shards to receive what the gossip part sent them before it reported the synchronization.
     private static readonly TimeSpan TellsWithin = TimeSpan.FromMilliseconds(2);
 
     private readonly SortedDictionary<(ulong Node, ulong Peer), List<TruthEntry>> _before = [];
     private readonly SortedDictionary<ulong, SortedSet<ulong>> _peers = [];
 
-    // How much of its own the gossip of each node knows: a digest names no more.
+    // The latest local sequence that each node's gossip part knows. Its digests cover nothing newer.
     private readonly SortedDictionary<ReplicaId, ulong> _known = [];
 
     public override string Rule => "a ready node lists the presences that existed when it joined";
@@ -45,7 +46,8 @@ internal sealed class ReadyChecker : Checker
         {
             _peers[node.ProcessId].Add(peer.Incarnation.ProcessId);
 
-            // Its first digest may be on its way before the other has begun, and says what is there now.
+            // This node may send its first digest before the peer's shards start, so the peer can only be expected to get the current
+            // state.
             NoteWhatIs(node, peer.Incarnation.ProcessId);
         }
 
@@ -55,7 +57,7 @@ internal sealed class ReadyChecker : Checker
             _known[replica] = position.Context;
     }
 
-    // Its shards may hear of it before its gossip.
+    // The shards may learn of a lost peer before the gossip part does.
     public override void MembershipDecided(SimulatedNode node, MembershipEffect effect)
     {
         var gone = effect switch

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// When nothing changes, nodes send each other one probe in a period and its answer, and nothing else; and what is held is what lives,
-/// nothing of dead nodes, old lives or old epochs.
+/// Checks that idle nodes send only failure detector probes and their responses, and keep no state of dead nodes, earlier incarnations or
+/// earlier epochs.
 /// </summary>
 internal sealed class RestChecker : Checker
 {
-    // A probe and an answer to one.
+    // One probe and one response.
     private const int ProbesPerPeriodMax = 2;
 
     private readonly SortedDictionary<ulong, SortedSet<ReplicaId>> _held = [];
@@ -41,7 +41,7 @@ internal sealed class RestChecker : Checker
             return;
         if (message is MembershipMessage.Welcome)
             _welcomes++;
-        // Lost addresses are greeted for ever.
+        // Nodes keep sending Hello to lost addresses indefinitely.
         else if (message is not MembershipMessage.Hello)
             _probes++;
     }
@@ -59,11 +59,11 @@ internal sealed class RestChecker : Checker
         if (_welcomes > 0)
             throw Breach($"{_welcomes} handshakes were answered, although all nodes are connected");
 
-        // In an overlay each probes its neighbours, and now and then one beyond.
+        // In an overlay, each node probes all its neighbours, and sometimes one more node.
         var topology = cluster.Options.Topology;
         var probesMax = cluster.Options.IsOverlay ? ProbesPerPeriodMax * (topology.Overlay.ActiveMax + 1) : ProbesPerPeriodMax;
 
-        // The edges of the time that is counted cut a period in two.
+        // Add one period, because the measured interval can start and end in the middle of one.
         var periods = nodes.Count * ((cluster.Events.Now - _restBegan!.Value) / cluster.Options.Membership.Swim.ProtocolPeriod + 1);
         if (_probes > periods * probesMax)
         {

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// A presence that a shard has shown to be over does not come back there while the shard remembers its node. A life that a node has removed
-/// comes back there by a refutation only, and never if a later life superseded it. No node hears again of a dead process that nobody knows
-/// any more, and of which no message is under way.
+/// Checks that nothing removed comes back. An ended presence does not reappear while the shard remembers its node. A removed incarnation
+/// returns only with a higher refutation number, and never once superseded. A dead process stays gone once all nodes have removed it and
+/// none of its messages are in flight.
 /// </summary>
 internal sealed class ResurrectionChecker : Checker
 {
-    // For as long a shard may end by itself what it held of a node that was away.
+    // For this long after a node was hidden, a shard may still remove that node's presences on its own.
     private static readonly TimeSpan HeldWithin = TimeSpan.FromSeconds(40);
 
-    // No process has this id: the node of the presence was purged since.
+    // Replaces the process id of an ended presence once its node has been purged. No real process has this id.
     private const ulong Forgotten = 0;
 
     private readonly NodesAsTold _told = new();
@@ -83,7 +83,7 @@ internal sealed class ResurrectionChecker : Checker
             return;
         }
 
-        // With the node everything is forgotten: an old state that comes by another node is put right by its own.
+        // Removing a node purges its history. A third node may then resend stale presences, until their own node corrects them.
         var over = _over[(node.ProcessId, shard)];
         foreach (var @ref in over.Where(entry => entry.Value == removed.Incarnation.ProcessId).Select(entry => entry.Key).ToList())
         {
@@ -103,7 +103,7 @@ internal sealed class ResurrectionChecker : Checker
                     throw Breach($"{change.Presence} is shown again on {node}, which has already reported its leave");
                 }
 
-                // For a moment, or the end of the run will show that it stays.
+                // This is allowed temporarily. The final convergence check fails if the presence stays.
                 node.Cluster.Marks.Add("ended presence shown again after a purge");
             }
 
@@ -114,7 +114,7 @@ internal sealed class ResurrectionChecker : Checker
         }
     }
 
-    // A node remembers so many removals, and for a new one it forgets the oldest.
+    // A node keeps a limited number of removal records. Drop those that it has evicted.
     private void ForgetOldest(SimulatedNode node)
     {
         var known = new SortedSet<string>(node.Monitor.Members.Select(member => member.Node.Address), StringComparer.Ordinal);
@@ -128,7 +128,7 @@ internal sealed class ResurrectionChecker : Checker
         }
     }
 
-    /// <summary>Returns the presence that has ended for good, as the shard has read; null if the event does not say so.</summary>
+    /// <summary>Returns the presence that this event ends permanently, or null if it ends none.</summary>
     private Presence? EndedBy(PresenceEvent change, SimulatedNode node, int shard)
     {
         var gone = change.Kind switch

@@ -3,7 +3,7 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Simulator.Commands;
 
-/// <summary>Measures one thing or all, and says which bars were met.</summary>
+/// <summary>Runs one measurement or all of them, and reports which targets are met.</summary>
 internal static class MeasureCommand
 {
     private const string AllName = "all";
@@ -38,9 +38,9 @@ internal static class MeasureCommand
         return command;
     }
 
-    /// <param name="isFull">Whether all cases are measured where by default some are.</param>
-    /// <param name="output">Takes what was measured, which is the same each time.</param>
-    /// <param name="progress">Takes a line for each part that is done, as it is done.</param>
+    /// <param name="isFull">Whether to run all cases instead of the default subset.</param>
+    /// <param name="output">Receives the results, which are deterministic.</param>
+    /// <param name="progress">Receives a line for each completed step.</param>
     public static int Run(string? name, DirectoryInfo? folder, bool isFull, TextWriter output, TextWriter progress)
     {
         if (name is null)

@@ -5,7 +5,7 @@ using PresenceTracker.Simulator.Mutants;
 
 namespace PresenceTracker.Simulator.Commands;
 
-/// <summary>Plants one bug after the other, and shows what finds each and after how many seeds.</summary>
+/// <summary>Plants each bug in turn, and reports the checker and the seed that find it.</summary>
 internal static class MutantsCommand
 {
     private const int SeedsDefault = 1_000;

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace PresenceTracker.Simulator.Commands;
 
-/// <summary>Runs one seed again, as it always runs.</summary>
+/// <summary>Replays one seed.</summary>
 internal static class ReplayCommand
 {
     public static Command Create()

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace PresenceTracker.Simulator.Commands;
 
-/// <summary>Runs many seeds, and says which failed and what was hit.</summary>
+/// <summary>Runs many seeds, and reports the failures and how often each fault occurred.</summary>
 internal static class SwarmCommand
 {
     private const int ProgressLines = 20;
@@ -17,7 +17,7 @@ internal static class SwarmCommand
             SwarmSummary.OfSimulations
         );
 
-    /// <summary>The same of runs that are judged by what clients see.</summary>
+    /// <summary>Creates the same command for <see cref="ClientSimulation"/>.</summary>
     public static Command CreateOfClients() =>
         Create(
             "clients",

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Simulator.Faults;
 
-/// <summary>Does to simulated nodes what a schedule says, and records it.</summary>
+/// <summary>Injects scheduled faults into a simulated cluster, and records them in the history.</summary>
 internal sealed class DisturbancePlayer(SimulatedCluster cluster, History history)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     private int _inFlight;
 
-    /// <summary>Whether a fault is under way, or a node that it befell is not ready yet.</summary>
+    /// <summary>Whether a fault is active, or a restarted node is not ready yet.</summary>
     public bool IsBusy => _inFlight > 0;
 
     public void Begin(PlannedDisturbance fault)

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Simulator.Faults;
 
 /// <summary>
-/// Faults without end, drawn from a seed: each kind comes once before any comes twice, one or two at a time, and after each a stretch of
-/// calm that is long enough to see what became of them.
+/// An endless, seeded sequence of faults, one or two at a time. Every kind occurs once before any repeats. A quiet period follows each
+/// fault, so that its effects can be checked.
 /// </summary>
 internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest)
 {
-    // Of two at a time, with what holds the leases, hardly anybody is left to be judged.
+    // Double faults are kept rare, because they exempt almost every node from the checks.
     private const double Two = 0.3;
 
     private static readonly DisturbanceKind[] Kinds = Enum.GetValues<DisturbanceKind>();
@@ -14,14 +14,16 @@ internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest
 
     private readonly Queue<DisturbanceKind> _kinds = [];
 
-    /// <summary>What happens at one time, to nodes of which none is struck twice.</summary>
+    /// <summary>Returns the next simultaneous faults, each on different nodes.</summary>
     public IReadOnlyList<PlannedDisturbance> Next()
     {
         var free = new Queue<int>(prng.Pick(Enumerable.Range(0, nodes), nodes));
         return [.. Enumerable.Range(0, prng.Chance(Two) ? 2 : 1).Select(_ => Draw(free))];
     }
 
-    /// <returns>Longer than what was struck is excused, by a half of the longest fault or somewhat more.</returns>
+    /// <summary>
+    /// Returns the length of the next quiet period. It exceeds the time for which affected nodes are exempt from the checks.
+    /// </summary>
     public TimeSpan NextCalm() => Disturbance.Settling + prng.Between(longest / 2, longest);
 
     private PlannedDisturbance Draw(Queue<int> free)
@@ -42,7 +44,7 @@ internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest
     }
 }
 
-/// <summary>One fault of a schedule.</summary>
-/// <param name="Other">Of a link, its other end.</param>
-/// <param name="Lasts">Until the restart, or the end of the pause or cut.</param>
+/// <summary>One scheduled fault.</summary>
+/// <param name="Other">For a link fault, the node at the other end.</param>
+/// <param name="Lasts">The time until the restart, or until the pause or partition ends.</param>
 internal sealed record PlannedDisturbance(DisturbanceKind Kind, int Node, int? Other, TimeSpan Lasts);

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Simulator.Faults;
 
-/// <summary>What can go wrong in a run. Each seed draws which of them do.</summary>
+/// <summary>The faults that the simulator can inject. Each seed enables a random subset.</summary>
 public enum FaultKind
 {
-    /// <summary>Messages get lost, up to 30 of 100.</summary>
+    /// <summary>Up to 30% of messages are lost.</summary>
     Loss,
 
-    /// <summary>Messages come twice, up to 50 of 100.</summary>
+    /// <summary>Up to 50% of messages arrive twice.</summary>
     Duplication,
 
     /// <summary>Later messages overtake earlier ones of the same link.</summary>
@@ -15,7 +15,7 @@ public enum FaultKind
     /// <summary>Some links are many times slower than others.</summary>
     SkewedDelay,
 
-    /// <summary>A link holds back everything for a while.</summary>
+    /// <summary>A link temporarily delays all its messages.</summary>
     Clog,
 
     /// <summary>The links of some nodes are clogged one after the other, and freed in another order.</summary>
@@ -24,22 +24,22 @@ public enum FaultKind
     /// <summary>Two groups of nodes do not reach each other.</summary>
     Partition,
 
-    /// <summary>One group does not reach the other, but hears it.</summary>
+    /// <summary>One group of nodes can receive from the other, but cannot send to it.</summary>
     AsymmetricPartition,
 
     /// <summary>A partition that lasts longer than down nodes are kept.</summary>
     LongPartition,
 
-    /// <summary>A process is gone, and another one starts at its address at once.</summary>
+    /// <summary>A process crashes, and a new one starts at its address immediately.</summary>
     RestartAtOnce,
 
-    /// <summary>A process is gone, and another one starts at its address later.</summary>
+    /// <summary>A process crashes, and a new one starts at its address later.</summary>
     RestartLate,
 
-    /// <summary>A process is gone for good.</summary>
+    /// <summary>A process crashes and is never restarted.</summary>
     CrashForGood,
 
-    /// <summary>All processes are gone at the same moment.</summary>
+    /// <summary>All processes crash at the same moment.</summary>
     CrashOfAll,
 
     /// <summary>The next process at an address starts with its wall clock set back.</summary>
@@ -49,31 +49,31 @@ public enum FaultKind
     ClockSetForward,
 
     /// <summary>
-    /// The wall clock of a machine is set, and its process goes on; hit once a later process begins with what the clock shows then.
+    /// The wall clock jumps while a process is running. The fault is counted when the next process starts with that clock.
     /// </summary>
     ClockStep,
 
-    /// <summary>Monotonic clocks go at different speeds.</summary>
+    /// <summary>Monotonic clocks run at different speeds.</summary>
     ClockDrift,
 
-    /// <summary>A shard fails at a message, and comes back in its next epoch.</summary>
+    /// <summary>A shard throws while handling a message, and restarts with a new epoch.</summary>
     ShardCrash,
 
-    /// <summary>A process stands still and goes on.</summary>
+    /// <summary>A process freezes and later resumes.</summary>
     Pause,
 
-    /// <summary>A process takes long for everything.</summary>
+    /// <summary>A process handles every message and timer late.</summary>
     SlowNode,
 
     /// <summary>A process leaves gracefully; another one may follow at its address.</summary>
     GracefulLeave,
 
-    /// <summary>A second process says that it is at the address of a running one.</summary>
+    /// <summary>A second process advertises the address of a running one.</summary>
     SharedAddress,
 
     /// <summary>Operation logs are so small that peers fall behind them.</summary>
     SmallLog,
 
-    /// <summary>Messages are so small that deltas and catch-ups are cut.</summary>
+    /// <summary>The message size limit is so small that deltas and catch-up transfers are split.</summary>
     SmallMessages,
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Faults;
 
-/// <summary>When which fault begins. Each kind that the seed has drawn comes again and again, until all is calm.</summary>
+/// <summary>Injects each enabled kind of fault at random intervals, until the fault phase ends.</summary>
 internal sealed class FaultSchedule
 {
     private readonly SimulatedCluster _cluster;
@@ -25,7 +25,7 @@ internal sealed class FaultSchedule
         }
     }
 
-    /// <summary>No more faults: the network works, and everybody goes on.</summary>
+    /// <summary>Stops injecting faults, heals the network, and resumes paused processes.</summary>
     public void Calm()
     {
         _isCalm = true;
@@ -34,7 +34,7 @@ internal sealed class FaultSchedule
         _processes.Calm();
     }
 
-    /// <summary>Starts a process at each address that has none and shall have one.</summary>
+    /// <summary>Starts a process at each address that has none, except after a permanent crash.</summary>
     public void StartMissing() => _processes.StartMissing();
 
     private void ScheduleNext(FaultKind kind) => _cluster.Events.After(_prng.Exponential(_cluster.Options.FaultGap), () =>

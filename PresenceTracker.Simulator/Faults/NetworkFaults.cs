@@ -1,20 +1,20 @@
 namespace PresenceTracker.Simulator.Faults;
 
-/// <summary>Cuts and clogs of links.</summary>
+/// <summary>Injects network partitions and link delays.</summary>
 internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
 {
-    // Below this a cut is no more than a loss.
+    // A shorter partition would look like ordinary message loss.
     private static readonly TimeSpan PartitionMin = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PartitionMax = TimeSpan.FromSeconds(14);
 
-    // What it takes to notice a silence, and to hear of it.
+    // The time to notice a missing response, and for the suspicion to spread.
     private static readonly TimeSpan NoticedWithin = TimeSpan.FromSeconds(5);
 
-    // Until those are down whom several doubt.
+    // The time until a node that several others suspect is marked down.
     private static readonly TimeSpan DownWithin = TimeSpan.FromSeconds(13);
     private static readonly TimeSpan ClogMax = TimeSpan.FromSeconds(6);
 
-    /// <returns>False if the kind is none of these, or there is nobody for it.</returns>
+    /// <returns>False if the kind is not a network fault.</returns>
     public bool TryBegin(FaultKind kind)
     {
         switch (kind)
@@ -23,8 +23,8 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
                 Part(kind, prng.Between(PartitionMin, PartitionMax), bothWays: true);
                 return true;
             case FaultKind.LongPartition:
-                // Half of them so long that even a node that is alone, and whose doubts nobody confirms, has removed all others by the end;
-                // the others more often end while faults go on.
+                // Half of these last until even an isolated node, whose suspicions are never confirmed, has removed all others. The shorter
+                // ones are more likely to heal during the fault phase.
                 var membership = cluster.Options.Membership;
                 var downWithin = prng.Chance(0.5) ? DownWithin : NoticedWithin + membership.Swim.SuspicionMax(cluster.Options.Nodes);
                 Part(kind, downWithin + membership.RemovedAfter, bothWays: prng.Chance(0.8));
@@ -51,7 +51,7 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
         var links = slots.Take(size).SelectMany(left => slots.Skip(size).Select(right => (left, right))).ToList();
         if (prng.Chance(0.25))
         {
-            // Some of the links only: then there are nodes that both sides reach.
+            // A partial partition: some nodes still reach both sides.
             links = prng.Pick(links, prng.Between(1, links.Count));
         }
 
@@ -60,7 +60,7 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
             links.AddRange(links.Select(link => (link.right, link.left)).ToList());
         }
 
-        // A long one is a partition as any other, until it has lasted.
+        // A long partition is counted as such only if it lasts its full length.
         var cut = kind == FaultKind.LongPartition ? FaultKind.Partition : kind;
         links.ForEach(link => cluster.Network.Cut(link.left, link.right, cut));
         cluster.Events.After(length, () =>
@@ -73,7 +73,7 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
         });
     }
 
-    // As FoundationDB does: stop the nodes' links one by one, and free them in another order.
+    // FoundationDB's swizzle-clogging: block the links of several nodes one by one, and unblock them in a different order.
     private void Swizzle()
     {
         var slots = prng.Pick(Enumerable.Range(0, cluster.Options.Nodes), prng.Between(1, cluster.Options.Nodes));

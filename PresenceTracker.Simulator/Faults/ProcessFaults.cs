@@ -1,18 +1,18 @@
 namespace PresenceTracker.Simulator.Faults;
 
-/// <summary>Crashes, restarts, pauses and whatever else befalls a process.</summary>
+/// <summary>Injects crashes, restarts, pauses, clock jumps and other process faults.</summary>
 internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bool> isCalm)
 {
     private static readonly TimeSpan AbsenceMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan SlowFor = TimeSpan.FromSeconds(8);
 
-    // Longer than a probe waits for its answer.
+    // Longer than the probe timeout.
     private static readonly TimeSpan SlownessMax = TimeSpan.FromSeconds(1);
 
     private readonly SortedSet<int> _abandoned = [];
 
-    /// <returns>False if the kind is none of these, or there is nobody for it.</returns>
+    /// <returns>False if the kind is not a process fault, or cannot be applied now.</returns>
     public bool TryBegin(FaultKind kind)
     {
         var running = cluster.Running.ToList();
@@ -68,7 +68,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         }
     }
 
-    /// <summary>Everybody goes on, and of two processes at one address the later one stays.</summary>
+    /// <summary>Returns all processes to normal speed. If several share an address, only the newest keeps running.</summary>
     public void Calm()
     {
         foreach (var node in cluster.Running.ToList())
@@ -87,7 +87,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         }
     }
 
-    /// <summary>As an operator does: whoever is missing is started.</summary>
+    /// <summary>Restarts the stopped processes, as an operator would.</summary>
     public void StartMissing()
     {
         for (var slot = 0; slot < cluster.Options.Nodes; slot++)
@@ -122,14 +122,14 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
             }
         });
 
-    /// <summary>Starts the next process after a fault, which has done by then what it is for.</summary>
+    /// <summary>Starts the replacement process, and counts the fault as having occurred.</summary>
     private void Start(int slot, FaultKind kind)
     {
         cluster.Marks.Add(kind);
         cluster.StartNode(slot);
     }
 
-    // A seed stays: who knows nobody else could never be found again.
+    // Seed nodes must return, because a restarted node knows no other addresses.
     private bool TryAbandon(SimulatedNode node)
     {
         if (node.Slot < cluster.Options.SeedNodes)
@@ -185,7 +185,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         cluster.StartNode(node.Slot);
         if (prng.Chance(0.5))
         {
-            // Akka.Remote tells an older process that peers take nothing more from it.
+            // Akka.Remote notifies the older process that its peers no longer accept its messages.
             cluster.Events.After(TimeSpan.FromSeconds(1), () => node.Tell(Part.Monitor, new MembershipInput.Supplanted()));
         }
 

@@ -1,19 +1,18 @@
 namespace PresenceTracker.Simulator.Histories;
 
-/// <summary>What was done to a node, or to the link between two.</summary>
-/// <param name="Kind">Of the fault.</param>
-/// <param name="Other">Of a link, its other end.</param>
-/// <param name="Span">Until the node ran and was ready, or the link was whole, again.</param>
+/// <summary>A fault that was injected into a node, or into the link between two nodes.</summary>
+/// <param name="Other">For a link fault, the node at the other end.</param>
+/// <param name="Span">From the start of the fault until the node was ready again or the link had healed.</param>
 internal sealed record Disturbance(DisturbanceKind Kind, int Node, int? Other, Span Span)
 {
-    /// <summary>What was disturbed is whole in the eyes of all so long after it is.</summary>
+    /// <summary>The time that all nodes get to recover after a fault has ended.</summary>
     public static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
 
-    // A killed node is down for all others in this time; one that was asked to end says so itself.
+    // A crash must be detected, whereas a graceful shutdown is announced.
     private static readonly TimeSpan DeathNoticed = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LeaveNoticed = TimeSpan.FromSeconds(3);
 
-    /// <summary>For how long others may still list what the node held, because they cannot know; null if it lives on.</summary>
+    /// <summary>When the other nodes must have removed the stopped node's presences. Null if the fault did not stop the process.</summary>
     public TimeSpan? GoneBy =>
         Kind switch
         {
@@ -22,39 +21,39 @@ internal sealed record Disturbance(DisturbanceKind Kind, int Node, int? Other, S
             _ => null,
         };
 
-    /// <summary>When it may show.</summary>
+    /// <summary>The time during which clients may notice the fault.</summary>
     public Span Shows => Span with { To = Span.To + Settling };
 
-    /// <summary>When what the node held may still be listed, or be listed again, though it was ended elsewhere.</summary>
+    /// <summary>The time during which the node's presences may be listed although they were ended elsewhere.</summary>
     public Span Lingers => GoneBy is { } gone && gone > Shows.To ? Span with { To = gone } : Shows;
 
-    /// <summary>Whether it lies between these nodes, or on one of them.</summary>
+    /// <summary>Whether the fault affects one of these nodes, or a link between two of them.</summary>
     public bool IsAmong(IReadOnlySet<int> nodes) => nodes.Contains(Node) && (Other is null || nodes.Contains(Other.Value));
 
     public override string ToString() => $"{Kind} {Node}{(Other is null ? "" : $"-{Other}")} {Span}";
 }
 
-/// <summary>What happens to nodes.</summary>
+/// <summary>The faults of a run that checks what clients see.</summary>
 public enum DisturbanceKind
 {
-    /// <summary>As by <c>kill -9</c>, and another life at once.</summary>
+    /// <summary>SIGKILL, followed by an immediate restart.</summary>
     KillAndRestart,
 
-    /// <summary>The same, with another life only later.</summary>
+    /// <summary>SIGKILL, followed by a delayed restart.</summary>
     KillAndRestartLate,
 
-    /// <summary>As an orchestrator rolls out a new version.</summary>
+    /// <summary>SIGTERM and a restart, as in a rolling upgrade.</summary>
     TerminateAndRestart,
 
-    /// <summary>It does not run for a while.</summary>
+    /// <summary>The process is paused.</summary>
     Suspend,
 
-    /// <summary>The connections between two are reset, and new ones refused.</summary>
+    /// <summary>Connections between two nodes are reset, and new ones are refused.</summary>
     CutByReset,
 
-    /// <summary>The bytes between two are swallowed.</summary>
+    /// <summary>Traffic between two nodes is silently dropped.</summary>
     CutBySwallowing,
 
-    /// <summary>The bytes between one and all others are swallowed.</summary>
+    /// <summary>Traffic between one node and all others is silently dropped.</summary>
     CutOff,
 }

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
-/// No ghost, and nothing comes back from the dead: whatever is shown was asked for, reads the same everywhere, and is gone soon after it
-/// was ended, given another meta, or its node died, unless something was done to those who have to hear of it.
+/// Checks a history for ghost presences. Every listed presence was tracked, and has the same content on all nodes. It disappears soon after
+/// it is ended or updated or its node stops, unless a fault affected the nodes involved.
 /// </summary>
 internal static class GhostRule
 {
     private static readonly TimeSpan Propagation = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
 
-    // docs/internals/protocol.md, "Repeated ends": a node that hears of an end later is told how long ago it was, less a thousandth and
-    // what the question takes.
+    // A holder that learns of an end late dates it earlier, by the clock drift and one round trip. See "Repeated ends" in
+    // docs/internals/protocol.md.
     private const double ClocksApart = 0.001;
     private static readonly TimeSpan QuestionMax = TimeSpan.FromMilliseconds(20);
 
@@ -75,7 +75,8 @@ internal static class GhostRule
                 var undecided = late with { To = (decisive is null || decisive.Ended > runsOut ? runsOut : decisive.Ended) + Propagation };
                 foreach (var session in sessions[ofKey.Key.Topic])
                 {
-                    // The newer holder tells the older, and who ended the lease tells both; what keeps one of them from it is an excuse.
+                    // The old holder, the new holder and the node that ended the lease must communicate, so a fault among them is an
+                    // exemption.
                     var disturbances = history.DisturbancesAmong(holders.Append(session.Node)).ToList();
                     var isUnheard = IsUnheard(by, disturbances);
                     var excuses = disturbances.Select(one => isUnheard ? UnheardExcuseOf(one, by) : one.Lingers).Append(undecided).ToList();
@@ -98,8 +99,7 @@ internal static class GhostRule
     }
 
     /// <summary>
-    /// A node that dies takes along what it remembers of ends: who could not hear of one at the time is told by nobody, until the lease
-    /// runs out.
+    /// A stopped node loses its record of ended leases. A holder that missed the end may then list the lease until it expires.
     /// </summary>
     private static Span UnheardExcuseOf(Disturbance one, LeaseWrite by) =>
         one.GoneBy is not null && one.Span.To >= by.Began && by.Ended + LeaseWrite.Lease > one.Lingers.To
@@ -109,15 +109,15 @@ internal static class GhostRule
             }
             : one.Lingers;
 
-    /// <summary>Whether one of those who have to hear of the write could not when it was made, and lives on.</summary>
+    /// <summary>Whether a pause or partition may have kept the write from reaching a node that needs it.</summary>
     private static bool IsUnheard(LeaseWrite write, IEnumerable<Disturbance> disturbances) => Hiding(write, disturbances).Any();
 
     private static IEnumerable<Disturbance> Hiding(LeaseWrite write, IEnumerable<Disturbance> disturbances) =>
         disturbances.Where(one => one.GoneBy is null && one.Lingers.Meets(new Span(write.Began, write.Ended + Propagation)));
 
     /// <summary>
-    /// Whether the lease was renewed so shortly before an end that its holder, which hears of that later, takes the renewal for the later
-    /// one: two clocks cannot tell better, and a renewal that came after the end must not be lost.
+    /// Whether the lease was renewed so shortly before its end that a holder that learns of the end late cannot order the two. The holder
+    /// then keeps the lease, because a later renewal must not be lost.
     /// </summary>
     private static bool IsTooCloseToTell(LeaseWrite end, IEnumerable<LeaseWrite> ofKey, IEnumerable<Disturbance> disturbances)
     {
@@ -128,8 +128,7 @@ internal static class GhostRule
     }
 
     /// <summary>
-    /// Whether a request from before that end may have tracked the lease anew after it, so that the end is forgotten: it was not answered,
-    /// for the node that was asked stood still until later.
+    /// Whether an earlier, unacknowledged request was waiting on a paused node, and may have tracked the lease again after the end.
     /// </summary>
     private static bool IsForgotten(LeaseWrite end, IEnumerable<LeaseWrite> ofKey, History history) =>
         ofKey
@@ -144,9 +143,9 @@ internal static class GhostRule
             );
 
     /// <summary>
-    /// The write after which nothing of before may be shown any more; null if there is none. An end is repeated to who could not hear of
-    /// it, and forgotten if the lease is tracked anew. Of two metas at holders that could not hear of each other the order of the holders
-    /// decides, and not the time: whichever stays is there until the next write that both can hear of, or until its lease runs out.
+    /// Returns the write after which the old meta must be gone, or null if there is none. That is normally the first acknowledged write
+    /// that could reach all holders, because partitioned holders are ordered by term and not by time. An earlier end also counts, because
+    /// ends are repeated to unreachable holders, unless the lease was tracked again.
     /// </summary>
     private static LeaseWrite? DecisiveOf(
         IReadOnlyList<LeaseWrite> writes,
@@ -160,8 +159,8 @@ internal static class GhostRule
     }
 
     /// <summary>
-    /// The writes after which a meta is over, from the last one of itself on, of which one was acknowledged. A meta that was ever in doubt
-    /// may come through at any time, and has no certain end.
+    /// Returns each meta that an acknowledged write has replaced or ended, with all later writes. Metas with an unacknowledged write are
+    /// skipped, because that write can take effect at any time.
     /// </summary>
     private static IEnumerable<(int Number, Span Asked, IReadOnlyList<LeaseWrite> Writes)> EndsOf(IEnumerable<LeaseWrite> ofKey)
     {

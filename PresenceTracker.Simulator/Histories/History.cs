@@ -1,10 +1,9 @@
 namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
-/// What happened in one run as its clients know it: what was written, what was shown, and what was done to the nodes. Times are those since
-/// its begin, by whatever clock the clients have.
+/// The clients' record of one run: their writes, what they saw, and the injected faults. Times are relative to the start of the run.
+/// Recording is thread-safe, but read the history only after recording has stopped.
 /// </summary>
-/// <remarks>Thread-safe while it is recorded; what is recorded is read when nobody records any more.</remarks>
 internal sealed class History
 {
     private readonly Lock _lock = new();
@@ -26,10 +25,10 @@ internal sealed class History
 
     public IReadOnlyList<Refusal> Refusals => _refusals;
 
-    /// <summary>What was seen to be wrong at once.</summary>
+    /// <summary>Errors that clients detected during the run.</summary>
     public IReadOnlyList<string> Faults => _faults;
 
-    /// <summary>For a meta that no other is equal to.</summary>
+    /// <summary>Returns a unique number that identifies a meta.</summary>
     public int NextNumber()
     {
         lock (_lock)
@@ -50,7 +49,7 @@ internal sealed class History
 
     public void AddFault(string fault) => Record(_faults, fault);
 
-    /// <summary>What was done to these nodes, or to links between them.</summary>
+    /// <summary>Returns the faults of these nodes and of the links between them.</summary>
     public IEnumerable<Disturbance> DisturbancesAmong(params IEnumerable<int> nodes)
     {
         var among = new SortedSet<int>(nodes);
@@ -69,7 +68,7 @@ internal sealed class History
         return first;
     }
 
-    /// <summary>Everything that was written and shown, by key and in its order, for whoever has to find out what went wrong.</summary>
+    /// <summary>Lists the faults, and then all writes and visible presences by key and time, for diagnosing a failure.</summary>
     public IEnumerable<string> Describe(TimeSpan end)
     {
         foreach (var disturbance in _disturbances)
@@ -119,13 +118,13 @@ internal sealed class History
     }
 }
 
-/// <summary>One request about the lease of a key, as the backend that sent it knows it. The backend sends the next one after it.</summary>
-/// <param name="Number">Of the meta that the key was given, which no other key has; null for an end.</param>
-/// <param name="Through">Which node was asked.</param>
-/// <param name="Ended">When it was answered, or given up.</param>
-/// <param name="IsAcknowledged">If not, it may have had its effect all the same, or have it later.</param>
+/// <summary>A backend's request for the lease of one key. Each backend sends its requests one at a time.</summary>
+/// <param name="Number">The unique number of the meta, or null if the request ends the lease.</param>
+/// <param name="Through">The node that received the request.</param>
+/// <param name="Ended">When the response arrived or the request timed out.</param>
+/// <param name="IsAcknowledged">If false, the request may still take effect, possibly later.</param>
 internal sealed record LeaseWrite(string Topic, string Key, int? Number, int Through, TimeSpan Began, TimeSpan Ended, bool IsAcknowledged)
 {
-    /// <summary>For how long a lease lasts that nobody renews.</summary>
+    /// <summary>The duration of a lease.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
 }

@@ -1,15 +1,15 @@
 namespace PresenceTracker.Simulator.Histories;
 
-/// <summary>What all rules say of one history.</summary>
-/// <param name="Lost">Of the keys that had to be listed.</param>
-/// <param name="Ghosts">Of what must not be listed any more.</param>
-/// <param name="Breaches">Those of all rules, and what was seen to be wrong at once.</param>
+/// <summary>The result of checking a history against all rules.</summary>
+/// <param name="Lost">The result of <see cref="LostRule"/>.</param>
+/// <param name="Ghosts">The result of <see cref="GhostRule"/>.</param>
+/// <param name="Breaches">The violations of all rules, and the errors that clients detected.</param>
 internal sealed record Judgement(Verdict Lost, Verdict Ghosts, IReadOnlyList<Breach> Breaches)
 {
-    // Over all keys and nodes. With less the run would prove nothing.
+    // Summed over all keys and nodes. A run that checks less proves nothing.
     private static readonly TimeSpan JudgedMin = TimeSpan.FromMinutes(1);
 
-    /// <param name="end">When the last of it was recorded.</param>
+    /// <param name="end">When recording stopped.</param>
     public static Judgement Of(History history, TimeSpan end)
     {
         var (lost, ghosts) = (LostRule.Judge(history, end), GhostRule.Judge(history, end));
@@ -34,15 +34,14 @@ internal sealed record Judgement(Verdict Lost, Verdict Ghosts, IReadOnlyList<Bre
         verdict.Judged < JudgedMin ? [$"only {verdict.Judged} of the time {what} could be checked; the minimum is {JudgedMin}"] : [];
 }
 
-/// <summary>What a rule has found.</summary>
-/// <param name="Required">For how long, over all keys and nodes, the rule had to hold.</param>
-/// <param name="Judged">The part of it that no fault excuses.</param>
+/// <summary>The result of one rule.</summary>
+/// <param name="Required">The time for which the rule applied, summed over all keys and nodes.</param>
+/// <param name="Judged">The part of that time that was not exempt because of a fault.</param>
 internal sealed record Verdict(IReadOnlyList<string> Breaches, TimeSpan Required, TimeSpan Judged)
 {
     public double Share => Required > TimeSpan.Zero ? Judged / Required : 0;
 }
 
-/// <summary>Something in a history that a rule forbids.</summary>
 internal sealed record Breach(string Rule, string What)
 {
     public override string ToString() => $"{Rule}: {What}";

@@ -1,8 +1,6 @@
 namespace PresenceTracker.Simulator.Histories;
 
-/// <summary>
-/// Folding the diffs gives the list: what a node lists is what its event stream folds to at that time, give or take its delay.
-/// </summary>
+/// <summary>Checks that each list that a node returned matches a state of that node's event stream at about the same time.</summary>
 internal static class ListRule
 {
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(5);
@@ -34,6 +32,6 @@ internal static class ListRule
     private static bool Covers(Span whole, Span part) => whole.From <= part.From && part.To <= whole.To;
 }
 
-/// <summary>What a node answered when it was asked for its list.</summary>
-/// <param name="Digest">As of <see cref="WatchSession.Digest"/>.</param>
+/// <summary>A node's response to a list request.</summary>
+/// <param name="Digest">The <see cref="WatchSession.Digest"/> of the listed refs.</param>
 internal sealed record ListRead(int Node, string Topic, TimeSpan Began, TimeSpan Ended, ulong Digest);

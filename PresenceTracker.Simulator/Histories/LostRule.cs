@@ -1,18 +1,17 @@
 namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
-/// No presence is lost: a key whose track or renewal was acknowledged is listed by every node until its end is asked for, unless something
-/// was done to that node, to one that held the presence, or to the link between them. What a node held that died is gone until it is
-/// renewed.
+/// Checks that no presence is lost. After an acknowledged track or renewal, every node lists the key until a request ends it. Faults of the
+/// listing node, the holder or their link are exempt. If the holder stops, the key may be missing until its next renewal.
 /// </summary>
 internal static class LostRule
 {
     private static readonly TimeSpan Propagation = TimeSpan.FromSeconds(2);
 
-    // Nothing orders what two owners' nodes tell a third: the old holder's leave may come before the new one's join.
+    // Messages from different nodes are not ordered, so the old holder's leave can arrive before the new holder's join.
     private static readonly TimeSpan Gap = TimeSpan.FromSeconds(1);
 
-    // A fault is recorded as begun a moment before it strikes.
+    // A fault is recorded shortly before it takes effect.
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
 
     public static Verdict Judge(History history, TimeSpan end)
@@ -67,8 +66,7 @@ internal static class LostRule
     }
 
     /// <summary>
-    /// Whether it is the death of a node that held the lease before, and not since: a write that was acknowledged later was taken by
-    /// another.
+    /// Whether the node stopped before the write and has not held the lease since. Another node must then have accepted the write.
     /// </summary>
     private static bool IsPast(
         Disturbance disturbance,
@@ -90,7 +88,7 @@ internal static class LostRule
             }
             : disturbance.Shows;
 
-    /// <summary>For each acknowledged write, when the key is to be listed everywhere because of it: until the next one.</summary>
+    /// <summary>Returns each acknowledged write with the time during which it requires all nodes to list the key.</summary>
     private static IEnumerable<(LeaseWrite Write, Span Span)> Kept(IEnumerable<LeaseWrite> ofKey, TimeSpan end)
     {
         var writes = ofKey.OrderBy(write => write.Began).ToList();
@@ -102,7 +100,7 @@ internal static class LostRule
                 continue;
             }
 
-            // A renewal has its own span from when it must have reached everybody; an end, whether answered or not, ends them all.
+            // The span ends when the next renewal has propagated, or when an end is requested, even without an acknowledgement.
             var ended = writes.Skip(index + 1).FirstOrDefault(later => later.Number is null)?.Began ?? end;
             var renewed =
                 writes.Skip(index + 1).FirstOrDefault(later => later is { IsAcknowledged: true, Number: not null })?.Ended + Propagation

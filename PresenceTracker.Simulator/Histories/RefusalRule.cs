@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
-/// A node that nothing was done to ends and refuses no event stream. A write may be refused because of what was done to any node or link,
-/// for it may need the answer of whoever holds the lease, and nobody but the nodes knows who that is.
+/// Checks that a fault explains every rejection. An event stream may fail only if its own node was stopped or paused. A write may fail
+/// during any fault, because it may need the lease's holder, which clients do not know.
 /// </summary>
 internal static class RefusalRule
 {
@@ -19,14 +19,12 @@ internal static class RefusalRule
             ? disturbance.Node == refusal.Node && HasStopped(disturbance) && disturbance.Shows.Meets(refusal.Span)
             : disturbance.Lingers.Meets(refusal.Span);
 
-    // What is done to its links to other nodes does not concern its clients.
+    // A partition between nodes does not affect client connections.
     private static bool HasStopped(Disturbance disturbance) =>
         disturbance.GoneBy is not null || disturbance.Kind == DisturbanceKind.Suspend;
 }
 
-/// <summary>A node did not do what it was asked for, or what it had begun.</summary>
-/// <param name="IsOfStream">
-/// It ended an event stream, or did not begin one. If not, it answered a write with 503, and the same write was answered so just before.
-/// </param>
-/// <param name="Text">What it said, or what the client made of it.</param>
+/// <summary>A node rejected a request or ended an event stream.</summary>
+/// <param name="IsOfStream">True for an event stream. False for a write that got 503 at least twice in a row.</param>
+/// <param name="Text">The node's response, or the client's error.</param>
 internal sealed record Refusal(int Node, bool IsOfStream, Span Span, string Text);

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Simulator.Histories;
 
-/// <summary>From one moment of the run to another.</summary>
+/// <summary>A time interval, relative to the start of the run.</summary>
 internal readonly record struct Span(TimeSpan From, TimeSpan To)
 {
     public TimeSpan Length => To - From;
 
     public bool Meets(Span other) => From <= other.To && other.From <= To;
 
-    /// <returns>What both have in common; of no length, or less, if that is nothing.</returns>
+    /// <returns>The overlap. Its length is zero or negative if there is none.</returns>
     public Span Within(Span other) => new(From > other.From ? From : other.From, To < other.To ? To : other.To);
 
-    /// <returns>What of this span none of the others covers, without what is shorter than <paramref name="least"/>.</returns>
+    /// <returns>The parts of this span that no other span covers, if they are longer than <paramref name="least"/>.</returns>
     public IEnumerable<Span> Without(IEnumerable<Span> others, TimeSpan least)
     {
         var from = From;

@@ -3,9 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Simulator.Histories;
 
-/// <summary>
-/// What one event stream of a node has told, from its first state to its end; it may be told a state anew. Not thread-safe.
-/// </summary>
+/// <summary>Records the states and diffs that one event stream delivered. Not thread-safe.</summary>
 internal sealed class WatchSession(int node, string topic)
 {
     private readonly PresenceFold<ShownPresence> _fold = new();
@@ -19,20 +17,20 @@ internal sealed class WatchSession(int node, string topic)
 
     public IReadOnlyList<ShownPresence> Shown => _shown;
 
-    /// <summary>The digest of the fold from each moment on.</summary>
+    /// <summary>The digest of the list after each state or diff.</summary>
     public IReadOnlyList<(TimeSpan At, ulong Digest)> Steps => _steps;
 
-    /// <summary>Null while it goes on.</summary>
+    /// <summary>When the stream ended, or null while it is open.</summary>
     public TimeSpan? Ended { get; private set; }
 
-    /// <summary>The same for the same refs, in whatever order.</summary>
+    /// <summary>Returns a hash of the refs that does not depend on their order.</summary>
     public static ulong Digest(IEnumerable<string> refs) => refs.Aggregate(0UL, (digest, one) => digest ^ HashOf(one));
 
     public Span SpanUntil(TimeSpan end) => new(_steps.Count > 0 ? _steps[0].At : end, Ended ?? end);
 
     public Span SpanOf(ShownPresence shown, TimeSpan end) => new(shown.From, shown.Until ?? Ended ?? end);
 
-    /// <summary>The first one, or one in the place of all that was told before.</summary>
+    /// <summary>Replaces the whole list.</summary>
     public void State(IEnumerable<ShownPresence> state, TimeSpan at)
     {
         foreach (var (_, presence) in _fold.Present)
@@ -74,14 +72,14 @@ internal sealed class WatchSession(int node, string topic)
     private static ulong HashOf(string text) => XxHash3.HashToUInt64(MemoryMarshal.AsBytes(text.AsSpan()));
 }
 
-/// <summary>One presence as an event stream showed it, from its join, or from the state in which it stood, to its leave.</summary>
+/// <summary>One presence, and the time during which an event stream listed it.</summary>
 internal sealed class ShownPresence(string key, string reference, int number, int holder, TimeSpan from)
 {
     public string Key { get; } = key;
 
     public string Ref { get; } = reference;
 
-    /// <summary>Of the meta.</summary>
+    /// <summary>The unique number in the presence's meta.</summary>
     public int Number { get; } = number;
 
     /// <summary>The node that tracks it.</summary>
@@ -89,7 +87,7 @@ internal sealed class ShownPresence(string key, string reference, int number, in
 
     public TimeSpan From { get; } = from;
 
-    /// <summary>Null if it stood until the stream ended.</summary>
+    /// <summary>When the presence left, or null if it stayed until the stream ended.</summary>
     public TimeSpan? Until { get; set; }
 
     public override string ToString() => $"{Key} {Ref} ({Number}, of node {Holder})";

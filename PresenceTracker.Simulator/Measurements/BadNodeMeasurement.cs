@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What one node with a bad network does to a hundred.</summary>
+/// <summary>Measures how one node with a faulty network affects a cluster of 100.</summary>
 internal sealed class BadNodeMeasurement()
     : Measurement(
         "bad-nodes",
@@ -17,7 +17,7 @@ internal sealed class BadNodeMeasurement()
     private const int Clusters = 5;
     private const double Loss = 0.8;
 
-    // Neither a seed nor anything else that is special.
+    // An ordinary node, not a seed.
     private const int BadSlot = 50;
 
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);

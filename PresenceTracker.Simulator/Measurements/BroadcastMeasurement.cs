@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>The broadcast workload of Maelstrom, with its accounting.</summary>
+/// <summary>Runs the broadcast workload of Maelstrom, Jepsen's workbench, and counts messages as it does.</summary>
 internal sealed class BroadcastMeasurement()
     : Measurement(
         "broadcast",
@@ -21,7 +21,7 @@ internal sealed class BroadcastMeasurement()
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan Load = TimeSpan.FromSeconds(20);
 
-    // Before its last reads Maelstrom waits as long; what is sent meanwhile counts.
+    // Maelstrom waits this long before its final reads, and counts the messages sent in the meantime.
     private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(10);
 
     private static readonly GossipOptions OneTopic = new() { ShardCount = 1 };

@@ -53,7 +53,7 @@ internal sealed class BusyCluster : Checker
         };
     }
 
-    public override string Rule => "none: this one counts";
+    public override string Rule => "none: only collects statistics";
 
     /// <summary>Makes changes on random nodes at random times.</summary>
     /// <returns>The figures of this period. Its propagation times are complete only after <see cref="Settle"/>.</returns>

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>Whether what is sent follows the change and not the state.</summary>
+/// <summary>Measures whether traffic depends on the size of a change, and not on the size of the state.</summary>
 internal sealed class ChangeSizeMeasurement()
     : Measurement(
         "change-size",
@@ -120,7 +120,7 @@ internal sealed class ChangeSizeMeasurement()
         cluster.Track(cluster.Nodes[0], count: change);
         cluster.Pass(Settling);
 
-        // With push on, digests find nothing; what they cost at rest is measured elsewhere.
+        // With push enabled, digests repair nothing. EqualStatesMeasurement measures their cost.
         return cluster.Nodes[0].Options.Gossip.PushEnabled
             ? cluster.Sent.BytesOf(
                 nameof(GossipMessage.Push),

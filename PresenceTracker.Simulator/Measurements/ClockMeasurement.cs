@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What a step of the wall clock does: nothing, but to the counter of a process that starts.</summary>
+/// <summary>Measures the effect of a wall clock jump. It should affect only the incarnation counter of a starting process.</summary>
 internal sealed class ClockMeasurement()
     : Measurement(
         "clocks",

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>How many digest rounds it takes until all nodes have a change, with push switched off.</summary>
+/// <summary>Measures how many digest rounds a change needs to reach all nodes when push is disabled.</summary>
 internal sealed class ConvergenceMeasurement()
     : Measurement(
         "convergence",
@@ -17,18 +17,18 @@ internal sealed class ConvergenceMeasurement()
     private const double Lossy = 0.25;
     private const int ChangesPerCluster = 50;
 
-    // Long enough for the greetings' rounds to end, and for rounds to go to sleep.
+    // Long enough for the initial digest rounds to finish and for the nodes to become idle.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(0.5);
 
     private static readonly GossipOptions Options = new() { ShardCount = 1, PushEnabled = false };
 
-    // Theory loses contacts; an exchange of four to six messages of which each is lost with that probability fails more often.
+    // The model loses whole exchanges. Losing individual messages at the same rate makes more exchanges fail.
     private const string LostMessages =
         "an exchange has four to six messages, but the target comes from a model that loses whole contacts.";
 
-    // What a simulation of nothing but random partners gives: mean and 99th percentile, healthy and with a quarter of the contacts lost.
+    // The reference values come from a model with random partners: mean and p99, without loss and with 25% of exchanges lost.
     private static readonly Setting[] Settings =
     [
         new(3, 1_000, 1.1, 2, 1.3, 2, null),
@@ -143,7 +143,7 @@ internal sealed class ConvergenceMeasurement()
 
     private static void Measure(GossipMesh mesh, Prng prng, int changes, List<double> rounds)
     {
-        // The first change finds the rounds asleep; it is what wakes them.
+        // The first change is not counted, because it only restarts the rounds of the idle nodes.
         for (var change = 0; change <= changes; change++)
         {
             mesh.Pass(Options.RoundInterval * prng.NextDouble());

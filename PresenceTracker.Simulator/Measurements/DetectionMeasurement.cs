@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>How long after its death a node is probed, suspected and gone, and where that time goes.</summary>
+/// <summary>Measures the time from a node's failure until it is probed, suspected and marked down.</summary>
 internal sealed class DetectionMeasurement()
     : Measurement(
         "detection",
@@ -21,7 +21,7 @@ internal sealed class DetectionMeasurement()
 
     private static readonly SwimOptions Swim = SwimOptions.Lan;
 
-    // Each order of probes is drawn anew meanwhile.
+    // Gives the nodes time to reshuffle their probe order.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
 
     private static readonly Setting[] Settings =
@@ -79,7 +79,7 @@ internal sealed class DetectionMeasurement()
             }
             else if (setting.IsSilent)
             {
-                // SWIM: first probed within 4 periods of three nodes and 5 of more, in 99 of 100 cases; suspected at the end of that one.
+                // In SWIM, 99% of failed nodes are probed within 5 periods, or 4 with three nodes. The suspicion starts one period later.
                 var most = (Swim.ProtocolPeriod * ((setting.Nodes == 3 ? 4 : 5) + 1)) + Swim.SuspicionMin(setting.Nodes);
                 figures.Add(
                     new Figure(
@@ -237,7 +237,9 @@ internal sealed class DetectionMeasurement()
 
     private static Sample Of(List<Death> deaths, Func<Death, TimeSpan> time) => new(deaths.Select(death => time(death).TotalSeconds));
 
-    /// <summary>Times since a node died, everywhere at the latest when it was gone everywhere.</summary>
+    /// <summary>
+    /// The time from a failure to each stage of its detection. A stage that was not observed gets the time of the last stage.
+    /// </summary>
     private sealed record Death(
         TimeSpan Probed,
         TimeSpan Suspected,
@@ -247,8 +249,8 @@ internal sealed class DetectionMeasurement()
         TimeSpan GoneEverywhere
     );
 
-    /// <param name="Bar">For the 99th percentile.</param>
-    /// <param name="Memberlist">Computed from its defaults.</param>
+    /// <param name="Bar">The target for the p99, in seconds.</param>
+    /// <param name="Memberlist">The detection time of HashiCorp's memberlist, calculated from its defaults.</param>
     private sealed record Setting(int Nodes, int Deaths, double? Bar, double? Memberlist, bool IsSilent = false)
     {
         public string Kind => IsSilent ? "silent" : "killed";

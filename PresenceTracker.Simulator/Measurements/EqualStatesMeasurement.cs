@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What two nodes say to each other that have the same.</summary>
+/// <summary>Measures the traffic between nodes that compare identical states.</summary>
 internal sealed class EqualStatesMeasurement()
     : Measurement(
         "equal-states",

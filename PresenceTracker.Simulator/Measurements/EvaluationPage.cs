@@ -33,10 +33,10 @@ internal static class EvaluationPage
 
     private static readonly string ElsewhereFile = $"{typeof(EvaluationPage).Namespace}.Elsewhere.md";
 
-    /// <summary>What other commands have shown, as somebody has written it down.</summary>
+    /// <summary>The manually maintained section with the results of other commands.</summary>
     public static string Elsewhere { get; } = ReadElsewhere();
 
-    /// <summary>Writes these, and keeps the figures that the page has of others.</summary>
+    /// <summary>Writes the given results, and keeps the page's existing results of all other measurements.</summary>
     public static void Write(DirectoryInfo folder, IReadOnlyList<(Measurement Measurement, MeasurementReport Report)> entries)
     {
         var path = Path.Combine(folder.FullName, FileName);

@@ -49,7 +49,7 @@ internal sealed class GossipMesh
     /// </summary>
     public void Start(int writers)
     {
-        // Drops the greetings between all pairs of nodes. They would be over before the measurement begins.
+        // Drop the initial digests between all pairs of nodes. They would finish before the measurement begins.
         _isMuted = true;
         _nodes.ForEach(node => node.Start());
 

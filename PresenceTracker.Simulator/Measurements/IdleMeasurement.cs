@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What the failure detector costs when nothing happens.</summary>
+/// <summary>Measures the failure detector's traffic in an idle cluster.</summary>
 internal sealed class IdleMeasurement()
     : Measurement(
         "idle",

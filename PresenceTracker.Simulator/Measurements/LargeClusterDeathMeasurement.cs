@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>After which time a node that is killed is gone everywhere, where each speaks to its neighbours only.</summary>
+/// <summary>Measures the time until all nodes of an overlay have marked a killed node down.</summary>
 internal sealed class LargeClusterDeathMeasurement()
     : Measurement(
         "large-cluster-deaths",

@@ -1,9 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>
-/// What whole nodes do where each speaks to its neighbours only: what they cost at rest, how fast changes come to all, and what half of
-/// them lose when the other half dies.
-/// </summary>
+/// <summary>Measures complete nodes in an overlay: idle traffic, propagation time, and delivery after half of the nodes fail.</summary>
 internal sealed class LargeClusterMeasurement()
     : Measurement(
         "large-clusters",
@@ -26,7 +23,7 @@ internal sealed class LargeClusterMeasurement()
     private const double FullBar = 0.99;
     private const double ReliabilityBar = 0.999;
 
-    // Announcements and prunes of the last change are over, and the digests sleep.
+    // Long enough for the last change's announcements, prunes and digest rounds to finish.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Watched = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ChangeInterval = TimeSpan.FromSeconds(1);
@@ -120,7 +117,7 @@ internal sealed class LargeClusterMeasurement()
     {
         var cluster = new MeasuredCluster(seed: 50, nodes, SwimOptions.Lan);
 
-        // The first changes make the tree.
+        // The first changes build the broadcast tree.
         Change(Changes / 2);
         cluster.Pass(Settling);
         var (messages, bytes) = (cluster.MessagesSent, cluster.BytesSent);
@@ -161,8 +158,8 @@ internal sealed class LargeClusterMeasurement()
 
     private static string Share(double share) => $"{Sample.Text(share * 100)} %";
 
-    /// <summary>Of one node; a change without what goes on at rest.</summary>
-    /// <param name="Overlay">Of the largest cluster alone.</param>
+    /// <summary>The cost per node. The cost of a change excludes idle traffic.</summary>
+    /// <param name="Overlay">Measured only for the largest cluster.</param>
     private sealed record Cost(
         int Nodes,
         double IdleMessages,

@@ -1,15 +1,11 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>
-/// The overlay of a cluster of whole nodes: its graph, and what it still carries when half of them are killed at one moment.
-/// </summary>
-/// <param name="FullShare">Nodes with as many neighbours as they want.</param>
-/// <param name="SymmetricShare">Links whose other end holds them too.</param>
-/// <param name="Component">Nodes to which links lead from one of them, itself among them.</param>
-/// <param name="Reliability">
-/// Of the changes made right after the failure, the part of the survivors that they came to by broadcast, on average.
-/// </param>
-/// <param name="Healed">The same of changes made two cycles later.</param>
+/// <summary>The shape of a cluster's overlay, and its reliability after half of the nodes are killed at once.</summary>
+/// <param name="FullShare">The fraction of nodes with a full active view.</param>
+/// <param name="SymmetricShare">The fraction of links that both ends know.</param>
+/// <param name="Component">The size of the first node's connected component.</param>
+/// <param name="Reliability">The mean fraction of survivors that receive a broadcast right after the failure.</param>
+/// <param name="Healed">The reliability two shuffle cycles later.</param>
 internal sealed record LargeClusterOverlay(
     int Nodes,
     double FullShare,
@@ -26,10 +22,10 @@ internal sealed record LargeClusterOverlay(
     private static readonly OverlayOptions Options = new();
     private static readonly TimeSpan ChangeInterval = TimeSpan.FromMilliseconds(10);
 
-    // Of the last change, whatever is asked for again.
+    // The time for the last change to arrive, including repairs.
     private static readonly TimeSpan ArrivesWithin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Half of the cluster is dead after that.</summary>
+    /// <summary>Runs the measurement, which kills half of the cluster.</summary>
     public static LargeClusterOverlay Measure(MeasuredCluster cluster)
     {
         var nodes = cluster.Nodes;

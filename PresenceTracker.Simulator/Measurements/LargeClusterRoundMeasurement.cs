@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>In how many rounds of digests a change comes to all nodes, where each exchanges them with its neighbours only.</summary>
+/// <summary>Measures how many digest rounds a change needs to reach all nodes of an overlay.</summary>
 internal sealed class LargeClusterRoundMeasurement()
     : Measurement(
         "large-cluster-rounds",
@@ -14,7 +14,7 @@ internal sealed class LargeClusterRoundMeasurement()
     private const int Writers = 10;
     private const double Lossy = 0.25;
 
-    // Rounds go to sleep within that.
+    // Long enough for idle nodes to stop their digest rounds.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(0.5);
     private static readonly GossipOptions Gossip = new() { ShardCount = 1, PushEnabled = false };
@@ -23,7 +23,7 @@ internal sealed class LargeClusterRoundMeasurement()
     public override MeasurementReport Run(Action<string> progress) =>
         new([.. Measure(100, 6, 8, progress), .. Measure(1_000, 7, 9, progress)]);
 
-    // The bars are those of a full mesh; theory is that of random partners, which neighbours are not.
+    // The targets are those of a full mesh. They assume random partners, whereas overlay neighbours are fixed.
     private static IEnumerable<Figure> Measure(int nodes, int healthyBar, int lossyBar, Action<string> progress)
     {
         var mesh = new GossipMesh(seed: 1, nodes, LinkDelay, Gossip);
@@ -58,7 +58,7 @@ internal sealed class LargeClusterRoundMeasurement()
         var prng = new Prng(1);
         var rounds = new List<double>();
 
-        // The first change finds the rounds asleep; it is what wakes them.
+        // The first change is not counted, because it only restarts the rounds of the idle nodes.
         for (var change = 0; change <= Changes; change++)
         {
             mesh.Pass(Interval * prng.NextDouble());
@@ -75,7 +75,7 @@ internal sealed class LargeClusterRoundMeasurement()
         };
     }
 
-    /// <returns>The slots of each node's neighbours, by its own slot.</returns>
+    /// <returns>For each node, the indexes of its neighbours.</returns>
     private static IEnumerable<ImmutableArray<int>> Neighbors(int nodes)
     {
         var overlay = new OverlayMesh(seed: 1, new OverlayOptions(), broadcast: null);

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>Who is wrongly held for down where some nodes are cut off, and each speaks to its neighbours only.</summary>
+/// <summary>Counts the healthy nodes that are wrongly marked down while some nodes of an overlay are partitioned.</summary>
 internal sealed class LargeClusterSuspicionMeasurement()
     : Measurement(
         "large-cluster-suspicions",

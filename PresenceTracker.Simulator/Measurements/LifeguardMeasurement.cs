@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>The experiments of the Lifeguard paper: some of 128 nodes are blocked in lock-step, again and again.</summary>
+/// <summary>Repeats the experiments of the Lifeguard paper, in which some of 128 nodes are repeatedly blocked at the same time.</summary>
 internal sealed class LifeguardMeasurement()
     : Measurement(
         "lifeguard",
@@ -31,7 +31,7 @@ internal sealed class LifeguardMeasurement()
         TimeSpan.FromMinutes(2)
     );
 
-    // The longest blocks, because shorter ones than the shortest suspicion set off nothing.
+    // Only the longest blocks, because a block shorter than the minimum suspicion timeout has no effect.
     private static readonly Grid Some = new([4, 16, 32], [32_768], [64], TimeSpan.FromMinutes(1));
 
     private static readonly Variant[] Variants =
@@ -159,7 +159,7 @@ internal sealed class LifeguardMeasurement()
                 grid.Gaps.Select(gap => new Cell(concurrency, TimeSpan.FromMilliseconds(duration), TimeSpan.FromMilliseconds(gap)))
             );
 
-            // Each cell has a seed of its own, so it does not matter that some are measured beside each other.
+            // Each cell of the parameter grid has its own seed, so running them in parallel does not change the results.
             foreach (var (cell, cutOff, standingStill) in cells.AsParallel().AsOrdered().Select(cell => Measure(variant, cell, grid.Lasts)))
             {
                 outcome.CutOff += cutOff.Count;
@@ -199,7 +199,9 @@ internal sealed class LifeguardMeasurement()
         return cluster;
     }
 
-    /// <returns>The false positives, and of each node that was blocked when each healthy one took it for dead in the first block.</returns>
+    /// <returns>
+    /// The false positives and, for each blocked node, the times at which healthy nodes marked it down during the first block.
+    /// </returns>
     internal static (Count Count, List<List<double>> Times) Experiment(
         MeasuredCluster cluster,
         Cell cell,
@@ -250,42 +252,43 @@ internal sealed class LifeguardMeasurement()
 
     private static string Text(Sample sample) => $"{Sample.Text(sample.Quantile(0.5))} / {Sample.Text(sample.Quantile(0.99))}";
 
-    /// <param name="Any">At whichever node.</param>
-    /// <param name="AtHealthy">At nodes that are never blocked.</param>
+    /// <summary>A count of false positives.</summary>
+    /// <param name="AtHealthy">Those reported by nodes that are never blocked.</param>
     internal readonly record struct Count(int Any, int AtHealthy)
     {
         public static Count operator +(Count left, Count right) => new(left.Any + right.Any, left.AtHealthy + right.AtHealthy);
     }
 
-    /// <param name="Lasts">Each experiment.</param>
+    /// <summary>The parameter values to combine. Durations and gaps are in milliseconds.</summary>
+    /// <param name="Lasts">The length of each experiment.</param>
     private sealed record Grid(ImmutableArray<int> Concurrencies, ImmutableArray<int> Durations, ImmutableArray<int> Gaps, TimeSpan Lasts);
 
     internal sealed record Cell(int Concurrency, TimeSpan Duration, TimeSpan Gap)
     {
-        /// <summary>Another one in each cell, and the same for every detector.</summary>
+        /// <summary>Differs between cells, but is the same for every detector variant.</summary>
         public ulong Seed => (ulong)((Concurrency * Duration.Ticks) + Gap.Ticks);
     }
 
-    /// <param name="Paper">False positives there, all and at healthy nodes, of those of SWIM.</param>
+    /// <param name="Paper">The paper's false positives relative to SWIM, in total and at healthy nodes.</param>
     private sealed record Variant(string Name, SwimOptions Swim, string Paper);
 
     private sealed class Outcome(Variant variant)
     {
         public Variant Variant { get; } = variant;
 
-        /// <summary>False positives where nodes are cut off.</summary>
+        /// <summary>False positives when the blocked nodes are partitioned.</summary>
         public Count CutOff { get; set; }
 
-        /// <summary>False positives where nodes stand still.</summary>
+        /// <summary>False positives when the blocked nodes are paused.</summary>
         public Count StandingStill { get; set; }
 
-        /// <summary>Of <see cref="CutOff"/>, by the number of nodes that are.</summary>
+        /// <summary>False positives by the number of partitioned nodes.</summary>
         public SortedDictionary<int, int> ByConcurrency { get; } = [];
 
-        /// <summary>Seconds until the first healthy node takes a blocked one for dead.</summary>
+        /// <summary>Seconds until the first healthy node marks a blocked node down.</summary>
         public List<double> First { get; } = [];
 
-        /// <summary>Seconds until every healthy node does.</summary>
+        /// <summary>Seconds until all healthy nodes have marked it down.</summary>
         public List<double> All { get; } = [];
     }
 }

@@ -1,11 +1,11 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>Simulated nodes with default options; counts what they send, show and decide.</summary>
+/// <summary>A simulated cluster with default options that counts its nodes' messages and tracks their membership views.</summary>
 internal sealed class MeasuredCluster : Checker
 {
     private const int Seeds = 3;
 
-    // Enough to count what nodes do.
+    // One shard is enough for these measurements.
     private const int Shards = 1;
 
     private static readonly TimeSpan StartsWithin = TimeSpan.FromSeconds(2);
@@ -19,9 +19,9 @@ internal sealed class MeasuredCluster : Checker
     // The sum over all nodes.
     private int _shownByAll;
 
-    /// <summary>All nodes know each other after that.</summary>
-    /// <param name="nodes">So many that each speaks to its neighbours only, unless the membership is alone.</param>
-    /// <param name="isMembershipAlone">As <see cref="SwarmOptions.IsMembershipAlone"/>.</param>
+    /// <summary>Starts the nodes, and runs until they all know each other.</summary>
+    /// <param name="nodes">Must be large enough for an overlay, unless only the membership runs.</param>
+    /// <param name="isMembershipAlone">See <see cref="SwarmOptions.IsMembershipAlone"/>.</param>
     public MeasuredCluster(ulong seed, int nodes, SwimOptions swim, bool refusesConnections = true, bool isMembershipAlone = false)
     {
         Prng = new Prng(seed);
@@ -58,7 +58,7 @@ internal sealed class MeasuredCluster : Checker
         }
     }
 
-    public override string Rule => "none: this one counts";
+    public override string Rule => "none: only collects statistics";
 
     public Prng Prng { get; }
 
@@ -70,36 +70,35 @@ internal sealed class MeasuredCluster : Checker
 
     public long MessagesSent { get; private set; }
 
-    /// <summary>As bounded by <see cref="MessageSize"/>; not counted where the membership is alone, to save time.</summary>
+    /// <summary>Estimated with <see cref="MessageSize"/>. To save time, it is not counted if only the membership runs.</summary>
     public long BytesSent { get; private set; }
 
-    /// <summary>How often a broadcast was sent with its payload.</summary>
+    /// <summary>The number of broadcast payloads sent, including duplicates.</summary>
     public long PayloadsSent { get; private set; }
 
-    /// <summary>How often one came to a node for the first time.</summary>
+    /// <summary>The number of broadcast payloads delivered, without duplicates.</summary>
     public long PayloadsDelivered { get; private set; }
 
     /// <summary>
-    /// Those of them that were changes of presences, and what came right from its origin: who has lost all its neighbours speaks to
-    /// everybody until it has others.
+    /// The number of presence changes delivered. It includes direct pushes, which a node uses while it has no neighbours.
     /// </summary>
     public long ChangesDelivered { get; private set; }
 
-    /// <summary>The membership of a node has sent that to whoever is at that address.</summary>
+    /// <summary>Called when a node sends a membership message to an address.</summary>
     public Action<SimulatedNode, string, MembershipMessage> Sent { get; set; } = (_, _, _) => { };
 
-    /// <summary>The membership of a node has decided that.</summary>
+    /// <summary>Called for each effect of a node's membership core.</summary>
     public Action<SimulatedNode, MembershipEffect> Decided { get; set; } = (_, _) => { };
 
     private bool IsComplete => _shownByAll == _cluster.Options.Nodes * (_cluster.Options.Nodes - 1);
 
     public void Pass(TimeSpan span) => _cluster.Events.Pass(span);
 
-    /// <returns>How long it took until each node showed all others.</returns>
+    /// <returns>The time until every node saw all others as up.</returns>
     public TimeSpan PassUntilComplete(TimeSpan? atMost = null) =>
         _cluster.Events.RunUntil(() => IsComplete, atMost ?? WaitTimeout, "all nodes know each other");
 
-    /// <summary>Until each node shows all others, and has neighbours to speak to.</summary>
+    /// <summary>Runs until every node sees all others as up and uses the overlay.</summary>
     public void PassUntilLinked() =>
         _cluster.Events.RunUntil(
             () => IsComplete && _cluster.Running.All(node => node.Overlay is { IsPartial: true }),
@@ -108,11 +107,11 @@ internal sealed class MeasuredCluster : Checker
             Second
         );
 
-    /// <summary>Somebody joins at that node, and nobody waits until that is known.</summary>
+    /// <summary>Tracks a presence on the node, without waiting for it to replicate.</summary>
     public void Change(SimulatedNode origin) => _cluster.Workload.Join(origin);
 
-    /// <summary>Somebody joins at that node.</summary>
-    /// <returns>How long it took until all nodes showed that.</returns>
+    /// <summary>Tracks a presence on the node.</summary>
+    /// <returns>The time until all nodes listed it.</returns>
     public TimeSpan Spread(SimulatedNode origin)
     {
         _unaware.UnionWith(_cluster.Running.Select(node => node.ProcessId));
@@ -124,18 +123,15 @@ internal sealed class MeasuredCluster : Checker
         );
     }
 
-    /// <summary>
-    /// The processes of these nodes are killed at one moment; their machines close and refuse connections. All nodes once were connected
-    /// with each other.
-    /// </summary>
+    /// <summary>Kills the processes at the same moment. Their machines close the connections to all other nodes.</summary>
     public void Kill(List<SimulatedNode> nodes)
     {
         nodes.ForEach(node => node.End("killed"));
         nodes.ForEach(_cluster.Network.CloseConnectionsOf);
     }
 
-    /// <param name="isSilent">Whether the machine is lost too, so that nothing closes its connections.</param>
-    /// <returns>How long it took until no node showed it any more.</returns>
+    /// <param name="isSilent">Whether the machine fails too, so that its connections are not closed.</param>
+    /// <returns>The time until all nodes had marked the node down.</returns>
     public TimeSpan Kill(SimulatedNode node, bool isSilent = false)
     {
         if (isSilent)
@@ -155,8 +151,8 @@ internal sealed class MeasuredCluster : Checker
         );
     }
 
-    /// <summary>These nodes lose their power at one moment: nothing closes their connections.</summary>
-    /// <returns>How long it took until no node showed any of them, to the next tenth of a second.</returns>
+    /// <summary>Stops the nodes at the same moment, without closing their connections.</summary>
+    /// <returns>The time until all survivors had marked them down, rounded up to 0.1 s.</returns>
     public TimeSpan Silence(List<SimulatedNode> nodes)
     {
         var silent = nodes.Select(node => node.Address).ToList();
@@ -169,8 +165,8 @@ internal sealed class MeasuredCluster : Checker
         );
     }
 
-    /// <summary>Another process begins in the place of that one, which is killed if it lives.</summary>
-    /// <param name="clockStep">By how much the wall clock of the machine is set before.</param>
+    /// <summary>Kills the process if it is running, and starts a new one at its address.</summary>
+    /// <param name="clockStep">How far the machine's wall clock jumps before the start.</param>
     public SimulatedNode Restart(SimulatedNode node, TimeSpan clockStep = default)
     {
         node.End("restarted");
@@ -178,7 +174,7 @@ internal sealed class MeasuredCluster : Checker
         return _cluster.StartNode(node.Slot);
     }
 
-    /// <summary>For that long whatever these nodes send and are sent is held back, but their timers go on.</summary>
+    /// <summary>Delays all messages to and from the nodes for the given time. Their timers keep running.</summary>
     public void CutOff(List<SimulatedNode> nodes, TimeSpan span)
     {
         foreach (var node in nodes)
@@ -251,7 +247,7 @@ internal sealed class MeasuredCluster : Checker
                 shown.Remove(other.Address);
                 break;
             case MembershipEffect.StopNode(var cause) when node.Options.IsMembershipAlone:
-                // Nothing else stops it, and it would count as one that runs.
+                // Without a coordinator, the node would keep running and distort the results.
                 throw new InvalidOperationException($"{node} stops: {cause}");
         }
 

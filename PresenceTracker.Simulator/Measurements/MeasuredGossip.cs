@@ -1,20 +1,19 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>
-/// Simulated nodes that know each other from the first moment and doubt nobody, so that their memberships say nothing: what is needed to
-/// measure how changes spread. Counts what their gossip sends.
+/// A simulated cluster for measuring replication traffic. Membership is injected, so there are no handshakes, probes or suspicions.
 /// </summary>
 internal sealed class MeasuredGossip : Checker
 {
     private static readonly Meta Meta = Meta.TryParse("""{"name":"somebody","status":"online"}""", out _)!;
 
-    // What is told to the parts of a node before is lost.
+    // The time for a node's parts to start. Earlier messages to them are lost.
     private static readonly TimeSpan StartsWithin = TimeSpan.FromMilliseconds(0.1);
 
     private readonly SimulatedCluster _cluster;
     private ulong _lastUser;
 
-    /// <param name="delay">What each message takes, but for <see cref="Jitter"/>.</param>
+    /// <param name="delay">The latency of each message, before <see cref="Jitter"/> is applied.</param>
     public MeasuredGossip(
         ulong seed,
         int nodes,
@@ -46,11 +45,11 @@ internal sealed class MeasuredGossip : Checker
         Start(Enumerable.Range(0, nodes));
     }
 
-    public override string Rule => "none: this one counts";
+    public override string Rule => "none: only collects statistics";
 
     public Prng Prng { get; }
 
-    /// <summary>By slot.</summary>
+    /// <summary>The running nodes, in address order.</summary>
     public IReadOnlyList<SimulatedNode> Nodes { get; private set; } = [];
 
     public EventQueue Events => _cluster.Events;
@@ -61,21 +60,21 @@ internal sealed class MeasuredGossip : Checker
 
     public MessageTally Sent { get; } = new();
 
-    /// <summary>By which part of itself a delay is longer or shorter at most. Each link keeps its order.</summary>
+    /// <summary>The largest fraction by which a delay varies. Each link still delivers in order.</summary>
     public double Jitter { get; set; }
 
-    /// <summary>The part of all messages that is lost, but for those by which neighbours find each other.</summary>
+    /// <summary>The fraction of messages that are lost. Messages that maintain the overlay are never lost.</summary>
     public double Loss { get; set; }
 
-    /// <summary>Dots that came to a node, new to it or not.</summary>
+    /// <summary>The number of presence entries that nodes received, including duplicates.</summary>
     public long DotsReceived { get; set; }
 
-    /// <summary>A node shows somebody who was not there.</summary>
+    /// <summary>Called when a node lists a new presence.</summary>
     public Action<Presence> Joined { get; set; } = _ => { };
 
     public void Pass(TimeSpan span) => Events.Pass(span);
 
-    /// <summary>Another process begins in the place of that one, and the others learn it at once.</summary>
+    /// <summary>Replaces the process with a new one, and notifies the other nodes immediately.</summary>
     public void Restart(SimulatedNode node)
     {
         node.End("restarted");
@@ -87,8 +86,8 @@ internal sealed class MeasuredGossip : Checker
         Start([node.Slot]);
     }
 
-    /// <summary>Callers of that node track somebody new each, in one batch.</summary>
-    /// <returns>The ref of the last.</returns>
+    /// <summary>Tracks new presences on the node, in one batch.</summary>
+    /// <returns>The ref of the last presence.</returns>
     public string Track(SimulatedNode node, int shard = 0, int count = 1)
     {
         List<WriteOperation.Track> operations = [.. Enumerable.Range(0, count).Select(_ => NewTrack(node))];
@@ -96,7 +95,7 @@ internal sealed class MeasuredGossip : Checker
         return operations[^1].Ref;
     }
 
-    /// <summary>Somebody comes and goes again, that often.</summary>
+    /// <summary>Tracks and immediately untracks the given number of presences.</summary>
     public void TrackAndUntrack(SimulatedNode node, int count) =>
         Write(
             node,
@@ -143,7 +142,7 @@ internal sealed class MeasuredGossip : Checker
         }
     }
 
-    /// <summary>Processes begin at these slots. They and all others know each other at once, and none waits for a seed.</summary>
+    /// <summary>Starts nodes at the given addresses, and introduces them to all others without a handshake.</summary>
     private void Start(IEnumerable<int> slots)
     {
         var started = new List<SimulatedNode>();

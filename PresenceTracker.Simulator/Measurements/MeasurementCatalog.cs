@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>Every measurement, in the order of the page.</summary>
+/// <summary>All measurements, in the order of evaluation.md.</summary>
 internal static class MeasurementCatalog
 {
     public static ImmutableArray<Measurement> All { get; } =

@@ -2,20 +2,18 @@ using System.Collections.Concurrent;
 
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>
-/// Runs measurements beside each other, one on each core. None knows of another, so that each reports what it would report alone.
-/// </summary>
+/// <summary>Runs measurements in parallel, one per CPU core. They share no state, so this does not change their results.</summary>
 internal static class MeasurementRunner
 {
-    /// <param name="isFull">Whether all cases are measured where by default some are.</param>
-    /// <param name="progress">Takes a line each time that a part is done, one at a time, whichever measurement it is of.</param>
+    /// <param name="isFull">Whether to run all cases instead of the default subset.</param>
+    /// <param name="progress">Receives a line for each completed step. Calls never overlap.</param>
     /// <returns>The reports, in the order of the measurements.</returns>
     public static ImmutableArray<MeasurementReport> Run(IReadOnlyList<Measurement> measurements, bool isFull, Action<string> progress)
     {
         var reports = new MeasurementReport[measurements.Count];
         var gate = new Lock();
 
-        // From the last on, which takes by far the longest: the other core does the rest meanwhile.
+        // Start with the last measurement, which is by far the slowest.
         var places = Partitioner.Create(Enumerable.Range(0, reports.Length).Reverse(), EnumerablePartitionerOptions.NoBuffering);
         Parallel.ForEach(places, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, place =>
         {

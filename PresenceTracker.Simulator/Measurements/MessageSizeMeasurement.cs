@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>The largest messages that there are, at ten times the largest state that is aimed at.</summary>
+/// <summary>Measures the largest messages for a million presences and 10,000 nodes.</summary>
 internal sealed class MessageSizeMeasurement()
     : Measurement(
         "message-size",
@@ -15,7 +15,7 @@ internal sealed class MessageSizeMeasurement()
     private const int Presences = 1_000_000;
     private const int Peers = 10_000;
 
-    // One that is as large as the limits allow comes among so many small ones.
+    // Every hundredth presence is as large as the limits allow.
     private const int LargeEvery = 100;
 
     private static readonly NodeId Self = Node("writer.presence.svc.cluster.local:4053", 1);
@@ -55,7 +55,7 @@ internal sealed class MessageSizeMeasurement()
         var sizes = new List<int>();
         for (var position = new PullPosition(0, 0, 0); position.CoveredTo < set.Context; )
         {
-            // As a peer of another history would: its log reaches back to nothing, so it is served chunks.
+            // With a context of 0, the requester is further behind than the log covers, so it receives chunks.
             var part = set.Serve(set.Self, position, partsMax: 1)[0];
             sizes.Add(SizeOf(new GossipMessage.PullReply(ulong.MaxValue, part.Replica, part, Last: true)));
             position = new PullPosition(0, part.To, part.AsOf);

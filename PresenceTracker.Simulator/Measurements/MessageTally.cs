@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What was sent since it was last cleared, by kind of message.</summary>
+/// <summary>Counts messages and their bytes by message type.</summary>
 internal sealed class MessageTally
 {
     private readonly SortedDictionary<string, (long Messages, long Bytes)> _byKind = new(StringComparer.Ordinal);
@@ -12,7 +12,7 @@ internal sealed class MessageTally
     /// <summary>The type names of the counted messages, sorted.</summary>
     public IEnumerable<string> Kinds => _byKind.Keys;
 
-    /// <param name="bytes">As bounded by <see cref="Network.MessageSize"/>.</param>
+    /// <param name="bytes">The estimate from <see cref="Network.MessageSize"/>.</param>
     public void Add(object message, int bytes)
     {
         Messages++;

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What is kept beside the presences that live.</summary>
+/// <summary>Measures the replication metadata that nodes retain in addition to live presences.</summary>
 internal sealed class MetadataMeasurement()
     : Measurement(
         "metadata",
@@ -19,7 +19,7 @@ internal sealed class MetadataMeasurement()
     private const int Restarts = 1_000;
     private const int LiveBesideRestarts = 100;
 
-    // On two nodes.
+    // Each of the two nodes has two context entries and no ranges beyond them.
     private const string Clean = "2 / 0, 2 / 0";
 
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(0.5);
@@ -85,7 +85,7 @@ internal sealed class MetadataMeasurement()
         return cluster;
     }
 
-    /// <summary>A thousand times, each time as a new process with ten presences.</summary>
+    /// <summary>Restarts the second node a thousand times. Each new process tracks ten presences.</summary>
     internal static void RestartPeer(MeasuredGossip cluster)
     {
         for (var life = 0; life < Restarts; life++)

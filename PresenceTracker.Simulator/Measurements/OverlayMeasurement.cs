@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What HyParView's own evaluation measured, of our core.</summary>
+/// <summary>Repeats the experiments of the HyParView paper with our overlay core.</summary>
 internal sealed class OverlayMeasurement()
     : Measurement(
         "overlay",
@@ -33,12 +33,12 @@ internal sealed class OverlayMeasurement()
     private const int HopsBar = 9;
     private const double FullBar = 0.99;
 
-    // Of the tree, before the failure.
+    // The number of messages that build the tree before the failure.
     private const int WarmUp = 50;
 
     private static readonly TimeSpan MessageInterval = TimeSpan.FromMilliseconds(100);
 
-    // For the last messages: several times the longest wait for one announcer.
+    // The time for the last messages to be repaired: several times the longest graft timeout.
     private static readonly TimeSpan Repairs = TimeSpan.FromSeconds(5);
 
     private static readonly ImmutableArray<byte> Payload = [1];
@@ -231,7 +231,7 @@ internal sealed class OverlayMeasurement()
                 var reached = survivors.FindAll(node => hops[node.Slot] is not null);
                 isWhole &= reached.Count == survivors.Count;
 
-                // They have sent it to the dead among their neighbours too, and learn that they are.
+                // Forwarding the message also reveals which of a node's neighbours are dead.
                 reached.ForEach(node => node.DeadNeighbors.ForEach(lost => node.Give(new OverlayInput.PeerLost(lost))));
             }
 
@@ -242,7 +242,7 @@ internal sealed class OverlayMeasurement()
         return new Healing(percent, null);
     }
 
-    /// <summary>By slot, the slots of the living neighbours.</summary>
+    /// <summary>Returns the indexes of each node's live neighbours.</summary>
     private static int[][] LinksOf(OverlayMesh mesh) =>
         [
             .. mesh.Nodes.Select(node =>
@@ -257,10 +257,8 @@ internal sealed class OverlayMeasurement()
             ),
         ];
 
-    /// <summary>
-    /// Each node passes a message on to all its neighbours at the moment at which it comes, as if nothing else happened meanwhile.
-    /// </summary>
-    /// <returns>By slot, the hops that it made until it came there for the first time; null if it did not.</returns>
+    /// <summary>Floods a message over a fixed graph, with a breadth-first search.</summary>
+    /// <returns>The hop count to each node, or null for an unreachable node.</returns>
     private static int?[] Flood(int[][] links, int origin)
     {
         var hops = new int?[links.Length];
@@ -310,7 +308,7 @@ internal sealed class OverlayMeasurement()
             );
         }
 
-        // The part of all pairs of neighbours that are neighbours of each other.
+        // The fraction of neighbour pairs that are also linked to each other.
         private static double ClusteringOf(int[] neighbors, IReadOnlyList<int[]> links)
         {
             var pairs = neighbors.Length * (neighbors.Length - 1);

@@ -25,7 +25,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
 
     public Prng Prng { get; } = new(seed);
 
-    /// <summary>The latest life at each slot.</summary>
+    /// <summary>The latest incarnation at each address.</summary>
     public IReadOnlyList<OverlayMeshNode> Nodes => _nodes;
 
     public IEnumerable<OverlayMeshNode> Living => _nodes.Where(node => node.IsAlive);

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>One life of a node of an <see cref="OverlayMesh"/>.</summary>
+/// <summary>One incarnation of a node in an <see cref="OverlayMesh"/>.</summary>
 internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, OverlayCore overlay, BroadcastCore? broadcast)
 {
     private readonly List<OverlayTimer> _held = [];

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What a process that stands still for a while sets off.</summary>
+/// <summary>Measures how a cluster reacts to a paused process.</summary>
 internal sealed class PauseMeasurement()
     : Measurement(
         "pauses",

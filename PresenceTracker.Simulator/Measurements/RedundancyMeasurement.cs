@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>How often a dot comes to a node that has it already.</summary>
+/// <summary>Measures how often a node receives a change (a dot) that it already has.</summary>
 internal sealed class RedundancyMeasurement()
     : Measurement(
         "redundancy",

@@ -13,13 +13,13 @@ internal sealed class Sample(IEnumerable<double> values)
 
     public double Max => _sorted[^1];
 
-    /// <summary>The least value that is not below that share of all.</summary>
+    /// <summary>Returns the quantile by the nearest-rank method.</summary>
     public double Quantile(double share) => _sorted[Math.Clamp((int)Math.Ceiling(share * _sorted.Length) - 1, 0, _sorted.Length - 1)];
 
-    /// <summary>The median, the 99th percentile and the most.</summary>
+    /// <summary>Formats the median, the p99 and the maximum.</summary>
     public string Summary(int digits = 2) => $"{Text(Quantile(0.5), digits)} / {Text(Quantile(0.99), digits)} / {Text(Max, digits)}";
 
-    /// <summary>One count in hundredths of another; a dash if there is no other.</summary>
+    /// <summary>Formats a ratio as a percentage, or as a dash if the denominator is zero.</summary>
     public static string Percent(int part, int whole) => whole == 0 ? "—" : $"{Text(100.0 * part / whole)} %";
 
     public static string Text(double value, int digits = 2) => value.ToString($"f{digits}", CultureInfo.InvariantCulture);

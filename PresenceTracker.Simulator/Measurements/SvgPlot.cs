@@ -4,7 +4,7 @@ using System.Text;
 
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>Writes a plot as SVG that reads on light and dark pages, and is the same to the byte each time.</summary>
+/// <summary>Renders a plot as deterministic SVG that supports light and dark themes.</summary>
 internal sealed class SvgPlot
 {
     private const int Width = 720;
@@ -110,29 +110,28 @@ internal sealed class SvgPlot
     private void Add(FormattableString line) => _svg.Append(line.ToString(CultureInfo.InvariantCulture)).Append('\n');
 }
 
-/// <summary>Lines over one horizontal axis.</summary>
-/// <param name="Name">Of its file.</param>
+/// <summary>A line chart.</summary>
+/// <param name="Name">The file name, without its extension.</param>
 internal sealed record Plot(string Name, string Title, PlotAxis Horizontal, PlotAxis Vertical, ImmutableArray<PlotLine> Lines);
 
-/// <param name="Color">Which of the plot's colours: lines that belong together share one.</param>
-/// <param name="IsAnchor">Whether it shows what was measured elsewhere; it is dashed then.</param>
+/// <param name="Color">An index into the palette. Related lines share a color.</param>
+/// <param name="IsAnchor">Whether the line shows reference values. It is then dashed.</param>
 internal sealed record PlotLine(string Label, int Color, bool IsAnchor, ImmutableArray<(double X, double Y)> Points);
 
-/// <summary>An axis from the least to the greatest of what lies on it.</summary>
-/// <param name="Label">What it shows, with its unit.</param>
-/// <param name="IsLogarithmic">Else it begins at zero.</param>
+/// <param name="Label">The quantity and its unit.</param>
+/// <param name="IsLogarithmic">If false, the axis is linear and starts at zero.</param>
 internal sealed record PlotAxis(string Label, bool IsLogarithmic)
 {
     private const int LinearTicks = 6;
 
-    /// <summary>Where an axis that must show these begins and ends, and what is written beside it: round numbers.</summary>
+    /// <summary>Chooses a range that covers the values, with ticks at round numbers.</summary>
     public (double From, double To, ImmutableArray<double> Ticks) Scale(IEnumerable<double> values)
     {
         var all = values.ToList();
         return IsLogarithmic ? Logarithmic(all.Min(), all.Max()) : Linear(all.Max());
     }
 
-    /// <summary>Which part of the way from the beginning to the end the value lies at.</summary>
+    /// <summary>Returns the value's position on the axis, from 0 to 1.</summary>
     public double Place(double value, double from, double to) =>
         IsLogarithmic ? Math.Log(value / from) / Math.Log(to / from) : (value - from) / (to - from);
 

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>What a change costs that goes to all nodes along the overlay, and how that grows.</summary>
+/// <summary>Measures the cost of broadcasting a change, by overlay size.</summary>
 internal sealed class TreeMeasurement()
     : Measurement(
         "tree",
@@ -22,7 +22,7 @@ internal sealed class TreeMeasurement()
     private const double FloodBar = 3;
     private const double GrowthBar = 1.1;
 
-    // Of one presence that is tracked, as a push carries it.
+    // The size of a push with one presence.
     private const int PayloadBytes = 256;
 
     private static readonly TimeSpan ChangeInterval = TimeSpan.FromSeconds(1);
@@ -121,7 +121,8 @@ internal sealed class TreeMeasurement()
         var mesh = new OverlayMesh(seed: 15, Overlay, Broadcast);
         mesh.Grow(nodes, Cycles);
 
-        // Over each link it goes once from either end, but not back to where it came from; and once to each node it is needed.
+        // Flooding uses each link in both directions. Subtract one copy per node that is not sent back to its source, and one that is
+        // needed.
         var floodRedundancy = (mesh.Nodes.Sum(node => node.Overlay.ActiveView.Count) / (nodes - 1.0)) - 2;
         var sender = mesh.Prng.Pick(mesh.Nodes);
         var one = Spread(mesh, () => sender);

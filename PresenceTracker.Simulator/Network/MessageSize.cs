@@ -3,11 +3,11 @@ using System.Text;
 namespace PresenceTracker.Simulator.Network;
 
 /// <summary>
-/// Upper bounds of what the messages between nodes take on the wire, which the simulator does not know; a test compares them with it.
+/// Upper bounds for the wire size of messages. The simulator does not serialize, so a test compares these with the real encoding.
 /// </summary>
 internal static class MessageSize
 {
-    // Counter and process id, and the tags and lengths of these, of the address and of the node itself.
+    // The counter and the process id, plus all Protobuf tags and lengths of a node id.
     private const int IncarnationBytes = 26;
 
     private const int NumberBytes = 11;
@@ -62,7 +62,7 @@ internal static class MessageSize
             _ => 0,
         };
 
-    /// <param name="sender">Its address.</param>
+    /// <param name="sender">The sender's address.</param>
     public static int Of(string sender, MembershipMessage message) =>
         TextBytes(sender)
         + message switch
@@ -88,7 +88,7 @@ internal static class MessageSize
             _ => throw new InvalidOperationException($"No size is defined for the message {message.GetType().Name}."),
         };
 
-    // With a token and a root.
+    // The two numbers are the probe's token and the digest's root hash.
     private static int ProbeBytes(NodeRecord self, ImmutableArray<MemberUpdate> updates) =>
         RecordBytes(self)
         + (2 * NumberBytes)

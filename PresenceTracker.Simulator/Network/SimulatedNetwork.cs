@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Network;
 
 /// <summary>
-/// Every ordered pair of addresses is a link that delays, loses, repeats, reorders, holds back and cuts. Whoever is at the address when a
-/// message arrives gets it; two processes at one address get it both.
+/// A network whose one-way links can delay, lose, duplicate, reorder and block messages. A message is delivered to every process that is at
+/// the destination address when it arrives.
 /// </summary>
 internal sealed class SimulatedNetwork
 {
@@ -40,7 +40,7 @@ internal sealed class SimulatedNetwork
     }
 
     /// <summary>
-    /// Asked of each message, by the slots of sender and receiver: how much longer than the options say it takes; null if it is lost.
+    /// Called for each message, with the slots of its sender and receiver. Returns an additional delay, or null to drop it.
     /// </summary>
     public Func<int, int, Envelope, TimeSpan?> ExtraDelay { get; set; } = (_, _, _) => TimeSpan.Zero;
 
@@ -75,25 +75,25 @@ internal sealed class SimulatedNetwork
         }
     }
 
-    /// <summary>Nothing that is sent from one slot to the other arrives any more; cuts of a link add up.</summary>
-    /// <param name="isReset">Whether the sender is told, as by a connection that is reset.</param>
+    /// <summary>Drops all messages in one direction. If several faults block a link, it stays blocked until all have ended.</summary>
+    /// <param name="isReset">Whether the sender is notified, as with a connection reset.</param>
     public void Cut(int from, int to, FaultKind by, bool isReset = false)
     {
         _cuts[from, to].Add(by);
         _resets[from, to] = isReset;
     }
 
-    /// <returns>False if it was mended before, because all is calm.</returns>
+    /// <returns>False if the end of the fault phase has already healed the link.</returns>
     public bool Mend(int from, int to, FaultKind cutBy) => _cuts[from, to].Remove(cutBy);
 
-    /// <summary>What is sent over the link is held back until then, unless all is calm: a clog that was to begin later does not.</summary>
+    /// <summary>Delays the link's messages until the given time. Has no effect after the fault phase.</summary>
     public void Hold(int from, int to, MonotonicTime until, FaultKind by)
     {
         if (!_isCalm)
             _holds[from, to] = (until, by);
     }
 
-    /// <summary>No fault any more; what is under way still arrives.</summary>
+    /// <summary>Heals all links. Messages in flight still arrive.</summary>
     public void Calm()
     {
         _isCalm = true;
@@ -170,7 +170,7 @@ internal sealed class SimulatedNetwork
         && _slots.TryGet(address, out var to)
         && _cuts[from.Slot, to].Count + _cuts[to, from.Slot].Count + _cluster.At(to).Count == 0;
 
-    /// <summary>As a machine does for a process that was killed: everybody who was connected with it is told at once.</summary>
+    /// <summary>Notifies all nodes that their connections to a killed process have closed, as its operating system would.</summary>
     public void CloseConnectionsOf(SimulatedNode ended)
     {
         foreach (var node in _cluster.Running)

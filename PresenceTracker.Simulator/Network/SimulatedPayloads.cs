@@ -17,6 +17,6 @@ internal sealed class SimulatedPayloads
         return [.. BitConverter.GetBytes(_kept.Count - 1), .. new byte[bytes]];
     }
 
-    /// <summary>What each receiver decodes: equal, but no object of the sender is in it.</summary>
+    /// <summary>Returns a copy of the envelope, as a receiver would decode it.</summary>
     public Envelope Get(ImmutableArray<byte> payload) => _kept[BitConverter.ToInt32(payload.AsSpan())].Copy();
 }

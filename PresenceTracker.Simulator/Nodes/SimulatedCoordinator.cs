@@ -12,7 +12,7 @@ internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(n
         if (part is Part.Bans or Part.LastSeen && !Node.Options.HasTables)
             return;
 
-        // Without topics nobody sends messages, so the delivery part would only waste time by greeting all nodes.
+        // Without topics there are no application messages, so skip the delivery part's handshakes to save time.
         if (part != Part.Delivery || Node.Options.Topics > 0)
             base.Tell(part, message);
     }

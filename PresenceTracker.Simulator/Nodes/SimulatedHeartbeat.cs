@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>Runs the part that gossips.</summary>
+/// <summary>Runs a node's gossip part on the simulated network, and reports its messages to the checkers.</summary>
 internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng prng) : SimulatedPart(node, Part.Heartbeat)
 {
     private readonly HeartbeatPart _part = new(node.Options.Gossip, self, prng);

@@ -6,7 +6,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
     private readonly LastSeenPart _part = new(
         new LastSeenOptions
         {
-            // Short enough that a cluster comes to rest soon, and long enough for the slowest failure detection of any run.
+            // Short enough that a cluster soon becomes idle, and long enough for the slowest failure detection of any run.
             FlushInterval = TimeSpan.FromMilliseconds(100),
             ReportTimeout = TimeSpan.FromSeconds(1),
             SilenceMax = TimeSpan.FromHours(1),
@@ -19,7 +19,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
     // The node's own directory may be a step ahead of the part.
     private readonly NodeDirectory _directory = new(node.StartedAs);
 
-    /// <summary>The nodes that are not down, as far as the part has heard.</summary>
+    /// <summary>The nodes that are not down, according to the membership changes that this part has received.</summary>
     public IEnumerable<NodeId> Peers => _directory.Nodes.Where(peer => peer.State != MemberState.Down).Select(peer => peer.Record.Node);
 
     /// <summary>The keys that this node sends to its neighbours.</summary>
@@ -28,7 +28,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
     /// <inheritdoc cref="LastSeenPart.Find"/>
     public long? Find(string key) => _part.Find(key);
 
-    /// <summary>Records the leaves of a turn, as the view of a shard does.</summary>
+    /// <summary>Records the leaves in a batch, as a shard's view does in production.</summary>
     public void Record(Turn batch)
     {
         var leaves = batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Left).ToList();

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>Runs the part that knows who is in the cluster.</summary>
+/// <summary>Runs a node's membership part on the simulated network, and reports its messages and effects to the checkers.</summary>
 internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions options, Prng prng) : SimulatedPart(node, Part.Monitor)
 {
     private readonly MonitorPart _part = new(options, node.StartedAs, prng);

@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Simulator.Nodes;
 
 /// <summary>
-/// One life of a process. It holds the parts that actors run in production, which communicate only through mailboxes. Each part handles its
+/// One simulated process. It holds the parts that actors run in production, which communicate only through mailboxes. Each part handles its
 /// messages in order, after a random delay.
 /// </summary>
 internal sealed class SimulatedNode
@@ -47,7 +47,7 @@ internal sealed class SimulatedNode
     /// <summary>The index of the node's address.</summary>
     public int Slot { get; }
 
-    /// <summary>Slot and life, for traces.</summary>
+    /// <summary>The name in traces: the slot, and the number of earlier processes in that slot.</summary>
     public string Name { get; }
 
     public NodeId StartedAs { get; }
@@ -80,10 +80,10 @@ internal sealed class SimulatedNode
     /// <summary>Null if the nodes of this run report no events.</summary>
     public SimulatedReporter? Reporter { get; }
 
-    /// <summary>Null until the identity is final.</summary>
+    /// <summary>Null until the node's incarnation is confirmed.</summary>
     public SimulatedOverlay? Overlay { get; private set; }
 
-    /// <summary>Empty until the identity is final.</summary>
+    /// <summary>Empty until the node's incarnation is confirmed.</summary>
     public IReadOnlyList<SimulatedShard> Shards { get; private set; } = [];
 
     public bool IsAlive { get; private set; } = true;
@@ -177,7 +177,7 @@ internal sealed class SimulatedNode
         }
     }
 
-    /// <summary>The node stops by itself.</summary>
+    /// <summary>Stops the shards, and then ends the process.</summary>
     public void Stop(string reason)
     {
         foreach (var shard in Shards)
@@ -188,7 +188,7 @@ internal sealed class SimulatedNode
         End(reason);
     }
 
-    /// <summary>The process is gone.</summary>
+    /// <summary>Ends the process immediately.</summary>
     public void End(string reason)
     {
         if (!IsAlive)
@@ -205,7 +205,7 @@ internal sealed class SimulatedNode
         Cluster.Ended(this, reason);
     }
 
-    /// <summary>Returns the topic's shard. Call it only once the identity is final.</summary>
+    /// <summary>Returns the topic's shard. The shards must have started.</summary>
     public SimulatedShard ShardOf(string topic) => Shards[StableHash.ShardOf(topic, Options.Shards)];
 
     public string NextRef() => $"{Name}-{++_lastRef}";

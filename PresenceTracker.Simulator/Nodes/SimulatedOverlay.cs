@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>Runs the part that knows the neighbours.</summary>
+/// <summary>Runs a node's overlay part on the simulated network, and reports its messages to the checkers.</summary>
 internal sealed class SimulatedOverlay : SimulatedPart
 {
     private readonly OverlayPart _part;
@@ -17,7 +17,7 @@ internal sealed class SimulatedOverlay : SimulatedPart
 
     public IReadOnlyList<NodeId> PassiveView => _part.Core.PassiveView;
 
-    /// <summary>Whether gossip and membership were told to speak to neighbours only.</summary>
+    /// <summary>Whether the node sends only to its overlay neighbours, instead of to all nodes.</summary>
     public bool IsPartial { get; private set; }
 
     protected override void Receive(object message)

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>Runs the part that knows the owners, and tells it of actors that stop.</summary>
+/// <summary>Runs the part that tracks presence owners, and simulates Akka.NET's death watch for it.</summary>
 internal sealed class SimulatedOwners(SimulatedNode node) : SimulatedPart(node, Part.Owners)
 {
     private readonly OwnersPart _part = new(node.Options.Shards);
@@ -16,7 +16,7 @@ internal sealed class SimulatedOwners(SimulatedNode node) : SimulatedPart(node, 
 
     public override void Unwatch(object actor) => _watched.Remove(((SimulatedOwner)actor).Id);
 
-    /// <summary>The actor is gone.</summary>
+    /// <summary>Reports that an owning actor has stopped.</summary>
     public void Stopped(SimulatedOwner actor)
     {
         _stopped.Add(actor.Id);
@@ -26,7 +26,7 @@ internal sealed class SimulatedOwners(SimulatedNode node) : SimulatedPart(node, 
 
     protected override void Receive(object message)
     {
-        // The part does not hear about an actor that it no longer watches.
+        // As in Akka.NET, a queued notification is dropped if the actor is no longer watched.
         if (message is not OwnerMessage.ActorStopped(var owner) || _watched.Remove(owner))
             _part.Receive(message, this);
     }

@@ -40,7 +40,7 @@ internal sealed class SimulatedShard : SimulatedPart
     }
 
     /// <summary>
-    /// Makes the shard crash soon: before it handles a message, at one of several requests, or after a turn but before that turn's effects.
+    /// Makes the shard crash soon: before it handles a message, at one of several requests, or after a batch but before that batch's effects.
     /// </summary>
     /// <returns>False if the shard has crashed a moment ago, or is about to.</returns>
     public bool TryCrash(Prng prng)
@@ -180,7 +180,7 @@ internal sealed class SimulatedShard : SimulatedPart
         _replayed.Clear();
     }
 
-    // Updates the ground truth before the effects are carried out, because the checkers compare what the turn publishes with it.
+    // Updates the ground truth before the effects run, because the checkers compare the published batch with it.
     private void NoteBatch(IReadOnlyList<ReplicationEffect> effects)
     {
         effects = CrashesAt(CrashPoint.Turn, effects);
@@ -219,7 +219,7 @@ internal sealed class SimulatedShard : SimulatedPart
 
     private void Publish(Turn batch)
     {
-        // After a crash, the first published turn replaces the previous epoch's view with the current state.
+        // After a crash, the first published batch replaces the previous epoch's view with the current state.
         var isRelease = !_hasReleased;
         _hasReleased = true;
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))
@@ -246,7 +246,7 @@ internal sealed class SimulatedShard : SimulatedPart
         Turn,
     }
 
-    /// <summary>A request that crashes the core. The other requests of the same turn are valid.</summary>
+    /// <summary>A request that crashes the core. The other requests in its batch are valid.</summary>
     private sealed class UnreadableRequest() : ShardRequest([null!]);
 
     private sealed class PlantedCrashException() : Exception("The simulator injected a shard crash.");

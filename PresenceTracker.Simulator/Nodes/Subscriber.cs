@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>A reader that knows only its first snapshot and the diffs since. It folds the events and never reads the list.</summary>
+/// <summary>A reader that builds its list only from its initial snapshot and the diffs that follow.</summary>
 internal sealed class Subscriber(string topic)
 {
     private readonly PresenceFold<Presence> _fold = new();

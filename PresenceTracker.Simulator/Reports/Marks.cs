@@ -1,11 +1,10 @@
 namespace PresenceTracker.Simulator.Reports;
 
-/// <summary>How often what happened: that a run has faults switched on says little, that they were hit says what it tested.</summary>
+/// <summary>Counts the faults and notable events that really occurred, to show what a run has covered.</summary>
 internal sealed class Marks
 {
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
 
-    /// <summary>By name.</summary>
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
     public void Add(FaultKind kind) => Add(kind.ToString());

@@ -1,11 +1,11 @@
 namespace PresenceTracker.Simulator.Reports;
 
-/// <summary>What came of one run.</summary>
-/// <param name="Failure">What was wrong; null if nothing was.</param>
-/// <param name="FoundBy">The checker that found it, or the exception of a core that found its own state broken.</param>
-/// <param name="ConvergedAfter">How long after the last fault all nodes listed the same; null if they never did.</param>
-/// <param name="NodeTime">The simulated time of all processes together.</param>
-/// <param name="TraceHash">Over the trace, if one was written.</param>
+/// <summary>The result of one run.</summary>
+/// <param name="Failure">A description of the failure, or null if the run passed.</param>
+/// <param name="FoundBy">The name of the checker or exception type that ended the run.</param>
+/// <param name="ConvergedAfter">The time from the last fault to convergence, or null if the nodes did not converge.</param>
+/// <param name="NodeTime">The simulated time, summed over all processes.</param>
+/// <param name="TraceHash">The hash of the trace, if tracing was enabled.</param>
 internal sealed record RunReport(
     SwarmOptions Options,
     string? Failure,
@@ -19,18 +19,18 @@ internal sealed record RunReport(
 {
     public bool HasPassed => Failure is null;
 
-    /// <summary>The command that runs one seed of this kind again.</summary>
+    /// <summary>The simulator subcommand that replays this kind of run.</summary>
     public string Replay { get; init; } = "replay";
 
-    /// <summary>What to type to see the same again.</summary>
+    /// <summary>The complete command line that replays this run.</summary>
     public string ReplayLine => $"dotnet run --project PresenceTracker.Simulator -c Release -- {Replay} --seed {Options.Seed} --trace";
 }
 
-/// <summary>Why a run has ended before its time.</summary>
-/// <param name="FoundBy">The checker or rule that found it, or the type of the exception.</param>
+/// <summary>The reason why a run failed.</summary>
+/// <param name="FoundBy">The name of the checker, rule or exception type.</param>
 internal sealed record RunFailure(string What, string FoundBy)
 {
-    /// <returns>Null if nothing was found.</returns>
+    /// <summary>Runs the action, and returns its failure, or null if it succeeds.</summary>
     public static RunFailure? Of(Action run)
     {
         try
@@ -44,7 +44,7 @@ internal sealed record RunFailure(string What, string FoundBy)
         }
         catch (Exception thrown) when (thrown is not OutOfMemoryException)
         {
-            // A core has found its own state broken, or this program has: both end the run, and its seed tells which.
+            // A bug in the protocol or in the simulator. Report it like a violation, so that its seed can be replayed.
             return new RunFailure(thrown.ToString(), thrown.GetType().Name);
         }
     }

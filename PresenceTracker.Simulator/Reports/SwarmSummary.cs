@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace PresenceTracker.Simulator.Reports;
 
-/// <summary>What came of many runs.</summary>
-/// <param name="faults">The names of the kinds of faults that can befall them.</param>
-/// <param name="convergenceMax">So soon after the last fault 99 of 100 runs must list the same.</param>
+/// <summary>Aggregates the results of many runs.</summary>
+/// <param name="faults">The names of the faults that the runs can inject.</param>
+/// <param name="convergenceMax">The limit for the p99 of the time from the last fault to convergence.</param>
 internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan convergenceMax)
 {
-    // In so many each kind of fault comes up many times, and one slow run in a hundred is no accident.
+    // With this many runs, every kind of fault occurs many times, and the p99 is meaningful.
     private const int RunsEnough = 300;
 
     private readonly Marks _marks = new();
@@ -15,24 +15,24 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
     private TimeSpan _nodeTime;
     private long _events;
 
-    /// <summary>Of runs of <see cref="Simulation"/>.</summary>
     public static SwarmSummary OfSimulations() => new(Enum.GetNames<FaultKind>(), TimeSpan.FromSeconds(15));
 
-    /// <summary>Of runs of <see cref="ClientSimulation"/>.</summary>
     public static SwarmSummary OfClientSimulations() => new(Enum.GetNames<DisturbanceKind>(), TimeSpan.FromSeconds(20));
 
     public int Runs { get; private set; }
 
     public int Failed { get; private set; }
 
-    /// <summary>The kinds of faults that did nothing in any run.</summary>
+    /// <summary>The kinds of fault that had no effect in any run.</summary>
     public IReadOnlyList<string> Missed => [.. faults.Where(fault => _marks.Of(fault) == 0)];
 
-    /// <summary>Whether 99 of 100 runs listed the same soon after the last fault.</summary>
+    /// <summary>Whether 99% of the runs converged within the limit.</summary>
     public bool IsSoonEqual =>
         _convergence.Count == 0 || _convergence.Order().ElementAt((int)((_convergence.Count - 1) * 0.99)).After <= convergenceMax;
 
-    /// <summary>Whether every run passed and, if there were enough of them, every kind of fault was hit and most were soon equal.</summary>
+    /// <summary>
+    /// Whether all runs passed. With enough runs, every kind of fault must also have occurred, and convergence must be fast enough.
+    /// </summary>
     public bool HasPassed => Failed == 0 && (Runs < RunsEnough || (Missed.Count == 0 && IsSoonEqual));
 
     public void Add(RunReport report)

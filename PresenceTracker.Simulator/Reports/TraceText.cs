@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Reports;
 
-/// <summary>Messages as a trace shows them: their numbers, not their types' names.</summary>
+/// <summary>Formats messages for a trace. A record's default text would show only the type names of its collections.</summary>
 internal static class TraceText
 {
     public static string Of(Envelope envelope) =>

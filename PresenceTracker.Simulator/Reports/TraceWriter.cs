@@ -4,12 +4,12 @@ using System.Text;
 
 namespace PresenceTracker.Simulator.Reports;
 
-/// <summary>One line for each thing that happens, and a hash over all of them; switched off it costs nothing.</summary>
+/// <summary>Writes one line per simulated event, and hashes the lines. Does nothing if tracing is off.</summary>
 internal sealed class TraceWriter(EventQueue events, bool isOn, TextWriter? output)
 {
     private readonly XxHash3 _hash = new();
 
-    /// <summary>Over every line so far; equal in two runs if these are equal to the byte.</summary>
+    /// <summary>The hash of all lines so far, for checking that two runs are identical.</summary>
     public ulong Hash => _hash.GetCurrentHashAsUInt64();
 
     public void Write(SimulatedNode node, object what)

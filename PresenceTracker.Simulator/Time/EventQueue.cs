@@ -1,17 +1,17 @@
 namespace PresenceTracker.Simulator.Time;
 
 /// <summary>
-/// What will happen, by time and then by the order in which it was decided: a total order, so that a run can be repeated.
+/// The simulation's scheduler. Events run by due time and then in the order in which they were scheduled, so runs are deterministic.
 /// </summary>
 internal sealed class EventQueue
 {
     private readonly PriorityQueue<Action, (long Due, long Order)> _events = new();
     private long _order;
 
-    /// <summary>The time of the simulation, which no node knows: each has a clock of its own.</summary>
+    /// <summary>The global virtual time. Nodes read their own clocks instead.</summary>
     public MonotonicTime Now { get; private set; } = default(MonotonicTime);
 
-    /// <summary>How long it has gone on.</summary>
+    /// <summary>The virtual time since the start of the run.</summary>
     public TimeSpan Elapsed => Now - default(MonotonicTime);
 
     public long HandledCount { get; private set; }
@@ -20,7 +20,7 @@ internal sealed class EventQueue
 
     public void At(MonotonicTime due, Action action) => _events.Enqueue(action, (Math.Max(due.Ticks, Now.Ticks), _order++));
 
-    /// <summary>Runs all that is due until then, and what follows from it.</summary>
+    /// <summary>Runs all events that are due by the given time, including any that they schedule.</summary>
     public void RunUntil(MonotonicTime end)
     {
         while (_events.TryPeek(out _, out var next) && next.Due <= end.Ticks)
@@ -33,13 +33,13 @@ internal sealed class EventQueue
 
     public void Pass(TimeSpan span) => RunUntil(Now + span);
 
-    /// <summary>Runs until the condition holds.</summary>
-    /// <returns>How long that took.</returns>
-    /// <exception cref="InvalidOperationException">It did not hold in time.</exception>
+    /// <summary>Runs until the condition is true.</summary>
+    /// <returns>The elapsed virtual time.</returns>
+    /// <exception cref="InvalidOperationException">The wait timed out.</exception>
     public TimeSpan RunUntil(Func<bool> holds, TimeSpan atMost, string what) => RunUntil(holds, atMost, () => what);
 
-    /// <param name="what">Asked if it did not hold in time.</param>
-    /// <param name="step">After how much time the condition is looked at again; null: after each event.</param>
+    /// <param name="what">Describes the condition for the timeout error.</param>
+    /// <param name="step">The interval between checks of the condition, or null to check after each event.</param>
     public TimeSpan RunUntil(Func<bool> holds, TimeSpan atMost, Func<string> what, TimeSpan? step = null)
     {
         var start = Now;
@@ -56,8 +56,8 @@ internal sealed class EventQueue
         return Now - start;
     }
 
-    /// <summary>Runs what is due next.</summary>
-    /// <returns>False if nothing is.</returns>
+    /// <summary>Runs the next event.</summary>
+    /// <returns>False if the queue is empty.</returns>
     public bool RunNext()
     {
         if (!_events.TryDequeue(out var action, out var next))

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Simulator.Time;
 
-/// <summary>The monotonic clock of one process: begins anywhere, goes a little too fast or too slow, and never back.</summary>
-/// <param name="drift">By which part of a second it goes wrong each second.</param>
+/// <summary>The monotonic clock of one process, with an arbitrary origin and a constant drift.</summary>
+/// <param name="drift">The error in seconds per second. A positive value makes the clock fast.</param>
 internal sealed class SimulatedClock(EventQueue events, TimeSpan beginning, double drift)
 {
     private readonly MonotonicTime _startedAt = events.Now;
 
     public MonotonicTime Now => default(MonotonicTime) + beginning + ((events.Now - _startedAt) * (1 + drift));
 
-    /// <summary>How long this clock's time takes; a timer fires at its time or later, never before.</summary>
+    /// <summary>Converts a duration on this clock to simulation time. It rounds up, so that a timer never fires early.</summary>
     public TimeSpan RealTime(TimeSpan span) => (span / (1 + drift)) + TimeSpan.FromTicks(2);
 }

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Workloads;
 
 /// <summary>
-/// What a backend decides that tracks, renews, updates and ends the leases of its keys through whichever node it happens to ask, and what
-/// it records. How a node is asked is up to whoever plays it: over HTTP, or on virtual time.
+/// A model of a backend that tracks, renews, updates and ends leases through random nodes, and records the results. The caller sends its
+/// requests, over HTTP or in the simulator.
 /// </summary>
 internal sealed class Backend(History history, string topic, string name, int keyCount, int nodes, Prng prng)
 {
@@ -10,7 +10,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
 
     private const int PerTopic = 8;
 
-    // One in each topic has several, and tracks them by one request.
+    // The first backend of each topic has several keys, and tracks them in one bulk request.
     private const int KeysOfFirst = 8;
 
     private const double Ends = 0.15;
@@ -31,7 +31,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
 
     private IEnumerable<string> Keys => Enumerable.Range(0, keyCount).Select(key => $"{name}.{_generation}.{key}");
 
-    /// <summary>Some for each topic.</summary>
+    /// <summary>Creates the backends of all topics.</summary>
     public static ImmutableArray<Backend> All(History history, int nodes, Prng prng) =>
         [
             .. from topic in Topics
@@ -39,9 +39,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
             select new Backend(history, topic, $"{topic}-{number}", number == 0 ? KeysOfFirst : 1, nodes, prng.Fork()),
         ];
 
-    /// <summary>
-    /// What is to be listed in a topic, a line for each key with the number of its meta. Asked while no step is under way.
-    /// </summary>
+    /// <summary>Returns the expected list of a topic: one line per key, with its meta's number. No step may be in progress.</summary>
     public static SortedSet<string> KeptIn(string topic, IEnumerable<Backend> backends) =>
         new(
             backends
@@ -50,15 +48,15 @@ internal sealed class Backend(History history, string topic, string name, int ke
             StringComparer.Ordinal
         );
 
-    /// <summary>Until the next step.</summary>
+    /// <summary>Returns a random delay before the next step.</summary>
     public TimeSpan NextRest() => prng.Between(ShortestRest, LongestRest);
 
-    /// <summary>Whom to ask.</summary>
+    /// <summary>Picks the node for the next request.</summary>
     public int NextNode() => prng.Next(nodes);
 
     /// <summary>
-    /// The requests of one step: several keys are tracked by one request, and ended by one for each. Each is repeated until
-    /// <see cref="Take"/> says that it is over, and only then the next one is asked for.
+    /// Returns the requests of one random step: one that tracks all keys, or one per key to end them. Retry each request until
+    /// <see cref="Take"/> returns true before you move to the next.
     /// </summary>
     public IEnumerable<ImmutableArray<LeaseChange>> Step()
     {
@@ -74,7 +72,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
             _numbers = null;
             if (_hasUnknownOutcome)
             {
-                // What was not answered may have its effect later, so nobody can say what becomes of these keys.
+                // An unacknowledged request may take effect later, so the state of these keys is unknown. Switch to new keys.
                 _unknownOutcomes.AddRange(keys);
                 _hasUnknownOutcome = false;
                 _generation++;
@@ -91,10 +89,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
         yield return Tracked(_numbers);
     }
 
-    /// <summary>
-    /// As a step: makes sure of what it keeps, and of what it does not keep though a request that was never answered may have brought it
-    /// back.
-    /// </summary>
+    /// <summary>Returns the final requests, which end the keys whose state is unknown and renew the current keys.</summary>
     public IEnumerable<ImmutableArray<LeaseChange>> Settle()
     {
         foreach (var key in _unknownOutcomes)
@@ -108,11 +103,10 @@ internal sealed class Backend(History history, string topic, string name, int ke
         }
     }
 
-    /// <summary>Records what came of a request.</summary>
-    /// <param name="through">Which node was asked.</param>
-    /// <param name="text">What the node said.</param>
-    /// <returns>Whether it is over. If not, another node is asked for the same.</returns>
-    /// <exception cref="TimeoutException">So many nodes have not answered that there is no use in asking more.</exception>
+    /// <summary>Records the result of a request.</summary>
+    /// <param name="text">The node's response.</param>
+    /// <returns>True if the request is complete, or false if it must be retried.</returns>
+    /// <exception cref="TimeoutException">The retry limit is reached.</exception>
     public bool Take(ImmutableArray<LeaseChange> changes, int through, Span span, WriteAnswer answer, string text)
     {
         foreach (var (key, number) in changes)
@@ -133,7 +127,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
 
     private ImmutableArray<LeaseChange> Tracked(int[] numbers) => [.. Keys.Zip(numbers, (key, number) => new LeaseChange(key, number))];
 
-    /// <summary>Of refusals the second one in a row: a busy machine may take the second within which a holder has to answer once.</summary>
+    /// <summary>Records only repeated rejections, because a busy machine can cause a single timeout of the lease's holder.</summary>
     private void NoteRefusal(int through, Span span, WriteAnswer answer, string text)
     {
         if (answer == WriteAnswer.Refused && _refusedSince is { } since)
@@ -147,21 +141,21 @@ internal sealed class Backend(History history, string topic, string name, int ke
     }
 }
 
-/// <summary>What a backend wants of the lease of one key.</summary>
-/// <param name="Number">Of the meta that the key is to have; null if the lease is to end.</param>
+/// <summary>A requested change to the lease of one key.</summary>
+/// <param name="Number">The number of the new meta, or null to end the lease.</param>
 internal readonly record struct LeaseChange(string Key, int? Number);
 
-/// <summary>What a backend is told when it has asked a node to write.</summary>
+/// <summary>The outcome of a backend's write.</summary>
 internal enum WriteAnswer
 {
-    /// <summary>Nothing, or that a part of it failed: the node is dead or does not run.</summary>
+    /// <summary>No response, or a partial failure. The node is stopped or paused.</summary>
     None,
 
     Done,
 
-    /// <summary>There is nothing to end. That is an answer, but no proof that nothing comes back.</summary>
+    /// <summary>The node found no lease to end. An unreachable node may still hold it.</summary>
     NotTracked,
 
-    /// <summary>The node cannot do it now; it may have its effect all the same.</summary>
+    /// <summary>The node is temporarily unavailable. The write may still take effect.</summary>
     Refused,
 }

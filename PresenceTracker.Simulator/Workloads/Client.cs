@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Workloads;
 
 /// <summary>
-/// Somebody who tracks one or more keys of one topic through one node. Asks one thing at a time, and asks again what a crash has lost, so
-/// that what must be visible of it is always known when it waits for nothing.
+/// A simulated client that tracks keys in one topic on one node. It sends one request at a time and retries after a shard crash, so its
+/// expected presences are known whenever it is not busy.
 /// </summary>
 internal sealed class Client(SimulatedNode node, SimulatedOwner owner, ImmutableArray<PresenceId> ids, TimeSpan leaveGrace)
 {
@@ -17,13 +17,13 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
 
     public bool IsBusy { get; private set; }
 
-    /// <summary>Whether all that it waits for is a renewal, which changes nothing.</summary>
+    /// <summary>Whether the pending request is a renewal, which does not change the expected presences.</summary>
     public bool IsRenewing { get; private set; }
 
-    /// <summary>Whether its owner is gone: nothing of it may stay.</summary>
+    /// <summary>Whether the client has ended, so that all its presences must disappear.</summary>
     public bool IsEnded { get; private set; }
 
-    /// <summary>What must be visible of it once it is not busy.</summary>
+    /// <summary>The presences that must be listed once the client is not busy.</summary>
     public IReadOnlyDictionary<PresenceId, Meta> Live => _live;
 
     public bool IsTracked => _live.Count > 0;
@@ -61,7 +61,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
     public void UntrackAll() =>
         Ask(() => [.. ids.Select(id => new WriteOperation.Untrack(id, RemovalCause.Untracked))], _ => _live.Clear());
 
-    /// <summary>As <see cref="UntrackAll"/>, by the name of the owner.</summary>
+    /// <summary>Like <see cref="UntrackAll"/>, but untracks by owner id.</summary>
     public void UntrackOwner()
     {
         IsBusy = true;
@@ -80,26 +80,26 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
 
     public void Untrack(PresenceId id) => Ask(() => [new WriteOperation.Untrack(id, RemovalCause.Untracked)], _ => _live.Remove(id));
 
-    /// <summary>A lease says again that all of it is there.</summary>
+    /// <summary>Renews the leases of all current presences.</summary>
     public void Renew()
     {
         IsRenewing = true;
         Ask(() => [.. _live.Select(entry => Track(entry.Key, entry.Value, orUpdate: false))], _ => IsRenewing = false);
     }
 
-    /// <summary>The connection breaks, and is there again before everybody has heard of that.</summary>
+    /// <summary>Reports a lost connection, and immediately tracks its presences again.</summary>
     public void Reconnect()
     {
         node.OwnerGone(Owner, isConnectionLost: true, _ => { });
         Ask(() => [.. _live.Select(entry => Track(entry.Key, entry.Value, orUpdate: false))], _ => { });
     }
 
-    /// <summary>A moderator ends all that it has.</summary>
+    /// <summary>Records that a moderator is removing the client's presences.</summary>
     public void GiveUp() => IsEnded = true;
 
-    /// <summary>The owner is gone, whatever is under way.</summary>
-    /// <param name="isToldAgain">Whether whoever sees a connection break says so again and again.</param>
-    /// <param name="isUntracked">Whether somebody ends all that it has, though it is there.</param>
+    /// <summary>Ends the client, even if a request is pending.</summary>
+    /// <param name="isToldAgain">Whether a lost connection is reported repeatedly.</param>
+    /// <param name="isUntracked">Whether to untrack the presences explicitly, instead of losing their owner.</param>
     public void End(bool isToldAgain = false, bool isUntracked = false)
     {
         IsEnded = true;
@@ -118,12 +118,12 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
                 TellLost(isToldAgain);
                 break;
             default:
-                // A lease just is not renewed.
+                // A lease expires because it is no longer renewed.
                 break;
         }
     }
 
-    /// <summary>Again only as long as anything of it is listed.</summary>
+    /// <summary>Reports the lost connection. Repeats stop when the client has no presences left.</summary>
     private void TellLost(bool isToldAgain)
     {
         node.OwnerGone(Owner, isConnectionLost: true, _ => { });

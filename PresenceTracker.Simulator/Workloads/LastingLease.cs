@@ -1,9 +1,8 @@
 namespace PresenceTracker.Simulator.Workloads;
 
 /// <summary>
-/// A lease that lasts longer than a run, so that nothing of it runs out: whoever holds it must hear of its end. A backend keeps it for some
-/// time through whichever node it reaches, and ends it; once more only if the end was not acknowledged, or need not hold, and somebody
-/// lists it.
+/// A lease that cannot expire during a run, so it disappears only if its end reaches the holder. It is renewed through random nodes and
+/// then ended. The end is retried only if the lease is still listed and the protocol did not guarantee the previous end.
 /// </summary>
 internal sealed class LastingLease(SimulatedCluster cluster, MovingLease lease, Prng prng)
 {
@@ -12,10 +11,10 @@ internal sealed class LastingLease(SimulatedCluster cluster, MovingLease lease, 
     private static readonly TimeSpan RenewalMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan EndAgainAfter = TimeSpan.FromSeconds(1);
 
-    // A repeated end is dated back by the time that its first step took, a second at most, and by the drift of two clocks.
+    // The protocol dates a repeated end earlier by up to a second plus clock drift. The last renewal must be older than that.
     private static readonly TimeSpan RestBeforeEnd = TimeSpan.FromSeconds(4);
 
-    // More leases than a run ends: a shard that remembers so many forgets none for want of room.
+    // More than a run ends, so a shard with at least this limit never evicts an end.
     private const int EndedLeasesEnough = 100;
 
     private readonly List<SimulatedNode> _asked = [];
@@ -24,20 +23,17 @@ internal sealed class LastingLease(SimulatedCluster cluster, MovingLease lease, 
     private MonotonicTime _renewedAt;
     private Acknowledgement? _acknowledged;
 
-    /// <summary>
-    /// Whether the end was acknowledged and has to hold. It is forgotten with the shard that it was asked of, or for later ones if that
-    /// remembers few.
-    /// </summary>
+    /// <summary>Whether the end was acknowledged and is still remembered. A shard loses it by crashing, or by evicting it.</summary>
     private bool IsGoneForGood =>
         cluster.Options.Replication.EndedLeasesMax >= EndedLeasesEnough
         && _acknowledged is var (through, replica)
         && through.IsAlive
         && lease.ReplicaOn(through) == replica;
 
-    /// <summary>Whether somebody who was asked for a renewal may still make it, or has sent one that still arrives.</summary>
+    /// <summary>Whether a renewal may still be pending on a node or in the network.</summary>
     private bool IsRenewalInFlight => _renewing.Exists(node => node.IsAlive) || _asked.Exists(node => node.LeaseMessagesInFlight > 0);
 
-    /// <param name="until">When the backend renews it no more.</param>
+    /// <param name="until">When to stop renewing.</param>
     public void Keep(MonotonicTime until)
     {
         if (cluster.Events.Now >= until)
@@ -84,7 +80,7 @@ internal sealed class LastingLease(SimulatedCluster cluster, MovingLease lease, 
     }
 
     /// <summary>
-    /// Somebody who does not list the lease though it is held, as long as there may be such a node: its holder does not hear of the end.
+    /// Prefers a node that does not list the lease, because its request cannot reach the holder directly. Returns null to wait for one.
     /// </summary>
     private SimulatedNode? Teller()
     {
@@ -95,13 +91,13 @@ internal sealed class LastingLease(SimulatedCluster cluster, MovingLease lease, 
             return prng.Pick(unaware);
         }
 
-        // Now and then somebody is asked who lists it, and whom the holder may not answer.
+        // Occasionally, and always after the fault phase, use a node that lists the lease. The holder may not respond to it.
         return cluster.Events.Now - default(MonotonicTime) < cluster.Options.FaultyTime && !prng.Chance(0.1)
             ? null
             : cluster.Workload.AnyNode();
     }
 
-    /// <param name="Through">Who was asked.</param>
-    /// <param name="Replica">What its shard of the lease was then.</param>
+    /// <param name="Through">The node that acknowledged the end.</param>
+    /// <param name="Replica">The replica of the lease's shard on that node at the time.</param>
     private sealed record Acknowledgement(SimulatedNode Through, ReplicaId Replica);
 }

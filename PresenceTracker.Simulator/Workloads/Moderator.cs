@@ -1,17 +1,15 @@
 namespace PresenceTracker.Simulator.Workloads;
 
-/// <summary>
-/// Has presences ended, or told of anew, whoever owns them: through any node, which asks those that hold them as its readers see it.
-/// </summary>
+/// <summary>Removes or refreshes clients' presences through random nodes, which forward the request to the holders.</summary>
 internal sealed class Moderator(SimulatedCluster cluster, Prng prng)
 {
     private static readonly TimeSpan AgainAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Has everybody told anew of what the client has.</summary>
+    /// <summary>Announces the client's presences again.</summary>
     public void Refresh(Client client) => Ask(client, HolderAction.Refresh);
 
     /// <summary>
-    /// Ends what the client has. Asks again until its node has done that: a request may be lost, or the node asked may not list all of it.
+    /// Removes the client's presences. Retries until they are gone, because a request can be lost or reach a node with an incomplete list.
     /// </summary>
     public void Remove(Client client)
     {

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Workloads;
 
 /// <summary>
-/// A lease that a backend keeps through whichever node it reaches, and not for an answer's sake: what is lost, the next renewal makes good.
+/// A lease that is renewed through random nodes, so its holder can change. A failed renewal is not retried; the next one replaces it.
 /// </summary>
 internal sealed class MovingLease(PresenceId id, Meta meta, TimeSpan duration, TimeSpan leaveGrace = default)
 {
@@ -11,22 +11,20 @@ internal sealed class MovingLease(PresenceId id, Meta meta, TimeSpan duration, T
 
     public TimeSpan Duration { get; } = duration;
 
-    /// <summary>Whether nobody keeps it any more: nothing of it may stay.</summary>
+    /// <summary>Whether the lease was ended or abandoned, so that it must disappear.</summary>
     public bool IsEnded { get; private set; }
 
     /// <param name="settled">
-    /// Told what came of it, or null if the shard has failed, once the node does no more for it, which may be never if it dies. What it has
-    /// sent may still be under way.
+    /// Called with the result, or with null if the shard crashed. Messages may still be in flight then. It is never called if the node
+    /// stops.
     /// </param>
     public void RenewThrough(SimulatedNode node, Action<TrackStatus?>? settled = null) =>
         node.Forwarding.Write([new WriteOperation.Track(Id, node.NextRef(), Meta, leaveGrace, OrUpdate: false, Duration)], results =>
             settled?.Invoke(results?[0].Status)
         );
 
-    /// <summary>Wherever an end does not come to, the lease runs out.</summary>
-    /// <param name="answered">
-    /// Told once everybody who was asked has answered, or has had its time to, which may be never if the node dies.
-    /// </param>
+    /// <summary>Ends the lease. On a holder that the request does not reach, the lease expires instead.</summary>
+    /// <param name="answered">Called when all holders have responded or timed out. It is never called if the node stops.</param>
     public void EndThrough(SimulatedNode node, Action<TrackStatus>? answered = null)
     {
         IsEnded = true;
@@ -37,12 +35,12 @@ internal sealed class MovingLease(PresenceId id, Meta meta, TimeSpan duration, T
         });
     }
 
-    /// <summary>Nobody renews it any more.</summary>
+    /// <summary>Stops renewing the lease, so that it expires.</summary>
     public void Abandon() => IsEnded = true;
 
     public bool IsListedOn(SimulatedNode node) =>
         node.Shards.Count > 0 && node.ShardOf(Id.Topic).View.Topic(Id.Topic).GetByKey(Id.Key).Any(presence => presence.Owner == Id.Owner);
 
-    /// <summary>What the node's shard of the lease is now: another one after each crash of it.</summary>
+    /// <summary>Returns the node's current replica of the lease's shard. It changes with each shard crash.</summary>
     public ReplicaId ReplicaOn(SimulatedNode node) => node.ShardOf(Id.Topic).Core.Self;
 }

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace PresenceTracker.Simulator.Workloads;
 
 /// <summary>
-/// Asks simulated nodes for what a backend wants, as a client does over HTTP: who is dead refuses at once, who dies breaks off, and who
-/// stands still is given up, and does it when it goes on.
+/// Sends a <see cref="Backend"/>'s requests to simulated nodes, with the failure modes of HTTP. A stopped node refuses the connection, and
+/// a crash aborts the request. A request to a paused node times out, but is applied when the node resumes.
 /// </summary>
 internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend)
 {
@@ -15,18 +15,18 @@ internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend
     private Action _breakOff = () => { };
     private bool _isOver;
 
-    /// <summary>Whether a step is under way.</summary>
+    /// <summary>Whether a step is in progress.</summary>
     public bool IsBusy { get; private set; }
 
     public void Start() => Begin(backend.Step());
 
-    /// <summary>What is under way goes on, and no other step begins.</summary>
+    /// <summary>Lets the current step finish, and starts no more.</summary>
     public void Stop() => _isOver = true;
 
-    /// <summary>Once it has stopped and is not busy.</summary>
+    /// <summary>Sends the final requests. The backend must be stopped and not busy.</summary>
     public void Settle() => Begin(backend.Settle());
 
-    /// <summary>The process is gone, and with it every connection to it.</summary>
+    /// <summary>Aborts the pending request if it was sent to this node.</summary>
     public void Ended(SimulatedNode node)
     {
         if (node == _asked)

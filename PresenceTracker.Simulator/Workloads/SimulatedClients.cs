@@ -1,7 +1,8 @@
 namespace PresenceTracker.Simulator.Workloads;
 
 /// <summary>
-/// Backends that write to all nodes, a subscriber of each topic on each node, and somebody who reads lists; all that they see is recorded.
+/// The clients of a <see cref="ClientSimulation"/>: backends that write, a subscriber per topic and node, and a reader of lists. They
+/// record everything in the history.
 /// </summary>
 internal sealed class SimulatedClients(History history, Prng prng) : Checker
 {
@@ -13,7 +14,7 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
     private ImmutableArray<SimulatedWatch> _watches = [];
     private bool _isOver;
 
-    public override string Rule => "none: this one records";
+    public override string Rule => "none: only records the history";
 
     /// <summary>Whether a backend waits for an answer.</summary>
     public bool AreBusy => _backends.Any(backend => backend.IsBusy);
@@ -42,7 +43,7 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
         ReadLists(cluster);
     }
 
-    /// <summary>Nobody begins anything new, but subscribers go on.</summary>
+    /// <summary>Stops new writes and reads. Subscriptions continue.</summary>
     public void Stop()
     {
         _isOver = true;
@@ -52,7 +53,7 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
         }
     }
 
-    /// <summary>The backends make sure once of what they keep. Only while they are not busy.</summary>
+    /// <summary>Sends the backends' final requests. They must not be busy.</summary>
     public void Settle()
     {
         foreach (var backend in _backends)
@@ -61,7 +62,7 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
         }
     }
 
-    /// <returns>What a node lists otherwise than the backends keep it; null if none does.</returns>
+    /// <returns>The first difference between a node's list and the backends' leases, or null if there is none.</returns>
     public string? Difference(SimulatedCluster cluster)
     {
         foreach (var topic in Backend.Topics)

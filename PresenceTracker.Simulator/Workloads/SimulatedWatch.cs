@@ -3,9 +3,7 @@ using System.Text;
 
 namespace PresenceTracker.Simulator.Workloads;
 
-/// <summary>
-/// A subscriber of one topic at one address, which comes back whenever the node there is another one, and records all that it is told.
-/// </summary>
+/// <summary>Subscribes to one topic at one address, and records the events. It resubscribes when the node restarts.</summary>
 internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, int slot, string topic)
 {
     private static readonly TimeSpan ComeBackAfter = TimeSpan.FromMilliseconds(50);
@@ -59,7 +57,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
         }
     }
 
-    /// <summary>The process is gone, and with it every stream.</summary>
+    /// <summary>Ends the stream if it belongs to this node, and schedules a reconnect.</summary>
     public void Ended(SimulatedNode node)
     {
         if (node == _node && _subscriber is not null)
@@ -75,6 +73,6 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
     private ShownPresence Shown(Presence presence, TimeSpan now) =>
         new(presence.Key, presence.Ref, NumberOf(presence.Meta), SimulatedCluster.SlotOf(presence.Node.Address), now);
 
-    /// <summary>Which number the backend has put into it.</summary>
+    /// <summary>Reads the number from a meta of the form <c>{"n":123}</c>.</summary>
     public static int NumberOf(Meta meta) => int.Parse(Encoding.UTF8.GetString(meta.Utf8.Span[5..^1]), CultureInfo.InvariantCulture);
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Workloads;
 
-/// <summary>Every ref that any node has ever given out and what became of it there: what the others may show is measured by it.</summary>
+/// <summary>The ground truth for the checkers: every ref that a node has issued, and its state on that node.</summary>
 internal sealed class Truth
 {
     private readonly SortedDictionary<string, TruthEntry> _byRef = new(StringComparer.Ordinal);
@@ -10,13 +10,13 @@ internal sealed class Truth
 
     public TruthEntry? Find(string @ref) => _byRef.GetValueOrDefault(@ref);
 
-    /// <summary>All that the node has of its own.</summary>
+    /// <summary>Returns the node's own current presences.</summary>
     public IEnumerable<PresenceId> IdsOf(SimulatedNode node) => CurrentOf(node).Keys;
 
     /// <summary>The ref under which the node lists the presence; null if it does not.</summary>
     public string? RefOf(SimulatedNode node, PresenceId id) => CurrentOf(node).GetValueOrDefault(id);
 
-    /// <summary>Nobody judges what the nodes show: nothing that is written from now on is remembered.</summary>
+    /// <summary>Stops recording, to save memory in runs without checkers.</summary>
     public void Stop() => _isOver = true;
 
     public void Written(SimulatedNode node, WriteOperation operation, WriteResult result)
@@ -50,7 +50,7 @@ internal sealed class Truth
         }
     }
 
-    /// <summary>The node has ended what it had under that id, if it had anything.</summary>
+    /// <summary>Records that the node has ended the presence, if it had one with that id.</summary>
     public void Ended(SimulatedNode node, PresenceId id)
     {
         if (CurrentOf(node).Remove(id, out var @ref))
@@ -66,8 +66,8 @@ internal sealed class Truth
     }
 
     /// <summary>
-    /// Whether the node may end the presence by itself: its owner has gone, or it is that of a lease which another node took over. That one
-    /// may have ended it since, of which the node need not know.
+    /// Whether the node may end the presence without a request: its owner is gone, or another node has taken over its lease. A takeover
+    /// counts even if the new holder has since ended the lease.
     /// </summary>
     public bool MayEnd(SimulatedNode node, PresenceId id)
     {
@@ -100,7 +100,7 @@ internal sealed class Truth
     }
 }
 
-/// <summary>What its owner's node did with one ref.</summary>
+/// <summary>The state of one ref on the node that issued it.</summary>
 internal sealed class TruthEntry(SimulatedNode node, Presence presence)
 {
     public SimulatedNode Node { get; } = node;
@@ -110,12 +110,12 @@ internal sealed class TruthEntry(SimulatedNode node, Presence presence)
     /// <summary>Whether the owner's node has ended it, or given the presence another ref.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>Whether its owner has gone, so that it is held for its grace at most.</summary>
+    /// <summary>Whether the owner is gone, so that the presence stays for at most its leave grace.</summary>
     public bool IsDisconnected { get; set; }
 
-    /// <summary>What an update made of it; null if there was none.</summary>
+    /// <summary>The entry that replaced this one in an update, if any.</summary>
     public TruthEntry? Next { get; set; }
 
-    /// <summary>What became of it by updates.</summary>
+    /// <summary>The last entry in the chain of updates.</summary>
     public TruthEntry Latest => Next?.Latest ?? this;
 }

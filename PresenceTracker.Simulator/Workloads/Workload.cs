@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace PresenceTracker.Simulator.Workloads;
 
-/// <summary>The clients of all nodes: what they do, and what must be visible of it.</summary>
+/// <summary>Generates random client operations on all nodes, and tracks which presences must be listed as a result.</summary>
 internal sealed class Workload(SimulatedCluster cluster, Prng prng)
 {
     private const int BatchMax = 40;
@@ -15,7 +15,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     private static readonly TimeSpan CatchUpWithin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan GraceMax = TimeSpan.FromSeconds(3);
 
-    /// <summary>A grace that lasts longer than a run: whoever has gone must not stay listed for it.</summary>
+    /// <summary>A leave grace that outlasts the run. It exposes presences that are wrongly kept for their grace.</summary>
     public static readonly TimeSpan LastingGrace = TimeSpan.FromHours(1);
 
     private readonly SortedDictionary<ulong, List<Client>> _clients = [];
@@ -24,10 +24,10 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     private int _lastClient;
     private int _lastMeta;
 
-    /// <summary>Whether nobody begins anything new.</summary>
+    /// <summary>Whether clients have stopped starting operations.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>The leases that belong to no node and are still kept: one node must hold each.</summary>
+    /// <summary>The active leases that can move between nodes. Exactly one node must hold each.</summary>
     public IEnumerable<MovingLease> Leases => _leases.Where(lease => !lease.IsEnded);
 
     public void Start()
@@ -52,22 +52,22 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         StartLastingLeases();
     }
 
-    /// <summary>Nobody begins anything new; leases go on.</summary>
+    /// <summary>Stops new operations. Leases are still renewed.</summary>
     public void Stop() => IsOver = true;
 
-    /// <summary>Whether somebody of that node still waits for an answer.</summary>
+    /// <summary>Whether a client of the node is waiting for the result of a change.</summary>
     public bool IsBusy(SimulatedNode node) =>
         _clients.TryGetValue(node.ProcessId, out var clients)
         && clients.Exists(client => client.IsBusy && !client.IsRenewing && !client.IsEnded);
 
-    /// <summary>What must be visible of the node's clients.</summary>
+    /// <summary>Returns the presences that must be listed for the node's clients.</summary>
     public IEnumerable<(PresenceId Id, Meta Meta)> ExpectedOf(SimulatedNode node) =>
         from client in _clients.GetValueOrDefault(node.ProcessId) ?? []
         where !client.IsEnded
         from entry in client.Live
         select (entry.Key, entry.Value);
 
-    /// <summary>One that stands still too: what it is asked it does when it goes on. Null if none has started.</summary>
+    /// <summary>Picks a random started node, which may be paused. Returns null if there is none.</summary>
     public SimulatedNode? AnyNode()
     {
         var started = cluster.Running.Where(node => node.Shards.Count > 0).ToList();
@@ -88,7 +88,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         ScheduleNext(node);
     }
 
-    /// <summary>Somebody comes to that node, and stays.</summary>
+    /// <summary>Tracks one permanent presence on the node.</summary>
     public void Join(SimulatedNode node)
     {
         var owner = new SimulatedOwner(OwnerKind.Actor, $"{OwnerKind.Actor}:{++_lastClient}", LeaseDuration());
@@ -97,7 +97,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         client.TrackAll(NewMeta);
     }
 
-    /// <summary>The node is about to leave, and its clients ask for something in the last moment.</summary>
+    /// <summary>Sends requests that race with the node's graceful leave.</summary>
     public void Leaves(SimulatedNode node)
     {
         for (var i = 0; i < LastRequests; i++)
@@ -106,7 +106,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         }
     }
 
-    /// <summary>A shard has crashed, and its clients make good what they could not do meanwhile.</summary>
+    /// <summary>Sends a burst of requests, as clients do after a shard crash.</summary>
     public void ShardCrashed(SimulatedNode node)
     {
         for (var i = prng.Next(CatchUpMax + 1); i > 0; i--)
@@ -115,7 +115,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         }
     }
 
-    // Mostly by updates: an update soon after the crash is not in the first part of the new epoch that a peer gets.
+    // Prefer updates: one made soon after the crash is missing from the first chunk of the new epoch that a peer receives.
     private void CatchUp(SimulatedNode node)
     {
         var tracked = _clients[node.ProcessId].FindAll(client => !client.IsBusy && !client.IsEnded && client.IsTracked);
@@ -332,7 +332,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         node.Tell(node.ShardOf(name).Name, new SubscribeRequest(node, new Subscriber(name)));
     }
 
-    /// <summary>One for each topic, as those who follow its messages are.</summary>
+    /// <summary>Picks a random message group. There is one group per topic.</summary>
     private ulong NextGroup() => (ulong)prng.Next(cluster.Options.Topics);
 
     private Meta NewMeta()
