@@ -4,7 +4,7 @@ using PresenceTracker.Benchmarks.Operations;
 
 namespace PresenceTracker.Benchmarks.Commands;
 
-/// <summary>Runs BenchmarkDotNet; what follows the name of the command are its own options.</summary>
+/// <summary>Runs the microbenchmarks. All arguments are passed to BenchmarkDotNet.</summary>
 internal static class OperationsCommand
 {
     public static Command Create()

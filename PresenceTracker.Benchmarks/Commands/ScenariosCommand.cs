@@ -5,14 +5,17 @@ using PresenceTracker.Benchmarks.Scenarios;
 
 namespace PresenceTracker.Benchmarks.Commands;
 
-/// <summary>Runs workloads end to end, and says which bars were met.</summary>
+/// <summary>Runs the end-to-end benchmarks, and reports which targets are met.</summary>
 internal static class ScenariosCommand
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
     public static Command Create()
     {
-        var only = new Option<string?>("--only") { Description = "The ids of the benchmarks to run, such as W1,W4. Default: all." };
+        var only = new Option<string?>("--only")
+        {
+            Description = "The names of the benchmarks to run, such as track,memory. Default: all.",
+        };
         var json = new Option<FileInfo?>("--json") { Description = "A file to write the results to, as JSON." };
         var isLong = new Option<bool>("--long") { Description = "Run the full number of repetitions, such as 30 kills instead of 5." };
         var withoutPeers = new Option<bool>("--without-peers")
@@ -97,6 +100,7 @@ internal static class ScenariosCommand
     {
         var names = only
             ?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(ScenarioCatalog.ResolveAlias)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         if (
             names?.FirstOrDefault(name => !all.Any(scenario => scenario.Name.Equals(name, StringComparison.OrdinalIgnoreCase))) is

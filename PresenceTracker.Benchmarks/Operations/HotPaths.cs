@@ -12,7 +12,7 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Benchmarks.Operations;
 
-/// <summary>What is done for every change, or every read: 100 joins in 10 topics, in one shard.</summary>
+/// <summary>Microbenchmarks of the code that runs for every change or read. The data is 100 joins in 10 topics of one shard.</summary>
 [MemoryDiagnoser]
 public class HotPaths
 {
@@ -52,7 +52,7 @@ public class HotPaths
         Publish();
     }
 
-    /// <summary>Into an empty set, which is made anew each time.</summary>
+    /// <summary>Merges the delta into a new, empty set.</summary>
     [Benchmark]
     public Turn Merge()
     {
@@ -65,7 +65,7 @@ public class HotPaths
     [Benchmark]
     public ImmutableArray<Dots> Extract() => _writer.OwnOperationsAfter(0);
 
-    // The bytes of a delta are kept as long as it lives.
+    // Encode a copy, because each delta instance caches its encoding.
     [Benchmark]
     public ByteString Encode() => DotsCodec.Encode(_delta with { }, isBrief: true);
 

@@ -4,7 +4,9 @@ using PresenceTracker.Protocol.Presences;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Presences that say when they were tracked, on the clock that all processes of a machine share.</summary>
+/// <summary>
+/// Measures replication latency with presences whose key is a timestamp. All processes on a machine share the Stopwatch clock.
+/// </summary>
 internal static class Beats
 {
     private const string Topic = "beats";
@@ -19,7 +21,7 @@ internal static class Beats
         }
     }
 
-    /// <returns>How long so many of them took until a subscriber here was told.</returns>
+    /// <returns>The time that each presence took to reach a subscriber on this node.</returns>
     public static async Task<Times> ReceiveAsync(Tracker tracker, int count, Func<Task> send)
     {
         List<double> times = [];

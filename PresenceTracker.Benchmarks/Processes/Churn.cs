@@ -1,8 +1,6 @@
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>
-/// Tracks and untracks presences in turn, at the pace that is asked for, or as fast as the store can with so many on their way.
-/// </summary>
+/// <summary>Alternately tracks and untracks presences at a fixed rate, with a limited number of calls in flight.</summary>
 internal sealed class Churn
 {
     public const int PresenceCount = 10_000;
@@ -22,7 +20,7 @@ internal sealed class Churn
 
     public static Churn Start(IPresenceStore store, PresenceKey[] presences, int perSecond) => new(store, presences, perSecond);
 
-    /// <returns>How many changes a second it made.</returns>
+    /// <returns>The achieved rate, in changes per second.</returns>
     public async Task<double> StopAsync()
     {
         await _stop.CancelAsync();

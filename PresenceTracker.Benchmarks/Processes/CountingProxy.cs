@@ -3,9 +3,7 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>
-/// Stands in front of a node's port and counts what goes through, both ways: what is written to sockets, without the headers of TCP/IP.
-/// </summary>
+/// <summary>A TCP proxy in front of a node's port. It counts the bytes in both directions, excluding TCP/IP headers.</summary>
 internal sealed class CountingProxy : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -19,10 +17,10 @@ internal sealed class CountingProxy : IAsyncDisposable
         _accepting = AcceptAsync();
     }
 
-    /// <summary>What the node advertises.</summary>
+    /// <summary>The proxy's port, which the node advertises.</summary>
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 
-    /// <summary>Where the node listens.</summary>
+    /// <summary>The port on which the node listens.</summary>
     public int NodePort { get; } = Ports.Free();
 
     public long Bytes => Interlocked.Read(ref _bytes);
@@ -64,7 +62,7 @@ internal sealed class CountingProxy : IAsyncDisposable
             }
             catch (Exception ended) when (ended is SocketException or OperationCanceledException)
             {
-                // The node has ended, or the workload: the connection ends with it.
+                // The node or the benchmark has stopped.
             }
         }
     }
@@ -83,7 +81,7 @@ internal sealed class CountingProxy : IAsyncDisposable
         }
         catch (Exception ended) when (ended is IOException or ObjectDisposedException or OperationCanceledException)
         {
-            // As above.
+            // The connection has closed.
         }
     }
 }

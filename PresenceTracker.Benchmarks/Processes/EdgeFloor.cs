@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Http;
 namespace PresenceTracker.Benchmarks.Processes;
 
 /// <summary>
-/// Rooms in memory that tell each member of each change over WebSockets: no cluster, no limits, no checks, and whoever reads slowly holds
-/// up the room.
+/// The baseline server: in-memory rooms that send each change to every member over WebSockets. It has no cluster, limits or validation, and
+/// a slow client blocks its room.
 /// </summary>
 internal sealed class EdgeFloor
 {
@@ -73,7 +73,7 @@ internal sealed class EdgeFloor
             }
             catch (Exception gone) when (gone is WebSocketException or ObjectDisposedException or IOException)
             {
-                // Whoever reads finds out.
+                // The receive loop detects the closed connection and removes the member.
             }
             finally
             {
@@ -90,8 +90,8 @@ internal sealed class EdgeFloor
         private readonly Dictionary<string, Member> _members = new(StringComparer.Ordinal);
         private long _lastRef;
 
-        /// <param name="meta">Null for who leaves.</param>
-        /// <param name="joinRef">Null for who is there already.</param>
+        /// <param name="meta">The new meta, or null for a leave.</param>
+        /// <param name="joinRef">The Phoenix join ref, or null if the member has already joined.</param>
         public async Task ChangeAsync(Member who, string? meta, string? joinRef)
         {
             await _lock.WaitAsync();

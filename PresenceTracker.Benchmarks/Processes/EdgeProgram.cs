@@ -4,15 +4,12 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>
-/// What runs in the process of the floor for <see cref="EdgeClients"/>: the frames of the tracker's socket for clients of Phoenix, over
-/// bare WebSockets.
-/// </summary>
+/// <summary>The entry point of the baseline server process, which serves Phoenix frames over bare WebSockets.</summary>
 internal static class EdgeProgram
 {
     public const string Name = "edge";
 
-    /// <summary>Where the Host has its socket.</summary>
+    /// <summary>The same path as the Host's socket.</summary>
     public const string Path = "/socket/websocket";
 
     public static async Task RunAsync()

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Long messages, as fast as the other nodes take them.</summary>
+/// <summary>Publishes large messages as fast as the other nodes accept them.</summary>
 internal static class Flood
 {
     public const string Topic = "flood";
     public const int MessageBytes = 64 * 1024;
 
-    /// <returns>How many messages a second it published.</returns>
+    /// <returns>The achieved rate, in messages per second.</returns>
     public static async Task<double> PublishAsync(Tracker tracker, TimeSpan duration)
     {
         var json = new byte[MessageBytes];

@@ -34,8 +34,8 @@ internal sealed class GroupClients : IAsyncDisposable
         return clients;
     }
 
-    /// <summary>One member of each group says something in turn, at that pace.</summary>
-    /// <returns>The times in ms to members on other servers; on the only one, to all.</returns>
+    /// <summary>Sends messages at a fixed rate, rotating through the groups.</summary>
+    /// <returns>The latencies to members on other servers, or to all members if there is only one server.</returns>
     public async Task<Times> SayAsync(int perSecond, TimeSpan duration)
     {
         _times = [];
@@ -56,8 +56,8 @@ internal sealed class GroupClients : IAsyncDisposable
         return new Times(_times);
     }
 
-    /// <summary>One member of each group says one thing after another, as fast as the server takes it.</summary>
-    /// <returns>How many messages a second have come to all members.</returns>
+    /// <summary>One member of each group sends messages back to back.</summary>
+    /// <returns>The number of messages per second that reached all members.</returns>
     public async Task<double> RushAsync(TimeSpan duration)
     {
         await QuietAsync();
@@ -97,7 +97,7 @@ internal sealed class GroupClients : IAsyncDisposable
             _times.Enqueue(Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds);
     }
 
-    // Until nothing more comes.
+    // Waits until no more messages arrive.
     private async Task QuietAsync()
     {
         for (var before = -1L; before != Interlocked.Read(ref _heard); )

@@ -2,7 +2,7 @@ namespace PresenceTracker.Benchmarks.Processes;
 
 internal static class Heap
 {
-    /// <summary>What is in use after a full collection.</summary>
+    /// <summary>Returns the size of the live heap after a full garbage collection.</summary>
     public static long Bytes()
     {
         GC.Collect(2, GCCollectionMode.Forced, blocking: true, compacting: true);

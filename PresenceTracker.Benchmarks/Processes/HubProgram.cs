@@ -6,15 +6,15 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>What runs in the process of a <see cref="HubProcess"/>: a server of SignalR with one hub, alone or beside others.</summary>
+/// <summary>The entry point of a SignalR server process in the backplane benchmark.</summary>
 internal static class HubProgram
 {
     public const string Name = "hub";
 
-    /// <summary>They hear each other by our backplane; then comes the node to join, if there is one.</summary>
+    /// <summary>Selects our backplane. The next argument is an optional seed address.</summary>
     public const string Ours = "presence";
 
-    /// <summary>They hear each other by Redis; then comes its port.</summary>
+    /// <summary>Selects the Redis backplane. The next argument is the Redis port.</summary>
     public const string Redis = "redis";
 
     public static async Task RunAsync(string backplane, string? at)
@@ -52,7 +52,7 @@ internal static class HubProgram
         await Console.In.ReadLineAsync();
     }
 
-    /// <summary>Tells a group what one of it says.</summary>
+    /// <summary>Relays each message to the members of a group.</summary>
     internal sealed class GroupHub : Hub
     {
         public Task Join(string group) => Groups.AddToGroupAsync(Context.ConnectionId, group);

@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace PresenceTracker.Benchmarks.Processes;
 
 /// <summary>
-/// A node in a process of its own, which does what it is asked: one line for each request, one for its answer. It ends with this one.
+/// Controls a node in a child process. Each request and response is one line of text. The child exits when this process does.
 /// </summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
@@ -41,8 +41,8 @@ internal sealed class NodeProcess : IAsyncDisposable
         return new NodeProcess(process, await ReadAsync(process));
     }
 
-    /// <summary>Tracks presences as <see cref="Scenarios.Presences.Make"/> makes them, and keeps them.</summary>
-    public Task HoldAsync(int count, int topics) => AskAsync($"hold {count} {topics}");
+    /// <summary>Tracks the presences from <see cref="Scenarios.Presences.Make"/>, and then forces a garbage collection.</summary>
+    public Task HoldAsync(int count, int topics) => AskAsync($"preload {count} {topics}");
 
     /// <summary>Like <see cref="HoldAsync"/>, for a range of the presences, and without a forced garbage collection afterwards.</summary>
     public Task TrackAsync(int first, int count, int topics) => AskAsync($"track {first} {count} {topics}");
@@ -77,13 +77,13 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Tracks so many presences one after another, each of which says when.</summary>
-    public Task BeatAsync(int count, TimeSpan pause) => AskAsync($"beat {count} {pause.Ticks}");
+    /// <summary>Tracks timestamped presences, one at a time.</summary>
+    public Task BeatAsync(int count, TimeSpan pause) => AskAsync($"track-timestamped {count} {pause.Ticks}");
 
-    /// <summary>Sends so many plain messages of Akka.Remote to an actor, each of which says when.</summary>
+    /// <summary>Sends timestamped messages to an actor over plain Akka.Remote.</summary>
     public Task SendAsync(int count, TimeSpan pause, string path) => AskAsync($"send {count} {pause.Ticks} {path}");
 
-    /// <summary>What it takes of the machine's memory now.</summary>
+    /// <summary>The current working set.</summary>
     public long MemoryBytes
     {
         get
@@ -93,42 +93,42 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>What of its heap is in use, after a full collection.</summary>
+    /// <summary>Returns the size of the live heap after a full garbage collection.</summary>
     public async Task<double> HeapBytesAsync() => Number(await AskAsync($"heap"));
 
-    /// <summary>Publishes long messages as fast as others take them.</summary>
-    /// <returns>How many a second that were.</returns>
+    /// <summary>Publishes large messages as fast as the other nodes accept them.</summary>
+    /// <returns>The achieved rate, in messages per second.</returns>
     public async Task<double> FloodAsync(TimeSpan duration) => Number(await AskAsync($"flood {duration.Ticks}"));
 
-    /// <summary>Publishes so many numbered messages, and long ones beside them.</summary>
-    public Task TickAsync(int count, TimeSpan pause) => AskAsync($"tick {count} {pause.Ticks}");
+    /// <summary>Publishes numbered messages during a flood of large ones.</summary>
+    public Task TickAsync(int count, TimeSpan pause) => AskAsync($"publish-numbered {count} {pause.Ticks}");
 
-    /// <summary>Begins to hear the numbered messages, and the long ones.</summary>
+    /// <summary>Subscribes to the numbered messages and to the flood.</summary>
     public Task ListenAsync() => AskAsync($"listen");
 
-    /// <returns>How many of the numbered ones came twice or late.</returns>
-    public async Task<int> EndListeningAsync() => (int)Number(await AskAsync($"heard"));
+    /// <returns>How many numbered messages were duplicated or out of order.</returns>
+    public async Task<int> EndListeningAsync() => (int)Number(await AskAsync($"end-listen"));
 
-    /// <param name="name">As <c>kill</c> takes it.</param>
+    /// <param name="name">A signal name for <c>kill</c>, such as STOP.</param>
     public void Signal(string name)
     {
         using var kill = Process.Start("kill", [$"-{name}", $"{_process.Id}"]);
         kill.WaitForExit();
     }
 
-    /// <summary>Begins to track and untrack presences at that pace.</summary>
+    /// <summary>Starts tracking and untracking presences at the given rate.</summary>
     public Task ChurnAsync(int perSecond) => AskAsync($"churn {perSecond}");
 
-    /// <returns>The pace that was reached.</returns>
-    public async Task<double> EndChurnAsync() => Number(await AskAsync($"rest"));
+    /// <returns>The achieved rate, in changes per second.</returns>
+    public async Task<double> EndChurnAsync() => Number(await AskAsync($"end-churn"));
 
-    /// <summary>Begins to ask each shard again and again.</summary>
+    /// <summary>Starts a <see cref="ShardProbe"/>.</summary>
     public Task ProbeAsync() => AskAsync($"probe");
 
     /// <returns>The longest time in ms that a shard took to answer.</returns>
-    public async Task<double> EndProbeAsync() => Number(await AskAsync($"probed"));
+    public async Task<double> EndProbeAsync() => Number(await AskAsync($"end-probe"));
 
-    /// <summary>As by <c>kill -9</c>.</summary>
+    /// <summary>Kills the process without a graceful shutdown.</summary>
     public async Task KillAsync()
     {
         _process.Kill();

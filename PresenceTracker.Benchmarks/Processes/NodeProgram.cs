@@ -4,7 +4,7 @@ using PresenceTracker.Benchmarks.Scenarios;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>What runs in the process of a <see cref="NodeProcess"/>.</summary>
+/// <summary>The entry point of the child process that a <see cref="NodeProcess"/> controls.</summary>
 internal static class NodeProgram
 {
     public const string Name = "node";
@@ -24,13 +24,13 @@ internal static class NodeProgram
             var answer = "done";
             switch (request.Split(' '))
             {
-                case ["hold", var count, var topics]:
+                case ["preload", var count, var topics]:
                     foreach (var batch in Presences.Make(Number(count), Number(topics)).Chunk(1_000))
                     {
                         await store.TrackManyAsync(batch);
                     }
 
-                    // What a node has held for long is old to the garbage collector: each collection lifts it by one generation.
+                    // Two collections promote the presences to generation 2, as on a long-running node.
                     GC.Collect();
                     GC.Collect();
                     break;
@@ -59,7 +59,7 @@ internal static class NodeProgram
                     answer = JsonSerializer.Serialize(stalls!.Stop());
                     stalls = new StallWatch(store.Tracker);
                     break;
-                case ["beat", var count, var pause]:
+                case ["track-timestamped", var count, var pause]:
                     await Beats.TrackAsync(store.Tracker, Number(count), PauseOf(pause));
                     break;
                 case ["send", var count, var pause, var path]:
@@ -68,7 +68,7 @@ internal static class NodeProgram
                 case ["flood", var duration]:
                     answer = (await Flood.PublishAsync(store.Tracker, PauseOf(duration))).ToString(CultureInfo.InvariantCulture);
                     break;
-                case ["tick", var count, var pause]:
+                case ["publish-numbered", var count, var pause]:
                     var flood = Flood.PublishAsync(store.Tracker, PauseOf(pause) * Number(count));
                     await Ticks.PublishAsync(store.Tracker, Number(count), PauseOf(pause));
                     await flood;
@@ -77,7 +77,7 @@ internal static class NodeProgram
                     await store.Tracker.SubscribeMessagesAsync(Flood.Topic);
                     ticks = Ticks.ReadAsync(await store.Tracker.SubscribeMessagesAsync(Ticks.Topic), listening.Token);
                     break;
-                case ["heard"]:
+                case ["end-listen"]:
                     await listening.CancelAsync();
                     answer = (await ticks!).OutOfOrder.ToString(CultureInfo.InvariantCulture);
                     break;
@@ -87,13 +87,13 @@ internal static class NodeProgram
                 case ["churn", var perSecond]:
                     churn = Churn.Start(store, Presences.Make(Churn.PresenceCount, topics: 100), Number(perSecond));
                     break;
-                case ["rest"]:
+                case ["end-churn"]:
                     answer = (await churn!.StopAsync()).ToString(CultureInfo.InvariantCulture);
                     break;
                 case ["probe"]:
                     probe = ShardProbe.Start(store.Tracker);
                     break;
-                case ["probed"]:
+                case ["end-probe"]:
                     answer = (await probe!.StopAsync()).TotalMilliseconds.ToString(CultureInfo.InvariantCulture);
                     break;
                 default:

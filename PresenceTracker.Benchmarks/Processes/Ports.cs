@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Ports for what must know its own before it starts.</summary>
+/// <summary>Finds a free port for a server whose port must be known before it starts.</summary>
 internal static class Ports
 {
     public static int Free()

@@ -1,11 +1,11 @@
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>The Host as the container image has it: compiled ahead of time.</summary>
+/// <summary>Publishes the Host with ReadyToRun, as in the container image.</summary>
 internal static class PublishedHost
 {
     private static readonly Lazy<Task<string>> Published = new(PublishAsync);
 
-    /// <summary>The file that <c>dotnet</c> runs. Published once, by whoever asks first.</summary>
+    /// <summary>Returns the path of the Host's DLL. The first call publishes it.</summary>
     public static Task<string> ProgramAsync() => Published.Value;
 
     private static async Task<string> PublishAsync()

@@ -3,14 +3,14 @@ using Akka.Actor;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Plain messages from one process to another by Akka.Remote with its defaults: the least that anything on it can take.</summary>
+/// <summary>Measures plain Akka.Remote messages between two processes, as the baseline for replication latency.</summary>
 internal static class RawRemoting
 {
-    // As long as a presence on the wire.
+    // About the wire size of a presence.
     private const int Length = 100;
     private const string Receiver = "receiver";
 
-    // Silent, because what a process writes are its answers.
+    // Logging is off, because the child process's standard output carries its responses.
     private const string Config = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
         akka.actor.provider = remote
@@ -28,8 +28,8 @@ internal static class RawRemoting
         }
     }
 
-    /// <param name="send">Is told the path of the receiver.</param>
-    /// <returns>How long so many of them took, after those that warm up.</returns>
+    /// <param name="send">Starts the sender, given the receiver's actor path.</param>
+    /// <returns>The latencies, excluding the warm-up messages.</returns>
     public static async Task<Times> ReceiveAsync(int warmUp, int count, Func<string, Task> send)
     {
         using var system = ActorSystem.Create("receiver", Config);

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Identity;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Asks each shard of a node again and again for what costs nothing, to see how long it may be busy with something else.</summary>
+/// <summary>Measures shard stalls by repeatedly sending each shard a request that does no work.</summary>
 internal sealed class ShardProbe
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1);
@@ -17,7 +17,7 @@ internal sealed class ShardProbe
 
     public static ShardProbe Start(Tracker tracker) => new(tracker);
 
-    /// <returns>The longest time that a shard took to answer.</returns>
+    /// <returns>The longest response time of any shard.</returns>
     public async Task<TimeSpan> StopAsync()
     {
         await _stop.CancelAsync();
@@ -38,7 +38,7 @@ internal sealed class ShardProbe
         var longest = TimeSpan.Zero;
         var nobody = Owner.Connection("nobody");
 
-        // The first waits until the shards have started.
+        // The first call is not timed, because it waits for the shards to start.
         await tracker.UntrackAsync(topic, "nobody", nobody);
         while (!_stop.IsCancellationRequested)
         {

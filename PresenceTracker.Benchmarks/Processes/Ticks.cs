@@ -2,7 +2,7 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Numbered messages of one node at a steady pace, as a subscriber on another gets them.</summary>
+/// <summary>Publishes and reads numbered messages, to detect loss, reordering and gaps.</summary>
 internal static class Ticks
 {
     public const string Topic = "ticks";
@@ -16,7 +16,7 @@ internal static class Ticks
         }
     }
 
-    /// <returns>How many came, how many of them not after the one before, and the longest time without any.</returns>
+    /// <returns>The number of messages received, how many were out of order, and the longest gap between two.</returns>
     public static async Task<(int Count, int OutOfOrder, TimeSpan Longest)> ReadAsync(MessageSubscription messages, CancellationToken end)
     {
         var (count, outOfOrder, last, longest, since) = (0, 0, -1, TimeSpan.Zero, Stopwatch.GetTimestamp());

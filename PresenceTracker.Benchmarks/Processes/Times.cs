@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>How long something took, each time, in ms.</summary>
+/// <summary>A sample of durations, in milliseconds.</summary>
 internal sealed class Times(IEnumerable<double> times)
 {
     private readonly double[] _sorted = [.. times.Order()];

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Benchmarks.Results;
 
-/// <summary>What must hold of a figure.</summary>
-/// <param name="What">Such as "of the floor".</param>
+/// <summary>A limit that a measured value must meet.</summary>
+/// <param name="What">The text printed after the value, such as "of the baseline".</param>
 internal sealed record Bar(string What, double Measured, double Limit, bool IsLowest)
 {
     public bool IsMet => IsLowest ? Measured >= Limit : Measured <= Limit;

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace PresenceTracker.Benchmarks.Results;
 
-/// <summary>Writes a figure as one line.</summary>
+/// <summary>Formats a result for the console.</summary>
 internal static class LineText
 {
     public static string Of(ScenarioLine line)

@@ -1,4 +1,4 @@
 namespace PresenceTracker.Benchmarks.Results;
 
-/// <summary>What something else than the tracker did with the same workload in the same run.</summary>
+/// <summary>The result of an alternative, such as Redis, for the same workload in the same run.</summary>
 internal sealed record PeerValue(string Name, double Value);

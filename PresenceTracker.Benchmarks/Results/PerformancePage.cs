@@ -6,8 +6,8 @@ using PresenceTracker.Simulator.Measurements;
 namespace PresenceTracker.Benchmarks.Results;
 
 /// <summary>
-/// Writes docs/internals/performance.md with its plots, from the figures that are kept beside it: a workload can be measured anew without
-/// the others.
+/// Generates docs/internals/performance.md and its plots. Each benchmark's results are stored as JSON next to the page, so that one
+/// benchmark can be rerun alone.
 /// </summary>
 internal static class PerformancePage
 {

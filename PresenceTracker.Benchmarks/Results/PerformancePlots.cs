@@ -2,7 +2,7 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Benchmarks.Results;
 
-/// <summary>Draws the figures of a workload over what was varied.</summary>
+/// <summary>Plots a benchmark's results against the parameter that it varies.</summary>
 internal static class PerformancePlots
 {
     public static IEnumerable<Plot> Of(string scenario, IEnumerable<ScenarioLine> lines) =>
@@ -20,7 +20,7 @@ internal static class PerformancePlots
             .Where(peer => points.All(point => point.Peers.Any(value => value.Name == peer)))
             .ToList();
 
-        // Two ways to use one peer have one colour.
+        // Variants of the same alternative share a color.
         var families = peers.Select(FamilyOf).Distinct().ToList();
         return new Plot(
             name,

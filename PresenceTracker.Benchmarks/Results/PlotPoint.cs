@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Results;
 
-/// <summary>Where the values of a line stand in a plot.</summary>
-/// <param name="Plot">Its title. Lines of one title are points of one plot.</param>
-/// <param name="Axis">What <paramref name="X"/> is.</param>
+/// <summary>The position of a result in a plot.</summary>
+/// <param name="Plot">The plot's title. Results with the same title share a plot.</param>
+/// <param name="Axis">The label of the horizontal axis.</param>
 internal sealed record PlotPoint(string Plot, string Axis, double X);

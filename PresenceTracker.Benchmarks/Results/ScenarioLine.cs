@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 
 namespace PresenceTracker.Benchmarks.Results;
 
-/// <summary>One figure of a workload, beside what else was measured in the same run, and the bars that follow from that.</summary>
-/// <param name="Unit">Stands behind each value, with its space.</param>
-/// <param name="Point">Null if it is in no plot.</param>
+/// <summary>One result of a benchmark, with the results of the alternatives and its targets.</summary>
+/// <param name="Unit">The suffix of each value, including any leading space.</param>
+/// <param name="Point">Null if the result is not plotted.</param>
 internal sealed record ScenarioLine(
     string What,
     string Unit,

@@ -4,14 +4,14 @@ using System.Text.Json;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How soon a backend has put all that it knows into a cluster.</summary>
+/// <summary>Measures how long a bulk HTTP request takes to track many leases.</summary>
 internal sealed class BulkScenario : Scenario
 {
     private const int Count = 100_000;
     private const int PerTopic = 100;
     private const int Posts = 4;
 
-    public override string Name => "W20";
+    public override string Name => "bulk";
 
     public override string Title => "Bulk tracking over HTTP";
 

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>So many callers, each of which waits for its answer before it asks again.</summary>
+/// <summary>Runs concurrent callers, each of which awaits one call before it makes the next.</summary>
 internal static class Callers
 {
-    /// <returns>How many calls a second all of them made.</returns>
+    /// <returns>The total rate, in calls per second.</returns>
     public static async Task<double> RunAsync<T>(int callers, IReadOnlyList<T> items, Func<T, ValueTask> call)
     {
         var next = -1;
@@ -25,7 +25,7 @@ internal static class Callers
         return items.Count / clock.Elapsed.TotalSeconds;
     }
 
-    /// <summary>The middle of several runs, each with a new store, after one that warms up.</summary>
+    /// <summary>Returns the median of several runs, after one warm-up run.</summary>
     public static async Task<double> MedianAsync(int runs, Func<Task<double>> run)
     {
         List<double> rates = [];

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What it costs that a message of a hub reaches clients of another server, beside the backplane that .NET knows.</summary>
+/// <summary>Compares the cost of a hub message between servers with that of the Redis backplane.</summary>
 internal sealed class CrossingScenario : Scenario
 {
     private const int PerSecond = 500;
@@ -9,7 +9,7 @@ internal sealed class CrossingScenario : Scenario
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan Rush = TimeSpan.FromSeconds(2.5);
 
-    public override string Name => "W14";
+    public override string Name => "backplane";
 
     public override string Title => "SignalR backplane compared with Redis";
 
@@ -48,7 +48,7 @@ internal sealed class CrossingScenario : Scenario
         return Lines(Median(ours), theirs.Count == 0 ? null : Median(theirs));
     }
 
-    // Of each figure by itself.
+    // Takes the median of each value separately.
     private static Figures Median(List<Figures> rounds)
     {
         double Of(Func<Figures, double> value) => rounds.Select(value).Order().ElementAt(rounds.Count / 2);
@@ -91,6 +91,6 @@ internal sealed class CrossingScenario : Scenario
         return new Figures(processor, times.Median, times.Percentile99, perSecond);
     }
 
-    /// <param name="Processor">In µs for each message.</param>
+    /// <param name="Processor">The CPU time per message.</param>
     private sealed record Figures(double Processor, double Median, double Percentile99, double PerSecond);
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What the survivors' callers notice while everything that a dead node held leaves.</summary>
+/// <summary>Measures call latency on a surviving node while a failed node's presences are removed.</summary>
 internal sealed class DeathScenario : Scenario
 {
     private const int Count = 100_000;

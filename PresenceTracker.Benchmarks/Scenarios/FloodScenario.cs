@@ -2,14 +2,14 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>Whether a flood of messages delays presences, or has a node suspected.</summary>
+/// <summary>Measures whether a flood of messages delays presences or causes false suspicions.</summary>
 internal sealed class FloodScenario : Scenario
 {
     private const double Megabyte = 1e6;
     private static readonly TimeSpan Duration = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    public override string Name => "W15";
+    public override string Name => "flood";
 
     public override string Title => "Presence latency during a message flood";
 

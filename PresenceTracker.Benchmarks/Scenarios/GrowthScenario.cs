@@ -6,7 +6,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What taking in a few changes costs as more and more is held.</summary>
+/// <summary>Measures how the time to merge a delta grows with the size of the state.</summary>
 internal sealed class GrowthScenario : Scenario
 {
     private const int Changes = 100;
@@ -17,7 +17,7 @@ internal sealed class GrowthScenario : Scenario
     private static readonly NodeId Other = new("127.0.0.1:2", new Incarnation(1, 2));
     private static readonly ReplicaId Replica = new(Other, 0, 0);
 
-    public override string Name => "W7";
+    public override string Name => "merge";
 
     public override string Title => "Merge time by state size";
 
@@ -29,8 +29,8 @@ internal sealed class GrowthScenario : Scenario
     {
         List<ScenarioLine> lines = [];
 
-        // Until the compiler is done, all times shrink, and the growth with them; and it compiles anew for a while when the first larger
-        // state comes.
+        // Warm up with every size, because the JIT compiler recompiles when the first large state arrives. Otherwise later sizes would run
+        // faster code, which would hide the growth.
         var warmUp = Stopwatch.StartNew();
         do
         {

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What it takes a new node to hold what its cluster holds.</summary>
+/// <summary>Measures the initial synchronization of a new node.</summary>
 internal sealed class JoinScenario : Scenario
 {
     private const int Count = 500_000;
     private const int Topics = 5_000;
 
-    public override string Name => "W8";
+    public override string Name => "sync";
 
     public override string Title => "Initial synchronization of a new node";
 
@@ -17,7 +17,7 @@ internal sealed class JoinScenario : Scenario
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        // What a first node costs in a process is no part of the join.
+        // Start and stop a node first, to exclude the process's one-time startup cost.
         await (await TrackerStore.StartAsync()).DisposeAsync();
         await using var there = await NodeProcess.StartAsync();
         progress("filling the cluster");

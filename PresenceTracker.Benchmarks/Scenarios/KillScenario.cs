@@ -1,11 +1,11 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How long the presences of a killed process are still listed.</summary>
+/// <summary>Measures how long the presences of a killed process stay listed.</summary>
 internal sealed class KillScenario(int kills) : Scenario
 {
     private const int Count = 100;
 
-    public override string Name => "W9";
+    public override string Name => "detection";
 
     public override string Title => "Failure detection time";
 
@@ -25,7 +25,7 @@ internal sealed class KillScenario(int kills) : Scenario
             await victim.HoldAsync(Count, topics: 1);
             await here.HoldsAsync(Count);
 
-            // Probes go round each second; the moments are spread over that.
+            // Spread the kills evenly over the one-second probe period.
             await Task.Delay(TimeSpan.FromSeconds(kill / (double)kills));
             var clock = Stopwatch.StartNew();
             await victim.KillAsync();

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>Whether anything remains of presences that came and went.</summary>
+/// <summary>Measures whether the heap grows as presences join and leave.</summary>
 internal sealed class LeakScenario : Scenario
 {
     private const int Live = 10_000;

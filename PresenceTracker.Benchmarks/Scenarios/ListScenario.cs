@@ -3,14 +3,14 @@ using PresenceTracker.Protocol.Presences;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How many times a second a topic is listed, and read through, alone and while others write.</summary>
+/// <summary>Measures how often per second a topic can be listed and enumerated, with and without concurrent writes.</summary>
 internal sealed class ListScenario : Scenario
 {
     private const int WritesPerSecond = 5_000;
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
     private static readonly int[] Sizes = [10, 1_000, 10_000];
 
-    public override string Name => "W2";
+    public override string Name => "list";
 
     public override string Title => "List throughput";
 
@@ -115,7 +115,7 @@ internal sealed class ListScenario : Scenario
 
         var clock = Stopwatch.StartNew();
 
-        // On threads of their own: they never rest, and would keep those of the pool from whoever writes.
+        // The readers never yield, so they get dedicated threads. On the thread pool, they would starve the writers.
         await Task.WhenAll(
             Enumerable
                 .Range(0, callers)

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How many times a second one key is looked up, a topic counted, and a key's topics found.</summary>
+/// <summary>Measures the throughput of key lookups, topic counts, and queries for the topics of a key.</summary>
 internal sealed class LookUpScenario : Scenario
 {
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(2);
     private static readonly int[] Sizes = [10, 10_000];
 
-    public override string Name => "W3";
+    public override string Name => "lookup";
 
     public override string Title => "Lookup throughput";
 
@@ -63,7 +63,7 @@ internal sealed class LookUpScenario : Scenario
         long reads = 0;
         while (clock.Elapsed < duration)
         {
-            // The clock costs as much as a look-up.
+            // Check the clock rarely, because reading it costs as much as a lookup.
             for (var i = 0; i < 1_000; i++)
             {
                 read(presences[reads++ % presences.Length]);

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>Whether others notice that a server is paused, killed or started again while they send.</summary>
+/// <summary>Measures message delivery between two nodes while a third is paused, killed and restarted.</summary>
 internal sealed class LostServerScenario : Scenario
 {
     private const int PerSecond = 100;
 
-    // What a node of three is suspected after at most: two periods of probes to find it, one to doubt it, with what the news takes.
+    // The longest time until one of three nodes is suspected: two periods to probe it, one to time out, and one to spread the update.
     private const double SuspicionMax = 4_000;
     private static readonly TimeSpan Paused = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(4);
 
-    public override string Name => "W16";
+    public override string Name => "delivery";
 
     public override string Title => "Message delivery during a node failure";
 

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What a presence costs in memory, where it is tracked and where it is replicated.</summary>
+/// <summary>Measures the memory per presence, on its own node and on a replica.</summary>
 internal sealed class MemoryScenario : Scenario
 {
     private const int Count = 1_000_000;
     private const int Topics = 10_000;
     private const int BatchSize = 1_000;
 
-    public override string Name => "W4";
+    public override string Name => "memory";
 
     public override string Title => "Memory per presence";
 
@@ -41,7 +41,7 @@ internal sealed class MemoryScenario : Scenario
         ];
     }
 
-    /// <summary>Each batch is made, handed over and forgotten, so that only what the store keeps is counted.</summary>
+    /// <summary>Creates each batch on demand, so that only the memory that the store retains is counted.</summary>
     private static async Task<double> MeasureAsync<TStore>(TStore store, Func<TStore, IReadOnlyCollection<PresenceKey>, Task> track)
         where TStore : IPresenceStore
     {

@@ -3,10 +3,10 @@ using PresenceTracker.Protocol.Presences;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>The presences that the workloads are made of.</summary>
+/// <summary>Generates presences for the benchmarks.</summary>
 internal static class Presences
 {
-    /// <param name="topics">They take turns.</param>
+    /// <param name="topics">The number of topics, over which the presences are distributed round-robin.</param>
     public static PresenceKey[] Make(int count, int topics, int first = 0) =>
         [
             .. Enumerable

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How soon a subscriber in another process is told of a change.</summary>
+/// <summary>Measures the time from a change until a subscriber in another process receives it.</summary>
 internal sealed class PropagationScenario : Scenario
 {
     private const int WarmUp = 200;
@@ -8,7 +8,7 @@ internal sealed class PropagationScenario : Scenario
     private const int BusyPerSecond = 10_000;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    public override string Name => "W5";
+    public override string Name => "latency";
 
     public override string Title => "Replication latency";
 

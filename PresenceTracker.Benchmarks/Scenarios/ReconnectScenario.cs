@@ -1,12 +1,12 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What idle connections cost, and how soon all are back when all have broken.</summary>
+/// <summary>Measures the memory of idle connections, and the time for all of them to reconnect at once.</summary>
 internal sealed class ReconnectScenario : Scenario
 {
     private const int Users = 5_000;
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(5);
 
-    public override string Name => "W19";
+    public override string Name => "reconnect";
 
     public override string Title => "Idle connections and mass reconnect";
 

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>Everybody who was on a dead node comes to another at once.</summary>
+/// <summary>Measures a surviving node while all users of a failed node rejoin on it.</summary>
 internal sealed class ReturnScenario : Scenario
 {
     private const int Owners = 20_000;

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What it costs to tell clients of changes, beside bare WebSockets.</summary>
+/// <summary>Compares the cost of sending changes to clients with that of bare WebSockets.</summary>
 internal sealed class RoomsScenario : Scenario
 {
-    // By then the compiler takes next to nothing of either server.
+    // Long enough for JIT compilation to finish on both servers.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(5);
 
-    public override string Name => "W17";
+    public override string Name => "fan-out";
 
     public override string Title => "Fan-out to WebSocket clients";
 
@@ -86,6 +86,6 @@ internal sealed class RoomsScenario : Scenario
         ];
     }
 
-    /// <param name="Processor">In µs for each client that sees a change, as are the bytes.</param>
+    /// <summary>CPU time and bytes are per change delivered to one client.</summary>
     private sealed record Figures(double Processor, double Bytes, Times Times);
 }

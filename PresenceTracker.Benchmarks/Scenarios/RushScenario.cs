@@ -1,12 +1,12 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How soon a large room knows who has come.</summary>
+/// <summary>Measures how quickly a large room fills, and the latency of a single join afterwards.</summary>
 internal sealed class RushScenario : Scenario
 {
     private const int Users = 2_000;
     private const int Returns = 10;
 
-    public override string Name => "W18";
+    public override string Name => "mass-join";
 
     public override string Title => "Mass join into one large room";
 
@@ -18,7 +18,7 @@ internal sealed class RushScenario : Scenario
     {
         await using var server = await HubProcess.StartHostAsync();
         using var clients = new EdgeClients(server.Url, Users, Users);
-        progress("rush");
+        progress("mass join");
         var rush = await clients.JoinAsync();
         progress("joins");
         var joins = await clients.ReturnAsync(Returns, pause: TimeSpan.FromSeconds(1));

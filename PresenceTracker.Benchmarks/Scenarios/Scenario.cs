@@ -1,18 +1,16 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>
-/// One workload, end to end. Everything that is compared is measured in the same run, for ratios hold where absolute figures do not.
-/// </summary>
+/// <summary>An end-to-end benchmark. It measures the alternatives in the same run, because ratios carry over to other machines.</summary>
 internal abstract class Scenario
 {
-    /// <summary>How the workload is chosen on the command line.</summary>
+    /// <summary>The name to pass to <c>--only</c>.</summary>
     public abstract string Name { get; }
 
     public abstract string Title { get; }
 
-    /// <summary>What is done, so that a reader could do it again.</summary>
+    /// <summary>A description that is detailed enough to reproduce the benchmark.</summary>
     public abstract string Method { get; }
 
-    /// <param name="progress">Takes a line for each part, as it begins.</param>
+    /// <param name="progress">Receives a line at the start of each step.</param>
     public abstract Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress);
 }

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How many changes a second a node takes and passes on without falling behind.</summary>
+/// <summary>Measures the rate of changes that a node can replicate without falling behind.</summary>
 internal sealed class SustainedScenario : Scenario
 {
     private const int Beat = 500;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
     private static readonly int[] Paces = [10_000, 25_000, 50_000];
 
-    public override string Name => "W6";
+    public override string Name => "sustained";
 
     public override string Title => "Sustained replication rate";
 
@@ -29,7 +29,7 @@ internal sealed class SustainedScenario : Scenario
             var reached = await there.EndChurnAsync();
             var isLast = pace == Paces[^1];
 
-            // A pace is reached but for what is under way when the clock is read.
+            // The target is 99%, because some changes are still pending when the clock is read.
             lines.Add(
                 new ScenarioLine(
                     $"of {pace:n0} changes/s requested",

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>How many presences a second are tracked and untracked, acknowledged.</summary>
+/// <summary>Measures the throughput of awaited track and untrack calls.</summary>
 internal sealed class TrackScenario(bool withPeers) : Scenario
 {
     private const int Operations = 200_000;
@@ -18,7 +18,7 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
         async () => await RedisStore.StartAsync(),
     ];
 
-    public override string Name => "W1";
+    public override string Name => "track";
 
     public override string Title => "Track and untrack throughput";
 

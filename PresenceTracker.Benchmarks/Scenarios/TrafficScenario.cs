@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>What goes over the network for a change, and for none.</summary>
+/// <summary>Measures the network traffic of one change, and of an idle cluster.</summary>
 internal sealed class TrafficScenario : Scenario
 {
     private const int Changes = 100;
@@ -9,7 +9,7 @@ internal sealed class TrafficScenario : Scenario
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Idle = TimeSpan.FromSeconds(20);
 
-    public override string Name => "W10";
+    public override string Name => "traffic";
 
     public override string Title => "Network traffic between nodes";
 

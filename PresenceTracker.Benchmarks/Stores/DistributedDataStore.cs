@@ -6,7 +6,7 @@ using Akka.DistributedData;
 
 namespace PresenceTracker.Benchmarks.Stores;
 
-/// <summary>Akka.DistributedData with one dictionary or one set for each topic, written locally: the best that it can do.</summary>
+/// <summary>Akka.DistributedData with one dictionary or set per topic. It uses local writes, which are its fastest mode.</summary>
 internal sealed class DistributedDataStore : IPresenceStore
 {
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(30);
@@ -26,7 +26,7 @@ internal sealed class DistributedDataStore : IPresenceStore
 
     public string Name => _isSet ? "DistributedData, ORSet" : "DistributedData, LWW";
 
-    // A dictionary update costs what the topic holds.
+    // The cost of a dictionary update grows with the size of the topic.
     public int TimeLimitFactor => _isSet ? 4 : 40;
 
     public static async Task<DistributedDataStore> StartAsync(bool isSet)

@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 
 namespace PresenceTracker.Benchmarks.Stores;
 
-/// <summary>
-/// The least that could hold presences in one process: tables in a table, without an order, diffs, limits or other nodes.
-/// </summary>
+/// <summary>The baseline: nested hash tables in one process, without ordering, diffs, limits or replication.</summary>
 internal sealed class FloorStore : IPresenceStore
 {
     private readonly ConcurrentDictionary<string, ConcurrentDictionary<(string Key, string Owner), byte[]>> _topics = new(
@@ -27,7 +25,7 @@ internal sealed class FloorStore : IPresenceStore
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>A copy, as a caller needs who must not see half of a change.</summary>
+    /// <summary>Returns a copy, so that the caller never sees a partial change.</summary>
     public KeyValuePair<(string Key, string Owner), byte[]>[] List(string topic) => TopicOf(topic).ToArray();
 
     public byte[]? Find(string topic, string key, string owner) => TopicOf(topic).GetValueOrDefault((key, owner));

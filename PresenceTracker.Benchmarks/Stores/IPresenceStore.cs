@@ -1,13 +1,11 @@
 namespace PresenceTracker.Benchmarks.Stores;
 
-/// <summary>What holds presences: the tracker, or what one would use in its place. Callers may call at the same time.</summary>
+/// <summary>The tracker or an alternative to it. Implementations must be thread-safe.</summary>
 internal interface IPresenceStore : IAsyncDisposable
 {
     string Name { get; }
 
-    /// <summary>
-    /// How much less is asked of it than of the tracker in the same time, so that the slowest of them does not take hours; 1 for all.
-    /// </summary>
+    /// <summary>The number of operations is divided by this, so that slow stores finish in a reasonable time.</summary>
     int TimeLimitFactor { get; }
 
     /// <summary>Completes once the presence is listed here.</summary>

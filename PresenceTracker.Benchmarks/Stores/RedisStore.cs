@@ -5,8 +5,7 @@ using StackExchange.Redis;
 namespace PresenceTracker.Benchmarks.Stores;
 
 /// <summary>
-/// A presence written by hand on Redis: a hash for each topic, and a message to whoever listens. It has a server of its own, and writes no
-/// file.
+/// Presence on Redis: one hash per topic, and one published message per change. It starts its own server, without persistence.
 /// </summary>
 internal sealed class RedisStore : IPresenceStore
 {
@@ -109,7 +108,7 @@ internal sealed class RedisStore : IPresenceStore
         }
         catch (System.ComponentModel.Win32Exception)
         {
-            // There is none on the PATH, and what is measured does without.
+            // redis-server is not installed, so the benchmark skips this comparison.
             return null;
         }
     }

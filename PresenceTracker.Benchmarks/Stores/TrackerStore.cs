@@ -2,7 +2,7 @@ using PresenceTracker.Owners;
 
 namespace PresenceTracker.Benchmarks.Stores;
 
-/// <summary>A node of the tracker with its defaults; its presences leave without a grace, as those of the peers do.</summary>
+/// <summary>A tracker node with default options. Like the alternatives, it uses no leave grace.</summary>
 internal sealed class TrackerStore : IPresenceStore
 {
     private static readonly TimeSpan ChangeMax = TimeSpan.FromMinutes(2);
@@ -20,11 +20,11 @@ internal sealed class TrackerStore : IPresenceStore
     /// <summary>How many presences are listed here.</summary>
     public long Count => Tracker.Nodes.Sum(node => node.PresenceCount);
 
-    /// <summary>By which other nodes find this one.</summary>
+    /// <summary>The address that other nodes use as a seed.</summary>
     public string Address => Tracker.Self.Address.ToString();
 
-    /// <param name="seed">Null for a cluster of its own.</param>
-    /// <param name="proxy">Stands in front of it, if not null.</param>
+    /// <param name="seed">The node to join, or null to start a new cluster.</param>
+    /// <param name="proxy">An optional proxy in front of the node's port.</param>
     public static async Task<TrackerStore> StartAsync(string? seed = null, CountingProxy? proxy = null)
     {
         var store = Start(seed, proxy);
@@ -66,8 +66,7 @@ internal sealed class TrackerStore : IPresenceStore
             )),
         ]);
 
-    /// <summary>Completes once so many presences are listed here.</summary>
-    /// <exception cref="TimeoutException">There are still others.</exception>
+    /// <summary>Waits until this node lists exactly the given number of presences.</summary>
     public async Task HoldsAsync(long count)
     {
         var clock = Stopwatch.StartNew();
