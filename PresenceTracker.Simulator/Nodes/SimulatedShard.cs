@@ -40,7 +40,7 @@ internal sealed class SimulatedShard : SimulatedPart
     }
 
     /// <summary>
-    /// Makes the shard crash soon: before it handles a message, at one of several requests, or after a batch but before that batch's effects.
+    /// Makes the shard crash soon: before it handles a message, at one of several requests, or between a batch and its effects.
     /// </summary>
     /// <returns>False if the shard has crashed a moment ago, or is about to.</returns>
     public bool TryCrash(Prng prng)
