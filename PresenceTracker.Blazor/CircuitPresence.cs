@@ -200,13 +200,13 @@ public sealed partial class CircuitPresence
             }
         });
 
-    internal Task DisconnectedAsync() =>
+    internal Task DisconnectedAsync(TimeSpan silence = default) =>
         ExclusiveAsync(() =>
         {
             _isConnected = false;
             foreach (var joined in _topics.Values)
             {
-                _tracker.ConnectionLost(joined.ConnectionId);
+                _tracker.ConnectionTimedOut(joined.ConnectionId, silence);
             }
 
             return Task.CompletedTask;

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Components.Server.Circuits;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Blazor;
 
@@ -16,7 +17,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 
     public override Task OnConnectionDownAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        _ = presence.DisconnectedAsync();
+        _ = presence.DisconnectedAsync(ClientActivity.Current?.Silence ?? TimeSpan.Zero);
         return Task.CompletedTask;
     }
 

@@ -278,10 +278,21 @@ public sealed partial class Tracker
     /// also removed, but a call made afterwards is treated as coming from a live connection.</para>
     /// <para>Calling this method again has no effect. The grace runs from the first call.</para>
     /// </remarks>
-    public void ConnectionLost(string connectionId)
+    public void ConnectionLost(string connectionId) => ConnectionTimedOut(connectionId, TimeSpan.Zero);
+
+    /// <summary>
+    /// Like <see cref="ConnectionLost"/>, for a client that stopped responding some time ago. <see cref="LastSeen"/> then returns the time
+    /// of its last sign of life. The leave grace still starts now.
+    /// </summary>
+    /// <param name="connectionId">The id that was passed to <see cref="Owner.Connection"/>.</param>
+    /// <param name="silence">The time since the last message from the client.</param>
+    /// <exception cref="ArgumentOutOfRangeException"><paramref name="silence"/> is negative.</exception>
+    public void ConnectionTimedOut(string connectionId, TimeSpan silence)
     {
+        ArgumentOutOfRangeException.ThrowIfLessThan(silence, TimeSpan.Zero);
+
         // After the node's end there is nobody to tell, and nothing to end.
-        _ = ConnectionLostAsync(connectionId)
+        _ = StartLeaveGraceAsync(connectionId, silence, CancellationToken.None)
             .ContinueWith(
                 static failed => failed.Exception,
                 CancellationToken.None,
@@ -299,7 +310,10 @@ public sealed partial class Tracker
     /// <param name="cancellationToken">Cancels only the wait.</param>
     /// <exception cref="ShardUnavailableException">A shard is permanently down. Other nodes no longer list its presences.</exception>
     /// <exception cref="TrackerStoppedException">The tracker is stopping, which removes all of its presences.</exception>
-    public Task ConnectionLostAsync(string connectionId, CancellationToken cancellationToken = default)
+    public Task ConnectionLostAsync(string connectionId, CancellationToken cancellationToken = default) =>
+        StartLeaveGraceAsync(connectionId, TimeSpan.Zero, cancellationToken);
+
+    private Task StartLeaveGraceAsync(string connectionId, TimeSpan silence, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(connectionId);
 
@@ -307,7 +321,7 @@ public sealed partial class Tracker
         // where the client is now.
         return HostEnd is { Begun.IsCancellationRequested: true }
             ? Task.CompletedTask
-            : _shards.ConnectionLostAsync(connectionId, cancellationToken);
+            : _shards.ConnectionLostAsync(connectionId, silence, cancellationToken);
     }
 
     private Task<TrackResult> TrackAsync<TMeta>(

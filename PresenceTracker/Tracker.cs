@@ -133,8 +133,8 @@ public sealed partial class Tracker
     /// <remarks>
     /// <para>All nodes converge on the same time, which comes from the clock of the user's node. They remember at least the last 100,000
     /// keys that left, in memory, until every node stops.</para>
-    /// <para>A user counts as present until the leave grace is over. The users of a failed node count as present until the failure is
-    /// detected.</para>
+    /// <para>After a timeout, this is the last sign of life: a connection's last message, a lease's last renewal, or the time at which the
+    /// user's node stopped responding. The leave grace is not included.</para>
     /// </remarks>
     public DateTimeOffset? LastSeen(string key)
     {

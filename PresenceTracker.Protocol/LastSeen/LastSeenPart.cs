@@ -1,16 +1,17 @@
 using System.Text;
 using PresenceTracker.Protocol.Gossip;
+using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>
-/// Knows when each key was last present: a per-key maximum that merges between nodes. A node reports the leaves of its own presences, and
-/// infers those of a node that is gone or of release 0.2. Other leaves reach it late if it is slow or partitioned, so it shares
-/// their times only if no report arrives.
+/// Keeps the last sign of life of each key that has left, as a per-key maximum that merges between nodes. A node reports the leaves of its
+/// own presences, and infers those of a node that is gone or runs release 0.2. Other leaves reach it late if it is slow or partitioned, so
+/// it shares their times only if no report arrives.
 /// </summary>
-/// <remarks>Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so the shell needs a lock.</remarks>
+/// <remarks>Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LastSeenPart
 {
@@ -27,6 +28,7 @@ public sealed class LastSeenPart
     private readonly TableSync<string, LastSeenValue> _sync;
     private readonly UnreportedLeaves _unreported = new();
     private readonly OwnPauses _pauses = new();
+    private readonly SilentNodes _silentNodes = new();
     private bool _isFlushScheduled;
     private bool _isRotationScheduled;
     private bool _awaitsTransfer;
@@ -48,19 +50,23 @@ public sealed class LastSeenPart
     /// <summary>The number of keys in the shared table.</summary>
     public int KeyCount => _table.Rows.Count;
 
-    /// <summary>Returns when the key last left a topic, in UTC ticks; null if that is unknown.</summary>
+    /// <summary>Returns when the key was last seen, in UTC ticks; null if that is unknown.</summary>
     public long? Find(string key)
     {
-        var (shared, seen) = (_table[key].At, _unreported.TimeOf(key));
-        var at = seen > shared + SameLeaveWithin ? seen : shared;
+        var (shared, seen) = (_table[key], _unreported.TimeOf(key));
+        var at = seen > shared.LeftAt + SameLeaveWithin ? seen : shared.At;
         return at > 0 ? at : null;
     }
 
     /// <summary>Records the leaves that a shard is about to publish.</summary>
+    /// <param name="timedOut">The local presences that timed out, each with the time since its owner's last sign of life.</param>
     /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
-    public bool Record(IEnumerable<PresenceEvent> leaves)
+    public bool Record(IEnumerable<PresenceEvent> leaves, ImmutableArray<(PresenceId Id, TimeSpan Silence)> timedOut)
     {
         var now = _utcNow();
+        LookupTable<PresenceId, TimeSpan>? silences = null;
+        foreach (var (id, silence) in timedOut)
+            (silences ??= new())[id] = silence;
 
         // After a pause, a shard may run before the overdue timer does.
         if (_pauses.IsTicking)
@@ -71,7 +77,8 @@ public sealed class LastSeenPart
             var since = Math.Min(now, UtcTicks.OfUnixSeconds(presence.SinceUnixSeconds));
             if (presence.Node.Incarnation.ProcessId == _process)
             {
-                Replace(key, presentAt: now, now);
+                var aliveAt = silences is not null && silences.TryGet(presence.Id, out var silence) ? now - silence.Ticks : now;
+                Replace(key, listedAt: now, Math.Max(since, aliveAt), now);
             }
             else if (_pauses.StartOfRecent(now, within: presence.LeaveGrace.Ticks + _options.SilenceMax.Ticks) is { } pausedAt)
             {
@@ -81,7 +88,9 @@ public sealed class LastSeenPart
             }
             else if (reason is LeaveReason.NodeDown or LeaveReason.NodeLeft || _sync.IsOfEarlierRelease(presence.Node))
             {
-                Replace(key, presentAt: Math.Max(since, now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks), now);
+                var aliveAt = Math.Clamp(_silentNodes.SilentSince(presence.Node) ?? now, since, now);
+                var listedAt = Math.Clamp(now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks, since, aliveAt);
+                Replace(key, listedAt, aliveAt, now);
             }
             else
             {
@@ -91,18 +100,18 @@ public sealed class LastSeenPart
             }
         }
 
-        var mustTell = !_isFlushScheduled;
+        var needsFlush = !_isFlushScheduled;
         _isFlushScheduled = true;
-        return mustTell;
+        return needsFlush;
     }
 
-    /// <summary>Adds a time from a node of release 0.2, which knows it only to the second. Whatever else is known outranks it.</summary>
+    /// <summary>Adds a time from a node of release 0.2, which knows it only to the second. Any other time takes precedence.</summary>
     /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
     public bool Import(string key, long at)
     {
         if (_table[key] == default)
             _table.Merge(key, new LastSeenValue(Rank: 0, at), source: 0, _utcNow());
-        return Record([]);
+        return Record([], []);
     }
 
     public void Receive(object message, IPartContext context)
@@ -134,6 +143,10 @@ public sealed class LastSeenPart
                     context.Schedule(new TransferOverdue(), _options.TransferTimeout);
                 break;
             case TransferOverdue:
+                break;
+            case MembershipEffect effect:
+                _silentNodes.Apply(effect, _utcNow());
+                _sync.Receive(effect, context);
                 break;
             default:
                 _sync.Receive(message, context);
@@ -174,19 +187,24 @@ public sealed class LastSeenPart
     }
 
     // The key was listed until now, so this departure outranks all that this node knows, whatever the clocks of other nodes say.
-    private void Replace(string key, long presentAt, long now) =>
-        _table.Merge(key, new LastSeenValue(Math.Clamp(_table[key].Rank + 1, presentAt, UtcTicks.Max), now), source: 0, now);
+    private void Replace(string key, long listedAt, long aliveAt, long now)
+    {
+        // Another device of the user may have been active after this one fell silent.
+        var known = _table[key];
+        var at = known.At > aliveAt && known.At <= now ? known.At : aliveAt;
+        _table.Merge(key, new LastSeenValue(Math.Clamp(known.Rank + 1, listedAt, UtcTicks.Max), at), source: 0, now);
+    }
 
     private void Rotate(long now)
     {
         foreach (var (key, leave) in _unreported.Rotate())
         {
-            if (leave.At <= _table[key].At + SameLeaveWithin)
+            if (leave.At <= _table[key].LeftAt + SameLeaveWithin)
                 continue;
 
-            // A live node's report is either on its way or has an earlier, better time. Another node will never report.
-            var presentAt = _sync.IsLive(leave.Node) ? leave.Since : Math.Max(leave.Since, leave.At - _options.SilenceMax.Ticks);
-            _table.Merge(key, new LastSeenValue(presentAt, leave.At), source: 0, now);
+            // A live node's report is either on its way or has an earlier, better time. A node that is gone will never report.
+            var listedAt = _sync.IsLive(leave.Node) ? leave.Since : Math.Max(leave.Since, leave.At - _options.SilenceMax.Ticks);
+            _table.Merge(key, new LastSeenValue(listedAt, leave.At), source: 0, now);
         }
     }
 

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// <summary>The latest departure of each key. When the table is full, it forgets the half of the keys that left first.</summary>
 internal sealed class LastSeenTable(int keysMin)
 {
-    // Forgotten keys must not come back from peers, or they would circle the ring for ever.
+    // Forgotten keys must not come back from peers, or the nodes would pass them around forever.
     private long _forgottenUpTo;
 
     public ReplicatedTable<string, LastSeenValue> Rows { get; } = new(LastSeenValue.Max);
@@ -16,22 +16,27 @@ internal sealed class LastSeenTable(int keysMin)
     /// <param name="source">The process id of the peer that sent the departure; 0 if it is from this node.</param>
     public void Merge(string key, LastSeenValue departure, ulong source, long now)
     {
-        if (source != 0 && departure.At <= _forgottenUpTo && !Rows.TryGet(key, out _))
+        if (source != 0 && departure.LeftAt <= _forgottenUpTo && !Rows.TryGet(key, out _))
             return;
 
+        var known = this[key];
         Rows.Merge(key, departure, source);
+
+        // One device timed out after another had left normally on a different node. The later sign of life must win.
+        if (departure.Hides(known) || known.Hides(departure))
+            Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), Math.Max(known.At, departure.At)), 0);
         if (Rows.Count > 2 * keysMin)
             ForgetOldest(now);
     }
 
     private void ForgetOldest(long now)
     {
-        var times = Rows.After(0).Select(row => row.Value.At).ToArray();
+        var times = Rows.After(0).Select(row => row.Value.LeftAt).ToArray();
         Array.Sort(times);
         var forgotten = times.Length - keysMin;
         var last = times[forgotten - 1];
         var ties = forgotten - Array.IndexOf(times, last);
-        Rows.RemoveAll(row => row.Value.At < last || (row.Value.At == last && ties-- > 0));
+        Rows.RemoveAll(row => row.Value.LeftAt < last || (row.Value.LeftAt == last && ties-- > 0));
 
         // A time from a clock that runs ahead must not block the departures that are still to come.
         _forgottenUpTo = Math.Min(last, now);

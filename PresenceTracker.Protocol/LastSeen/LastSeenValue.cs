@@ -1,14 +1,23 @@
 namespace PresenceTracker.Protocol.LastSeen;
 
-/// <summary>When a key last left a topic. Of two departures of a key, every node keeps the greater. Times are UTC ticks.</summary>
+/// <summary>The latest departure of a key. Of two departures, every node keeps the greater. Times are UTC ticks.</summary>
 /// <param name="Rank">
-/// Orders the departures of a key: a time at which the key was certainly still present. The user's own node knows the exact time. Other
+/// Orders the departures of a key: a time at which the key was certainly still listed. The user's own node knows the exact time. Other
 /// nodes know only a lower bound, so a report of the user's node outranks what they inferred from its silence.
 /// </param>
-/// <param name="At">The time that readers get.</param>
+/// <param name="At">The last sign of life, which readers get. After a timeout, it is earlier than the rank.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LastSeenValue(long Rank, long At)
 {
+    /// <summary>When the presence was removed, as far as this value shows.</summary>
+    internal long LeftAt => Math.Max(Rank, At);
+
     internal static LastSeenValue Max(LastSeenValue one, LastSeenValue other) =>
         (one.Rank, one.At).CompareTo((other.Rank, other.At)) >= 0 ? one : other;
+
+    /// <summary>
+    /// Whether this departure outranks a reported one with a later sign of life, which its writer did not know yet. A writer that
+    /// deliberately overrides a time from a fast clock raises the rank by only a tick.
+    /// </summary>
+    internal bool Hides(LastSeenValue other) => other.At > At && other.Rank >= other.At && Rank - other.Rank > TimeSpan.TicksPerMillisecond;
 }

@@ -45,6 +45,9 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
 
     public bool IsConnectionLost { get; } = isConnectionLost;
 
+    /// <summary>For a lost connection, the time since the client's last sign of life.</summary>
+    public TimeSpan Silence { get; init; }
+
     /// <param name="count">How many presences the owner had in the shard.</param>
     public abstract void Done(int count);
 

@@ -158,7 +158,9 @@ public sealed class OwnersPart(int shardCount)
             [
                 .. batch.Select(id =>
                     (WriteOperation)(
-                        notice.IsConnectionLost ? new WriteOperation.Disconnect(id) : new WriteOperation.Untrack(id, RemovalCause.Untracked)
+                        notice.IsConnectionLost
+                            ? new WriteOperation.Disconnect(id, notice.Silence)
+                            : new WriteOperation.Untrack(id, RemovalCause.Untracked)
                     )
                 ),
             ];

@@ -28,5 +28,8 @@ public sealed record Turn(ulong Version, ImmutableArray<TopicDiff> Diffs)
     /// </summary>
     public ImmutableArray<PresenceId> OwnEnded { get; init; } = [];
 
+    /// <summary>The local presences that timed out in this batch, each with the time since its owner's last sign of life.</summary>
+    public ImmutableArray<(PresenceId Id, TimeSpan Silence)> TimedOut { get; init; } = [];
+
     public bool IsEmpty => Diffs.IsEmpty;
 }

@@ -22,6 +22,7 @@ public sealed class ReplicationCore
     private readonly EpochRebuild _rebuild;
     private readonly SortedDictionary<NodeId, ulong> _showTimers = [];
     private readonly OwnLeases _leases;
+    private readonly SilentOwners _silentOwners = new();
     private ulong? _walkTimer;
     private ulong? _queuedWritesTimer;
     private ulong? _rebuildTimer;
@@ -166,6 +167,9 @@ public sealed class ReplicationCore
         // A presence that has just ended needs no lookup.
         if (result.Status == TrackStatus.Untracked || _set.GetLocal(operation.Id) is not { } own)
         {
+            if (operation is WriteOperation.Expire expired && result.Status == TrackStatus.Untracked)
+                _silentOwners.Add(expired.Id, expired.RenewedAt);
+            _silentOwners.OnEnded(operation.Id);
             _leases.Forget(operation.Id);
             return new WriteResult(result, null, default);
         }
@@ -189,12 +193,19 @@ public sealed class ReplicationCore
             WriteOperation.Update update => _set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
             WriteOperation.Refresh refresh => _set.Refresh(refresh.Id, refresh.Ref),
             WriteOperation.Untrack untrack => _set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
-            WriteOperation.Disconnect disconnect => _set.Disconnect(disconnect.Id, now),
+            WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
         };
 
+    private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
+    {
+        _silentOwners.Add(disconnect.Id, now + -disconnect.Silence);
+        return _set.Disconnect(disconnect.Id, now);
+    }
+
     private TrackResult Track(WriteOperation.Track track)
     {
+        _silentOwners.OnTracked(track.Id);
         var result = _set.Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, since: track.Since);
         return result.Status == TrackStatus.AlreadyTracked && track.OrUpdate ? _set.Update(track.Id, track.Ref, track.Meta) : result;
     }
@@ -372,7 +383,7 @@ public sealed class ReplicationCore
     /// <param name="answers">The responses to the callers whose writes ran in this batch.</param>
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
-        var batch = _set.CompleteTurn();
+        var batch = _silentOwners.Annotate(_set.CompleteTurn(), now);
         _publication.Publish(batch, effects);
         _leases.BatchCompleted(batch, now, effects);
 

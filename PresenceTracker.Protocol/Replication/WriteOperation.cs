@@ -70,7 +70,8 @@ public abstract record WriteOperation(PresenceId Id)
     public sealed record Refresh(PresenceId Id, string Ref) : WriteOperation(Id);
 
     /// <summary>The connection that owns the presence broke.</summary>
-    public sealed record Disconnect(PresenceId Id) : WriteOperation(Id);
+    /// <param name="Silence">The time since the client's last sign of life.</param>
+    public sealed record Disconnect(PresenceId Id, TimeSpan Silence = default) : WriteOperation(Id);
 }
 
 /// <summary>The outcome of one <see cref="WriteOperation"/>.</summary>

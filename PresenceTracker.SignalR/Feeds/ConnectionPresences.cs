@@ -201,7 +201,7 @@ internal sealed partial class ConnectionPresences
         {
             // Only now that no call of the connection is under way: what is tracked later would count as tracked by a live one.
             Session.Dispose();
-            _tracker.ConnectionLost(_client.Caller.ConnectionId);
+            _tracker.ConnectionTimedOut(_client.Caller.ConnectionId, _client.Silence);
 
             // All at once: one that fails keeps none of the others.
             return Task.WhenAll([
@@ -399,6 +399,6 @@ internal sealed partial class ConnectionPresences
     private void Hold()
     {
         Session.HasLostSocket = true;
-        _tracker.ConnectionLost(_client.Caller.ConnectionId);
+        _tracker.ConnectionTimedOut(_client.Caller.ConnectionId, _client.Silence);
     }
 }

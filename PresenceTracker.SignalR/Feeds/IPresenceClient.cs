@@ -6,6 +6,9 @@ internal interface IPresenceClient : ISessionClient
     /// <summary>Whether the client wants to know since when each presence is listed.</summary>
     bool WantsSince => false;
 
+    /// <summary>For a lost connection, the time since the client's last sign of life.</summary>
+    TimeSpan Silence => TimeSpan.Zero;
+
     /// <summary>How long the presence stays listed after the connection breaks; null for the configured leave grace.</summary>
     TimeSpan? LeaveGraceOf(string topic, string key) => null;
 

@@ -21,6 +21,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
 
     private readonly HubConnectionContext _connection;
     private readonly Tracker _tracker;
+    private readonly ClientActivity? _activity = ClientActivity.Current;
     private readonly IConnectionUserFeature? _user;
     private readonly DirectUpgrade? _upgrade;
     private readonly Credentials _connected;
@@ -55,6 +56,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
             : _connected;
 
     public bool WantsSince { get; }
+
+    public TimeSpan Silence => _activity?.Silence ?? TimeSpan.Zero;
 
     /// <summary>Whether the client handles <c>presence_ended</c>, <c>presence_missed</c> and <c>presence_closing</c>.</summary>
     public bool WantsNotices { get; set; }

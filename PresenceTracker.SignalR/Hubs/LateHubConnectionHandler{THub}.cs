@@ -30,12 +30,19 @@ internal class LateHubConnectionHandler<THub>(
     where THub : Hub
 {
     private readonly CancellationToken _stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+    private readonly TimeProvider _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
 
     /// <summary>
     /// Ends the connection of a client that comes while the application stops, so that the client goes to another node. SignalR has ended
     /// all others by then, and would keep this one until the server is cut off. A client whose connection ends before the handshake waits
     /// longer after each attempt.
     /// </summary>
-    public override Task OnConnectedAsync(ConnectionContext connection) =>
-        _stopping.IsCancellationRequested ? Task.CompletedTask : base.OnConnectedAsync(connection);
+    public override Task OnConnectedAsync(ConnectionContext connection)
+    {
+        if (_stopping.IsCancellationRequested)
+            return Task.CompletedTask;
+
+        ClientActivity.Watch(connection, _time);
+        return base.OnConnectedAsync(connection);
+    }
 }

@@ -56,6 +56,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// <summary>Who sends nothing for so long is dropped. As Phoenix has it: clients send a heartbeat every 30 s.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>How long the client had been silent when the server dropped it; zero if the client closed the connection.</summary>
+    public TimeSpan Silence { get; private set; }
+
     /// <returns>Null when the connection is closed or broken.</returns>
     // A receive waits for seconds, so a new state machine for each would survive garbage collections and lengthen their pauses.
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -228,6 +231,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<(ReadOnlyMemory<byte> Message, bool IsBinary, bool IsCut)?> ReceiveMessageAsync()
     {
+        var waitingSince = Time.GetTimestamp();
         try
         {
             var length = 0;
@@ -284,6 +288,8 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
         }
         catch (Exception gone) when (IsGone(gone))
         {
+            if (gone is OperationCanceledException)
+                Silence = Time.GetElapsedTime(waitingSince);
             Abort();
             return null;
         }

@@ -103,6 +103,8 @@ internal sealed partial class SocketSession : IPresenceClient
     /// <summary>The node stops, and its clients are to come back, to another one.</summary>
     public void Stop() => Close("The server is stopping. Connect again.");
 
+    public TimeSpan Silence => _connection.Silence;
+
     public void Abort()
     {
         // The feeds end with the tracker, which leaves before the host tells of its own end.

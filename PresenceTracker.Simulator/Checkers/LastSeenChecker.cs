@@ -2,14 +2,17 @@ namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
 /// From the deadline on, all nodes give the same last-seen time for each key. If the node on which the key left last still runs, and clocks
-/// are right, the time is not earlier than that leave. It is exactly that leave, unless a node that knew of it still listed the key
-/// afterwards. A new node that has loaded the table knows every key that all its peers knew at its start.
+/// are right, the time is not earlier than the owner's last sign of life. It is not later than that leave, unless a node that knew of the
+/// leave still listed the key afterwards.
+/// A new node that has loaded the table knows every key that all its peers knew at its start.
 /// </summary>
 internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
 {
     private static readonly TimeSpan MergedWithin = TimeSpan.FromSeconds(10);
 
-    private readonly SortedDictionary<string, (SimulatedNode Node, long At, bool IsFinal)> _reported = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (SimulatedNode Node, long AliveAt, long At, bool IsFinal)> _reported = new(
+        StringComparer.Ordinal
+    );
     private readonly SortedDictionary<(ulong Node, ulong Peer), List<string>> _knownAtStart = [];
 
     private readonly SortedDictionary<string, MonotonicTime> _leftAt = new(StringComparer.Ordinal);
@@ -41,13 +44,15 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
             _leftAt[presence.Key] = node.Cluster.Events.Now;
             if (presence.Node.Incarnation.ProcessId == node.ProcessId)
             {
-                _reported[presence.Key] = (node, SimulatedTable.UtcNowOf(node), IsFinal: true);
+                var now = SimulatedTable.UtcNowOf(node);
+                var silence = batch.TimedOut.LastOrDefault(timedOut => timedOut.Id == presence.Id).Silence;
+                _reported[presence.Key] = (node, now - silence.Ticks, now, IsFinal: true);
             }
             else if (
                 _reported.TryGetValue(presence.Key, out var report)
                 && (
                     UtcTicks.OfUnixSeconds(presence.SinceUnixSeconds) >= report.At
-                    || (reason is LeaveReason.NodeDown or LeaveReason.NodeLeft && node.LastSeen.Find(presence.Key) >= report.At)
+                    || (reason is LeaveReason.NodeDown or LeaveReason.NodeLeft && node.LastSeen.Find(presence.Key) >= report.AliveAt)
                 )
             )
             {
@@ -87,9 +92,11 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
                 continue;
 
             cluster.Marks.Add(report.IsFinal ? "last seen as reported" : "last seen as inferred");
-            if (!(at >= report.At) || (report.IsFinal && at != report.At))
+            if (!(at >= report.AliveAt) || (report.IsFinal && at > report.At))
             {
-                throw Breach($"{key} was last seen at {at} on all nodes, but it left {report.Node} at {report.At}");
+                throw Breach(
+                    $"{key} was last seen at {at} on all nodes, but it was alive at {report.AliveAt} and left {report.Node} at {report.At}"
+                );
             }
         }
     }

@@ -32,7 +32,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
     public void Record(Turn batch)
     {
         var leaves = batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Left).ToList();
-        if (Node.Options.HasTables && leaves.Count > 0 && _part.Record(leaves))
+        if (Node.Options.HasTables && leaves.Count > 0 && _part.Record(leaves, batch.TimedOut))
             Tell(Name, new LeavesRecorded());
     }
 

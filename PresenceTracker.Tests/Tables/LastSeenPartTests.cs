@@ -72,6 +72,6 @@ public sealed class LastSeenPartTests : IPartContext
     {
         var id = new PresenceId("room:1", "ann", "connection:1");
         var presence = new Presence(new ReplicaId(holder, 0, 0), dot: 1, id, "ref", Meta.Empty, TimeSpan.Zero);
-        _part.Record([PresenceEvent.Left(presence, reason)]);
+        _part.Record([PresenceEvent.Left(presence, reason)], []);
     }
 }

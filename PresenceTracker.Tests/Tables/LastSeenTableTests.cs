@@ -9,7 +9,7 @@ public sealed class LastSeenTableTests
     private static readonly PresenceId Ann = new("room:1", "ann", "connection:1");
 
     [Fact]
-    public void A_full_table_forgets_the_keys_that_left_first_and_does_not_take_them_back()
+    public void A_full_table_forgets_the_keys_that_left_first_and_rejects_them_from_peers()
     {
         var table = new LastSeenTable(keysMin: 3);
 
@@ -43,6 +43,77 @@ public sealed class LastSeenTableTests
     }
 
     [Fact]
+    public void Expired_lease_was_last_seen_at_its_last_renewal()
+    {
+        var cluster = new TableCluster(nodes: 3);
+        var home = cluster.Nodes[0];
+        var renewal = Track(home) with { Id = Ann with { Owner = "lease:1" }, Lease = TimeSpan.FromSeconds(30) };
+        Write(cluster, home, renewal);
+        cluster.Pass(seconds: 20);
+        var renewedAt = SimulatedTable.UtcNowOf(home);
+
+        Write(cluster, home, renewal);
+        cluster.Pass(seconds: 30.5);
+
+        AssertLastSeen(cluster.Nodes, renewedAt);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Device_that_times_out_does_not_hide_the_later_activity_of_another(bool isPartitioned)
+    {
+        var cluster = new TableCluster(nodes: 3);
+        var (phone, laptop) = (cluster.Nodes[0], cluster.Nodes[1]);
+        Write(cluster, phone, Track(phone));
+        cluster.Pass(seconds: 40);
+        if (isPartitioned)
+            cluster.Isolate(phone);
+        var onLaptop = Ann with { Owner = "connection:2" };
+        Write(cluster, laptop, Track(laptop) with { Id = onLaptop });
+        var closedAt = SimulatedTable.UtcNowOf(laptop);
+        Write(cluster, laptop, new WriteOperation.Untrack(onLaptop, RemovalCause.Untracked));
+
+        Write(cluster, phone, new WriteOperation.Disconnect(Ann, Silence: TimeSpan.FromSeconds(30)));
+        cluster.Heal();
+        cluster.Pass(seconds: 15);
+
+        AssertLastSeen(cluster.Nodes, closedAt);
+    }
+
+    [Fact]
+    public void Connection_that_returns_and_is_lost_again_was_last_seen_before_its_second_leave_grace()
+    {
+        var cluster = new TableCluster(nodes: 2);
+        var home = cluster.Nodes[0];
+        var track = Track(home) with { LeaveGrace = TimeSpan.FromSeconds(20) };
+        Write(cluster, home, track);
+        Write(cluster, home, new WriteOperation.Disconnect(Ann));
+        Write(cluster, home, track);
+        var lostAt = SimulatedTable.UtcNowOf(home);
+
+        Write(cluster, home, new WriteOperation.Disconnect(Ann));
+        Write(cluster, home, new WriteOperation.Disconnect(Ann));
+        cluster.Pass(seconds: 21);
+
+        AssertLastSeen(cluster.Nodes, lostAt);
+    }
+
+    [Fact]
+    public void User_of_a_crashed_node_was_last_seen_when_the_node_stopped_responding()
+    {
+        var cluster = new TableCluster(nodes: 3);
+        var home = cluster.Nodes[0];
+        Write(cluster, home, Track(home) with { LeaveGrace = TimeSpan.FromSeconds(20) });
+        var crashedAt = SimulatedTable.UtcNowOf(home);
+
+        home.End("crash");
+        cluster.Pass(seconds: 40);
+
+        AssertLastSeen(cluster.Nodes.Skip(1), crashedAt, toleranceSeconds: 3);
+    }
+
+    [Fact]
     public async Task Times_survive_unchanged_when_the_only_old_node_stops_as_soon_as_the_new_one_is_ready()
     {
         var node = await StartAsync(seed: null);
@@ -61,6 +132,13 @@ public sealed class LastSeenTableTests
 
         await node.DisposeAsync();
     }
+
+    private static WriteOperation.Track Track(SimulatedNode node) => new(Ann, node.NextRef(), Meta.Empty, TimeSpan.Zero, OrUpdate: false);
+
+    private static void AssertLastSeen(IEnumerable<SimulatedNode> nodes, long expected, double toleranceSeconds = 0.01) =>
+        Assert.All(nodes, node =>
+            Assert.InRange(TimeSpan.FromTicks(node.LastSeen.Find("ann")!.Value - expected).TotalSeconds, 0, toleranceSeconds)
+        );
 
     private static void Write(TableCluster cluster, SimulatedNode node, WriteOperation operation)
     {

@@ -70,11 +70,11 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <summary>Ends the owner's presences, including those that earlier calls have yet to track.</summary>
     /// <returns>How many presences were ended.</returns>
     public async Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken) =>
-        await TellOwnerGoneAsync(owner, isConnectionLost: false, await AllAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
+        await TellOwnerGoneAsync(owner, silence: null, await AllAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
             .ConfigureAwait(false);
 
     /// <summary>Completes when each presence of the connection is held, or has ended if it has no leave grace.</summary>
-    public async Task ConnectionLostAsync(string connectionId, CancellationToken cancellationToken)
+    public async Task ConnectionLostAsync(string connectionId, TimeSpan silence, CancellationToken cancellationToken)
     {
         // Before the shards have started nothing is tracked, and a call that still waits for them has not completed.
         if (runtime.Shards.IsCompleted)
@@ -82,7 +82,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
             // A caller that reports a closed connection sometimes has a cancelled token. The shards must be told even then.
             await TellOwnerGoneAsync(
                     new Owner.ConnectionOwner(connectionId),
-                    isConnectionLost: true,
+                    silence,
                     await runtime.Shards.ConfigureAwait(false),
                     cancellationToken
                 )
@@ -106,10 +106,11 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// Sends the notice through each shard's mailbox, after earlier writes. A cancelled call is no longer awaited, but its request may
     /// still be queued there.
     /// </summary>
+    /// <param name="silence">For a lost connection, the time since its last sign of life. Null ends the presences at once.</param>
     /// <returns>How many presences the owner had.</returns>
     private async Task<int> TellOwnerGoneAsync(
         Owner owner,
-        bool isConnectionLost,
+        TimeSpan? silence,
         IReadOnlyList<IActorRef> shards,
         CancellationToken cancellationToken
     )
@@ -118,7 +119,14 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         using var end = runtime.WhenStopped(fault => counts.ForEach(count => count.TrySetException(fault)));
         for (var shard = 0; shard < shards.Count && !runtime.Stopped.IsCompleted; shard++)
         {
-            shards[shard].Tell(new OwnerGoneCall(owner.Id, shard, isConnectionLost, counts[shard]), ActorRefs.NoSender);
+            shards[shard]
+                .Tell(
+                    new OwnerGoneCall(owner.Id, shard, isConnectionLost: silence is not null, counts[shard])
+                    {
+                        Silence = silence ?? default,
+                    },
+                    ActorRefs.NoSender
+                );
         }
 
         return (await Task.WhenAll(counts.Select(count => count.Task)).WaitAsync(cancellationToken).ConfigureAwait(false)).Sum();

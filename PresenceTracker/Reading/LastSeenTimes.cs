@@ -32,23 +32,23 @@ internal sealed class LastSeenTimes(NodeRuntime runtime)
             return _part.Find(key) is { } at ? new DateTimeOffset(at, TimeSpan.Zero) : null;
     }
 
-    public void Record(List<PresenceEvent> leaves)
+    public void Record(List<PresenceEvent> leaves, ImmutableArray<(PresenceId Id, TimeSpan Silence)> timedOut)
     {
-        bool mustTell;
+        bool needsFlush;
         lock (_gate)
-            mustTell = _part.Record(leaves);
-        if (mustTell)
-            TellRecorded();
+            needsFlush = _part.Record(leaves, timedOut);
+        if (needsFlush)
+            RequestFlush();
     }
 
     /// <inheritdoc cref="LastSeenPart.Import"/>
     public void Import(string key, DateTimeOffset at)
     {
-        bool mustTell;
+        bool needsFlush;
         lock (_gate)
-            mustTell = _part.Import(key, at.UtcTicks);
-        if (mustTell)
-            TellRecorded();
+            needsFlush = _part.Import(key, at.UtcTicks);
+        if (needsFlush)
+            RequestFlush();
     }
 
     /// <summary>Returns all keys, with their times in UTC ticks.</summary>
@@ -64,7 +64,7 @@ internal sealed class LastSeenTimes(NodeRuntime runtime)
             _part.Receive(message, context);
     }
 
-    private void TellRecorded()
+    private void RequestFlush()
     {
         if (!runtime.Stopped.IsCompleted)
             runtime[Part.LastSeen].Tell(new LeavesRecorded(), ActorRefs.NoSender);

@@ -143,7 +143,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 
         // First, so that nobody is neither there nor known to have been.
         if (leaves is not null)
-            lastSeen?.Record(leaves);
+            lastSeen?.Record(leaves, batch.TimedOut);
         foreach (var presence in gone)
         {
             if (_keys.Remove(presence))

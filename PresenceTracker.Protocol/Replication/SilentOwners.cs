@@ -1,0 +1,44 @@
+namespace PresenceTracker.Protocol.Replication;
+
+/// <summary>
+/// Remembers the last sign of life of lost connections and expired leases until their presences end. It becomes the last-seen time.
+/// </summary>
+internal sealed class SilentOwners
+{
+    private readonly LookupTable<PresenceId, MonotonicTime> _aliveAt = new();
+    private readonly List<(PresenceId Id, MonotonicTime AliveAt)> _ended = [];
+
+    /// <summary>Records the last sign of life. Only the first report counts, because a lost connection is reported repeatedly.</summary>
+    public void Add(PresenceId id, MonotonicTime aliveAt)
+    {
+        if (!_aliveAt.Contains(id))
+            _aliveAt[id] = aliveAt;
+    }
+
+    public void OnTracked(PresenceId id)
+    {
+        if (_aliveAt.Count > 0)
+            _aliveAt.Remove(id);
+    }
+
+    public void OnEnded(PresenceId id)
+    {
+        if (_aliveAt.Count > 0 && _aliveAt.Remove(id, out var aliveAt))
+            _ended.Add((id, aliveAt));
+    }
+
+    /// <summary>Returns the batch with <see cref="Turn.TimedOut"/> set.</summary>
+    public Turn Annotate(Turn batch, MonotonicTime now)
+    {
+        foreach (var id in batch.OwnEnded)
+            OnEnded(id);
+        if (_ended.Count == 0)
+            return batch;
+
+        var timedOut = ImmutableArray.CreateBuilder<(PresenceId, TimeSpan)>(_ended.Count);
+        foreach (var (id, aliveAt) in _ended)
+            timedOut.Add((id, now - aliveAt));
+        _ended.Clear();
+        return batch with { TimedOut = timedOut.MoveToImmutable() };
+    }
+}

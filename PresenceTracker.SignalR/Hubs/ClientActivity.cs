@@ -1,0 +1,65 @@
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Connections;
+
+namespace PresenceTracker.SignalR.Hubs;
+
+/// <summary>
+/// Notes when a hub connection last received data, for the last-seen time. It wraps the transport, because SignalR does not expose pings.
+/// </summary>
+internal sealed class ClientActivity : PipeReader, IDuplexPipe
+{
+    private static readonly AsyncLocal<ClientActivity?> OfConnection = new();
+
+    private readonly PipeReader _input;
+    private readonly TimeProvider _time;
+    private readonly CancellationToken _closed;
+    private long _receivedAt;
+
+    private ClientActivity(ConnectionContext connection, TimeProvider time)
+    {
+        (_input, Output, _closed) = (connection.Transport.Input, connection.Transport.Output, connection.ConnectionClosed);
+        (_time, _receivedAt) = (time, time.GetTimestamp());
+    }
+
+    /// <summary>The activity of the connection that the caller is serving. Blazor gives a circuit no other way to reach it.</summary>
+    public static ClientActivity? Current => OfConnection.Value;
+
+    public PipeReader Input => this;
+
+    public PipeWriter Output { get; }
+
+    /// <summary>The time since the client's last sign of life. Closing the transport counts as one.</summary>
+    public TimeSpan Silence => _closed.IsCancellationRequested ? TimeSpan.Zero : _time.GetElapsedTime(Volatile.Read(ref _receivedAt));
+
+    public static void Watch(ConnectionContext connection, TimeProvider time) =>
+        connection.Transport = OfConnection.Value = new ClientActivity(connection, time);
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        // SignalR cancels the read when it gives up on the client. Any other outcome, even a connection reset, comes from the client.
+        var isCanceled = false;
+        try
+        {
+            var result = await _input.ReadAsync(cancellationToken).ConfigureAwait(false);
+            isCanceled = result.IsCanceled;
+            return result;
+        }
+        finally
+        {
+            if (!isCanceled)
+                Volatile.Write(ref _receivedAt, _time.GetTimestamp());
+        }
+    }
+
+    public override bool TryRead(out ReadResult result) => _input.TryRead(out result);
+
+    public override void AdvanceTo(SequencePosition consumed) => _input.AdvanceTo(consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => _input.AdvanceTo(consumed, examined);
+
+    public override void CancelPendingRead() => _input.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => _input.Complete(exception);
+}
