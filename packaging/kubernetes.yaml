@@ -34,12 +34,22 @@ spec:
       # Spread the pods across machines where possible.
       topologySpreadConstraints:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: presence } } }
+      # With the container's securityContext, this meets the "restricted" Pod Security Standard. 1654 is the user of the .NET images.
+      securityContext: { runAsNonRoot: true, runAsUser: 1654, runAsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
+      automountServiceAccountToken: false
+      volumes: [{ name: tmp, emptyDir: {} }]
       containers:
         - name: presence
           # Add your registry name. Use a new tag for each release, or an upgrade keeps running the old image.
           image: presence-tracker:0.4.0
           imagePullPolicy: IfNotPresent
           ports: [{ name: http, containerPort: 5000 }, { name: node, containerPort: 4053 }]
+          # A starting point; see docs/operations/scaling.md. There is no CPU limit, because throttling delays heartbeats.
+          resources:
+            requests: { cpu: 500m, memory: 512Mi }
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          # The .NET runtime creates its diagnostics socket here.
+          volumeMounts: [{ name: tmp, mountPath: /tmp }]
           env:
             - { name: PRESENCE_NODE_PUBLIC_HOST, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: PRESENCE_DISCOVERY_DNS, value: "presence-nodes:4053" }

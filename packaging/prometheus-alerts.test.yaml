@@ -92,3 +92,27 @@ tests:
             exp_annotations:
               summary: Prometheus has had no presence targets for 5 minutes
               description: No other presence alert can fire. Check that nodes are running, and that the Prometheus job named presence discovers them.
+  - interval: 1m
+    input_series:
+      - { series: 'presence_webhooks_stopped{node="a:4053"}', values: "0 0 1x180" }
+      - { series: 'presence_tokens_rejected_total{node="a:4053", reason="audience"}', values: "0+60x20" }
+      - { series: 'presence_tokens_rejected_total{node="a:4053", reason="expired"}', values: "0+1x20" }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PresenceWebhookStopped
+      - eval_time: 3h
+        alertname: PresenceWebhookStopped
+        exp_alerts:
+          - exp_labels: { severity: page, node: "a:4053" }
+            exp_annotations:
+              summary: a:4053 has stopped sending webhooks
+              description: The receiver answered 410 Gone. Fix the receiver, then restart the node.
+      - eval_time: 5m
+        alertname: PresenceTokensRejected
+      - eval_time: 15m
+        alertname: PresenceTokensRejected
+        exp_alerts:
+          - exp_labels: { severity: ticket, reason: audience }
+            exp_annotations:
+              summary: User tokens have been rejected for 10 minutes with the reason audience
+              description: Run presence-tracker token --check with one of the tokens to see the cause.

@@ -74,6 +74,20 @@ groups:
         annotations:
           summary: Webhook events were dropped on {{ $labels.node }}
           description: The receiver has missed joins or leaves. The log of the node shows how the receiver responded.
+      - alert: PresenceWebhookStopped
+        expr: max by (node) (presence_webhooks_stopped) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.node }} has stopped sending webhooks"
+          description: The receiver answered 410 Gone. Fix the receiver, then restart the node.
+      - alert: PresenceTokensRejected
+        # A few rejections are normal, such as expired tokens from devices that wake up. Raise the threshold for a large cluster.
+        expr: sum by (reason) (rate(presence_tokens_rejected_total[5m])) > 0.1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: User tokens have been rejected for 10 minutes with the reason {{ $labels.reason }}
+          description: Run presence-tracker token --check with one of the tokens to see the cause.
       - alert: PresenceReadersLag
         expr: sum by (node) (rate(presence_subscriptions_lagged_total[10m])) > 0.1
         for: 10m

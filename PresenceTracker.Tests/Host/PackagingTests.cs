@@ -18,6 +18,7 @@ public sealed partial class PackagingTests
             "Dockerfile",
             "packaging/presence-tracker.service",
             "packaging/kubernetes.yaml",
+            "packaging/compose.yaml",
             .. Manual.Pages.Where(page => Variable().IsMatch(Repository.Read(page))),
         ];
 

@@ -1,0 +1,27 @@
+# Three nodes behind nginx, at http://localhost:8080. See docs/operations/docker.md.
+name: presence
+services:
+  presence:
+    build: ..
+    restart: unless-stopped
+    deploy: { replicas: 3 }
+    environment:
+      PRESENCE_NODE_PUBLIC_HOST: auto
+      PRESENCE_DISCOVERY_DNS: presence:4053
+      PRESENCE_API_KEY: ${PRESENCE_API_KEY:?Set it to the output of openssl rand -base64 32}
+      PRESENCE_TOKEN: ${PRESENCE_TOKEN:?Set it to the output of openssl rand -base64 32}
+      # Without a value, a variable is passed on only if it is set in your shell.
+      PRESENCE_JWT_SECRET:
+      PRESENCE_ALLOWED_ORIGINS:
+    read_only: true
+    tmpfs: [/tmp]
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+  proxy:
+    image: nginx:1.28-alpine
+    restart: unless-stopped
+    depends_on:
+      presence: { condition: service_healthy }
+    # Add TLS before you publish the port to other machines.
+    ports: ["127.0.0.1:8080:8080"]
+    volumes: ["./nginx.conf:/etc/nginx/nginx.conf:ro"]
