@@ -8,16 +8,18 @@ internal static class HealthEndpoints
     public static void MapHealth(this IEndpointRouteBuilder endpoints)
     {
         var health = endpoints.MapGroup("/health").WithMetadata(EndpointAccess.Anyone);
-        var live = () => TypedResults.Ok(new { status = "live" });
+        var keys = endpoints.ServiceProvider.GetService<PublicKeys>();
+        var live = () => TypedResults.Ok(new Liveness("live"));
         var ready = (Tracker tracker) =>
-            tracker.WhyNotReady is { } reason
+            (keys?.WhyNotLoaded ?? tracker.WhyNotReady) is { } reason
                 ? (IResult)HostProblems.Of(StatusCodes.Status503ServiceUnavailable, PresenceErrorCode.Unavailable, reason)
-                : TypedResults.Ok(new { status = "ready", quarantined = Quarantined(tracker) });
+                : TypedResults.Ok(new Readiness("ready", Quarantined(tracker)));
         health.MapGet("live", live).WithName("Live").WithSummary("Returns 200 while the process is running.");
         health
             .MapGet("ready", ready)
             .WithName("Ready")
-            .WithSummary("Returns 200 once the node has joined the cluster and synchronized with it.")
+            .WithSummary("Returns 200 once the node has synchronized with the cluster and loaded any token signing keys.")
+            .Produces<Readiness>()
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
 
         // As some load balancers ask. In the API's description they would have the names of those above.
@@ -28,4 +30,8 @@ internal static class HealthEndpoints
     // No reason to be sent no requests: the node serves them, and lists all that it hears of.
     private static IEnumerable<string> Quarantined(Tracker tracker) =>
         tracker.Nodes.Where(node => node.IsQuarantined).Select(node => node.Node.Address);
+
+    private sealed record Liveness(string Status);
+
+    private sealed record Readiness(string Status, IEnumerable<string> Quarantined);
 }

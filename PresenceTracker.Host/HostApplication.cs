@@ -6,9 +6,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging.Console;
 using Microsoft.Extensions.Options;
-using OpenTelemetry.Metrics;
-using OpenTelemetry.Resources;
-using OpenTelemetry.Trace;
 using PresenceTracker.Errors;
 using PresenceTracker.Host.Tokens;
 using PresenceTracker.SignalR.Hubs;
@@ -45,7 +42,7 @@ internal static partial class HostApplication
         builder.WebHost.UseUrls(AnyAddressUrls.Fit(settings.Urls, settings.NodePublicHost));
         builder
             .WebHost.ConfigureKestrel(kestrel => kestrel.AddServerHeader = false)
-            .ConfigureKestrel(RequestLimitsMiddleware.Raise)
+            .ConfigureKestrel(RequestLimitsMiddleware.RaiseKestrelLimits)
             .ConfigureKestrel(kestrel => RenewedCertificate.Follow(kestrel, builder.Configuration));
         WebApplication? app = null;
         FilterLogs(builder, () => app is { Lifetime.ApplicationStarted.IsCancellationRequested: true });
@@ -70,7 +67,7 @@ internal static partial class HostApplication
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = 64 * 1024);
         builder.Services.AddCors(cors =>
             cors.AddDefaultPolicy(policy =>
-                policy.WithOrigins([.. settings.AllowedOrigins]).AllowAnyHeader().AllowAnyMethod().AllowCredentials()
+                policy.SetIsOriginAllowed(settings.AllowsOrigin).AllowAnyHeader().AllowAnyMethod().AllowCredentials()
             )
         );
         builder.Services.AddHostedService<StartNotice>().AddHostedService<SecretFiles>();
@@ -86,8 +83,8 @@ internal static partial class HostApplication
             ));
         }
 
-        builder.Services.AddOpenApi();
-        AddMetrics(builder.Services, settings);
+        builder.Services.AddOpenApi(OpenApiDescription.Configure);
+        settings.Telemetry.AddTo(builder.Services);
 
         replaceServices?.Invoke(builder.Services);
         app = builder.Build();
@@ -265,44 +262,4 @@ internal static partial class HostApplication
 
     [LoggerMessage(4303, LogLevel.Warning, "Ignoring {File}. The server reads appsettings.json from {Folder}")]
     private static partial void IgnoresFile(ILogger logger, string file, string folder);
-
-    private static void AddMetrics(IServiceCollection services, HostSettings settings)
-    {
-        var telemetry = services
-            .AddOpenTelemetry()
-            .ConfigureResource(NameService)
-            .WithMetrics(metrics =>
-            {
-                metrics.AddMeter(
-                    "PresenceTracker",
-                    "Microsoft.AspNetCore.Hosting",
-                    "Microsoft.AspNetCore.Server.Kestrel",
-                    "Microsoft.AspNetCore.MemoryPool",
-                    "System.Runtime"
-                );
-                metrics.AddPrometheusExporter();
-                if (settings.OtlpEndpoint is { } endpoint)
-                {
-                    metrics.AddOtlpExporter(otlp => otlp.Endpoint = endpoint);
-                }
-            });
-        if (settings.OtlpEndpoint is { } collector)
-        {
-            // Without one nobody would read them, and each track would cost more. With those of ASP.NET Core, for a part of a request that
-            // is not traced is not either.
-            telemetry.WithTracing(traces =>
-                traces
-                    .AddSource("PresenceTracker", "Microsoft.AspNetCore", "Microsoft.AspNetCore.SignalR.Server")
-                    .AddOtlpExporter(otlp => otlp.Endpoint = collector)
-            );
-        }
-    }
-
-    // What the environment says rules.
-    private static void NameService(ResourceBuilder resource) =>
-        resource
-            .Clear()
-            .AddService(HostProgram.Name, serviceVersion: HostProgram.Version)
-            .AddTelemetrySdk()
-            .AddEnvironmentVariableDetector();
 }

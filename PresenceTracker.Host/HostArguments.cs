@@ -159,6 +159,9 @@ internal static partial class HostArguments
 
                 To print a user token that is signed with --jwt-secret, run:
                   {TokenCommand.Usage}
+
+                To see why a token is rejected, or what it grants, run:
+                  {TokenCheck.Usage}
                 """
             )
             .ToString();

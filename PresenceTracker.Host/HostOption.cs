@@ -92,28 +92,51 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "jwt-secret",
         "SECRET",
         None,
-        "HS256 secret for validating user tokens, at least 32 bytes. A file can hold several, one per line"
+        "HMAC secret for validating user tokens, at least 32 bytes. A file can hold several, one per line"
     );
 
     public static readonly HostOption JwtIssuer = new(
         "jwt-issuer",
-        "URL",
+        "URL,...",
         None,
-        "Expected issuer of user tokens. Without `--jwt-secret` or `--jwt-keys-url`, OpenID Connect supplies the signing keys"
+        "Accepted issuers of user tokens. Without `--jwt-secret` or `--jwt-keys-url`, OpenID Connect supplies the signing keys"
     );
 
     public static readonly HostOption JwtKeysUrl = new(
         "jwt-keys-url",
         "URL",
         None,
-        "JWKS document with the public keys for validating user tokens. Must be HTTPS or loopback"
+        "JWKS document with the public keys for validating user tokens. Must be HTTPS or loopback, unless `--jwt-allow-http` is set"
     );
 
     public static readonly HostOption JwtAudience = new(
         "jwt-audience",
-        "TEXT",
+        "TEXT,...",
         None,
-        "Expected audience of user tokens. Required with `--jwt-issuer` or `--jwt-keys-url`"
+        "Accepted audiences of user tokens. Required with `--jwt-issuer` or `--jwt-keys-url`"
+    );
+
+    public static readonly HostOption JwtAudienceClaim = new(
+        "jwt-audience-claim",
+        "NAME",
+        "aud",
+        "Claim that is compared with `--jwt-audience`, such as `client_id` or `azp`"
+    );
+
+    public static readonly HostOption JwtUserClaim = new("jwt-user-claim", "NAME", "sub", "Claim that holds the user's ID");
+
+    public static readonly HostOption JwtPresenceClaim = new(
+        "jwt-presence-claim",
+        "NAME",
+        "presence",
+        "Claim that holds the user's permissions"
+    );
+
+    public static readonly HostOption JwtAllowHttp = new(
+        "jwt-allow-http",
+        null,
+        Off,
+        "Allow fetching signing keys over plain HTTP, on a network that you trust"
     );
 
     public static readonly HostOption JwtTopics = new(
@@ -134,7 +157,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "allowed-origins",
         "URL,...",
         None,
-        "Origins of web pages that may connect, write and read responses, such as `https://chat.example`"
+        "Origins that may connect, write and read responses, such as `https://chat.example` or `capacitor://localhost`"
     );
 
     public static readonly HostOption PathBase = new(
@@ -148,7 +171,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "otlp-endpoint",
         "URL",
         None,
-        "OpenTelemetry collector for metrics and traces, using OTLP over gRPC"
+        "OpenTelemetry collector for metrics and traces. Uses gRPC unless `OTEL_EXPORTER_OTLP_PROTOCOL` is `http/protobuf`"
     );
 
     public static readonly HostOption EventStreamsMax = new("event-streams-max", "NUMBER", "16384", "Maximum number of open event streams");
@@ -243,6 +266,10 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         JwtIssuer,
         JwtKeysUrl,
         JwtAudience,
+        JwtAudienceClaim,
+        JwtUserClaim,
+        JwtPresenceClaim,
+        JwtAllowHttp,
         JwtTopics,
         Insecure,
         AllowedOrigins,

@@ -34,19 +34,29 @@ internal static class HostProgram
             return 0;
         }
 
-        return arguments is [TokenCommand.Name, .. var rest] ? PrintToken(rest) : await StartAndServeAsync(arguments);
+        return arguments is [TokenCommand.Name, .. var rest] ? await RunTokenCommandAsync(rest) : await StartAndServeAsync(arguments);
     }
 
-    private static int PrintToken(string[] arguments)
+    private static async Task<int> RunTokenCommandAsync(string[] arguments)
     {
+        var isCheck = arguments.Contains(TokenCheck.Switch);
         try
         {
+            if (isCheck)
+            {
+                // Reading from a terminal would look like a hang, and terminals truncate long lines.
+                var input = Console.IsInputRedirected ? Console.OpenStandardInput() : Stream.Null;
+                return await TokenCheck.RunAsync([.. arguments.Where(argument => argument != TokenCheck.Switch)], input, Console.Out)
+                    ? 0
+                    : Failed;
+            }
+
             Console.WriteLine(TokenCommand.Run(arguments));
             return 0;
         }
         catch (Exception fault)
         {
-            Console.Error.WriteLine($"{Name} cannot create a token: {OneLine(fault)}");
+            await Console.Error.WriteLineAsync($"{Name} cannot {(isCheck ? "check" : "create")} a token: {OneLine(fault)}");
             return Failed;
         }
     }

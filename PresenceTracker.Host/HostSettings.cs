@@ -49,7 +49,7 @@ internal sealed class HostSettings
     /// <summary>Percent-encoded, with a leading slash and no trailing one; null or empty if there is none.</summary>
     public string? PathBase { get; init; }
 
-    public Uri? OtlpEndpoint { get; init; }
+    public required Telemetry Telemetry { get; init; }
 
     public required int EventStreamsMax { get; init; }
 
@@ -98,12 +98,19 @@ internal sealed class HostSettings
             Config = LoadHocon(reader.Text(HostOption.Config.Name), faults),
             ApiKey = reader.Text(HostOption.ApiKey.Name),
             PreviousApiKey = reader.Text(HostOption.PreviousApiKey.Name),
-            AllowedOrigins = reader.List(HostOption.AllowedOrigins.Name, "a site such as https://chat.example", Origin),
+            AllowedOrigins = reader.List(
+                HostOption.AllowedOrigins.Name,
+                "an origin such as https://chat.example",
+                OriginMiddleware.Normalize
+            ),
             PathBase = reader.Read(HostOption.PathBase.Name, "a path such as /presence", Prefix),
-            OtlpEndpoint = reader.Read(HostOption.OtlpEndpoint.Name, "a URL such as http://127.0.0.1:4317", Url),
+            Telemetry = new Telemetry(
+                configuration,
+                reader.Read(HostOption.OtlpEndpoint.Name, "a URL such as http://127.0.0.1:4317", HttpUrlOf)
+            ),
             EventStreamsMax = reader.OptionalInteger(HostOption.EventStreamsMax.Name, 1, int.MaxValue)
                 ?? new PresenceApiOptions().EventStreamsMax,
-            WebhookUrl = reader.Read(HostOption.WebhookUrl.Name, "a URL such as https://backend.example/presence", Url),
+            WebhookUrl = reader.Read(HostOption.WebhookUrl.Name, "a URL such as https://backend.example/presence", HttpUrlOf),
             WebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.WebhookSecret.Name)),
             PreviousWebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.PreviousWebhookSecret.Name)),
         };
@@ -129,6 +136,8 @@ internal sealed class HostSettings
 
         return settings;
     }
+
+    public bool AllowsOrigin(string origin) => AllowedOrigins.Contains(origin, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Copies these settings to the library's options. Options passed to the program override its configuration file.</summary>
     public void ApplyTo(PresenceTrackerOptions options)
@@ -213,7 +222,7 @@ internal sealed class HostSettings
         }
     }
 
-    private static Uri? Url(string text) =>
+    public static Uri? HttpUrlOf(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
 
     private static string? Prefix(string text) =>
@@ -223,6 +232,4 @@ internal sealed class HostSettings
         || text.Split('/').Any(segment => segment is "." or "..")
             ? null
             : $"/{text.TrimStart('/')}".TrimEnd('/');
-
-    private static string? Origin(string text) => Url(text) is { AbsolutePath: "/" } url ? url.GetLeftPart(UriPartial.Authority) : null;
 }

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Text.RegularExpressions;
+using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Host;
 
@@ -13,14 +15,20 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
 
     private readonly ConcurrentDictionary<string, bool> _logged = new(StringComparer.OrdinalIgnoreCase);
 
+    /// <returns>The origin as a browser sends it; null if the text is not an origin.</returns>
+    public static string? Normalize(string text)
+    {
+        text = PlainText.Unquoted(text);
+        if (HostSettings.HttpUrlOf(text) is { AbsolutePath: "/" } url)
+            return new UriBuilder(url.Scheme, url.IdnHost, url.Port).Uri.GetLeftPart(UriPartial.Authority);
+
+        return AppOrigin().Match(text) is { Success: true } match ? match.Groups["origin"].Value : null;
+    }
+
     public Task InvokeAsync(HttpContext context)
     {
         var origin = context.Request.Headers.Origin.ToString();
-        return
-            origin.Length == 0
-            || !IsGuarded(context.Request)
-            || IsOwn(origin, context.Request)
-            || settings.AllowedOrigins.Contains(origin, StringComparer.OrdinalIgnoreCase)
+        return origin.Length == 0 || !IsGuarded(context.Request) || IsOwn(origin, context.Request) || settings.AllowsOrigin(origin)
             ? next(context)
             : RefuseAsync(context, origin);
     }
@@ -52,6 +60,10 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
         Uri.TryCreate(origin, UriKind.Absolute, out var site)
         && Uri.TryCreate($"{request.Scheme}://{request.Host}", UriKind.Absolute, out var own)
         && site.GetLeftPart(UriPartial.Authority).Equals(own.GetLeftPart(UriPartial.Authority), StringComparison.OrdinalIgnoreCase);
+
+    // Web views have their own schemes, and hosts that Uri rejects, such as app://-. A page loaded from a file sends file:// or null.
+    [GeneratedRegex(@"^(?<origin>null|file://|(?!https?:|wss?:)[a-z][a-z0-9+.-]*://[\w.-]+(:\d+)?)/?$", RegexOptions.IgnoreCase)]
+    private static partial Regex AppOrigin();
 
     [LoggerMessage(4305, LogLevel.Warning, "Rejected a cross-origin request from {Site}. If this is your site, add it to {Option}")]
     private partial void Refused(string site, string option);

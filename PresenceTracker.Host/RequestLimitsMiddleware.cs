@@ -1,47 +1,45 @@
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using PresenceTracker.Host.Tokens;
 
 namespace PresenceTracker.Host;
 
 /// <summary>
-/// Refuses a first line and headers that are too long, and says what is allowed. Kestrel would refuse them without a word; so it takes more
-/// than that, and this holds its limits in its place.
+/// Rejects oversized URLs and headers with a response that names the limit. Kestrel's own rejections have no body, so its limits are
+/// raised above these. A user token has a separate allowance, because one that lists the user's groups can exceed the URL limit.
 /// </summary>
 internal sealed class RequestLimitsMiddleware(RequestDelegate next)
 {
     private const int TargetBytesMax = 8 * 1024;
     private const int HeaderBytesMax = 32 * 1024;
     private const int HeadersMax = 100;
+    private const int KestrelBytesMax = 256 * 1024;
+    private const int KestrelHeadersMax = 1_000;
 
-    // Beyond it Kestrel refuses in its own way.
-    private const int TakenBytesMax = 256 * 1024;
-    private const int TakenHeadersMax = 1_000;
-
-    public static void Raise(KestrelServerOptions kestrel)
+    public static void RaiseKestrelLimits(KestrelServerOptions kestrel)
     {
-        kestrel.Limits.MaxRequestLineSize = TakenBytesMax;
-        kestrel.Limits.MaxRequestHeadersTotalSize = TakenBytesMax;
-        kestrel.Limits.MaxRequestHeaderCount = TakenHeadersMax;
+        kestrel.Limits.MaxRequestLineSize = KestrelBytesMax;
+        kestrel.Limits.MaxRequestHeadersTotalSize = KestrelBytesMax;
+        kestrel.Limits.MaxRequestHeaderCount = KestrelHeadersMax;
+        kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax + TokenValidator.TokenLengthMax;
     }
 
     public Task InvokeAsync(HttpContext context)
     {
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Length;
-        if (target > TargetBytesMax)
-        {
-            return RefuseAsync(
+        if (Exceeds(context, target, TargetBytesMax))
+            return RejectAsync(
                 context,
                 StatusCodes.Status414UriTooLong,
                 "target",
                 $"{target} bytes",
                 $"at most {TargetBytesMax} bytes of path and query"
             );
-        }
 
         var headers = context.Request.Headers;
         var bytes = headers.Sum(header => header.Value.Sum(value => header.Key.Length + (value?.Length ?? 0) + ": \r\n".Length));
-        return bytes > HeaderBytesMax || headers.Count > HeadersMax
-            ? RefuseAsync(
+        return Exceeds(context, bytes, HeaderBytesMax) || headers.Count > HeadersMax
+            ? RejectAsync(
                 context,
                 StatusCodes.Status431RequestHeaderFieldsTooLarge,
                 "headers",
@@ -51,12 +49,18 @@ internal sealed class RequestLimitsMiddleware(RequestDelegate next)
             : next(context);
     }
 
-    private static Task RefuseAsync(HttpContext context, int status, string limit, string value, string allowed) =>
+    // The first comparison saves ordinary requests the search for a token.
+    private static bool Exceeds(HttpContext context, int bytes, int limit) => bytes > limit && bytes > limit + TokenAllowance(context);
+
+    private static int TokenAllowance(HttpContext context) =>
+        Math.Min(RequestCredentials.Of(context.Request).Sum(credential => credential.Length), TokenValidator.TokenLengthMax);
+
+    private static Task RejectAsync(HttpContext context, int status, string limit, string value, string allowed) =>
         HostProblems
             .Of(
                 status,
                 PresenceErrorCode.TooLarge,
-                $"Limit exceeded for {limit}: {value}. Allowed: {allowed}.",
+                $"Limit exceeded for {limit}: {value}. Allowed: {allowed}. A token can add {TokenValidator.TokenLengthMax} bytes.",
                 [new("limit", limit), new("value", value), new("allowed", allowed), new("option", "none")]
             )
             .ExecuteAsync(context);

@@ -36,15 +36,15 @@ internal static class TokenCommand
 
         var payload = new JsonObject
         {
-            ["sub"] = own["user"].LastOrDefault() ?? throw new HostStartException($"--user is required. Usage: {Usage}"),
+            [settings.UserClaim] = own["user"].LastOrDefault() ?? throw new HostStartException($"--user is required. Usage: {Usage}"),
             ["exp"] = (DateTimeOffset.UtcNow + lifetime.Value).ToUnixTimeSeconds(),
         };
-        if (settings.Issuer is not null)
-            payload["iss"] = settings.Issuer;
-        if (settings.Audience is not null)
-            payload["aud"] = settings.Audience;
+        if (settings.Issuers is not null)
+            payload["iss"] = settings.Issuers.Items[0];
+        if (settings.Audiences is not null)
+            payload[settings.AudienceClaim] = settings.Audiences.Items[0];
         if (ClaimOf(own, settings) is { Count: > 0 } claim)
-            payload[ClaimsPresenceAuthorizer.ClaimType] = claim;
+            payload[settings.PresenceClaim] = claim;
 
         var key = new SymmetricSecurityKey(Encoding.UTF8.GetBytes(secret));
         return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(

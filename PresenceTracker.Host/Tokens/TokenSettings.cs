@@ -6,9 +6,10 @@ namespace PresenceTracker.Host.Tokens;
 /// <summary>The <c>--jwt-*</c> options, read and checked.</summary>
 internal sealed class TokenSettings
 {
-    // RFC 7518, section 3.2. The JWT library would accept a shorter secret at startup, and then reject every token.
+    public const string ValidKeyUrl = "an https:// URL, or an http:// URL on this machine or with --jwt-allow-http";
+
+    // RFC 7518, section 3.2. A shorter secret could be found by brute force from a single token.
     private const int SecretBytesMin = 32;
-    private const string SecureUrl = "an https:// URL, or an http:// URL on this machine";
 
     private static readonly HostOption[] Options =
     [
@@ -16,61 +17,73 @@ internal sealed class TokenSettings
         HostOption.JwtIssuer,
         HostOption.JwtKeysUrl,
         HostOption.JwtAudience,
+        HostOption.JwtAudienceClaim,
+        HostOption.JwtUserClaim,
+        HostOption.JwtPresenceClaim,
         HostOption.JwtTopics,
     ];
 
-    /// <summary>The HS256 secrets. <see cref="SecretFiles"/> can change them.</summary>
+    /// <summary>The HMAC secrets. <see cref="SecretFiles"/> can change them.</summary>
     public required IReadOnlyList<string> Secrets { get; set; }
 
-    public string? Issuer { get; private init; }
+    /// <summary>Null if the issuer is not checked.</summary>
+    public ClaimValues? Issuers { get; private init; }
 
-    public string? Audience { get; private init; }
+    /// <summary>Null if the audience is not checked, which is only allowed with a shared secret.</summary>
+    public ClaimValues? Audiences { get; private init; }
 
-    public Uri? KeysUrl { get; private init; }
+    public required string AudienceClaim { get; init; }
 
-    /// <summary>The OpenID Connect discovery document, if the keys come from there.</summary>
-    public Uri? DiscoveryUrl { get; private set; }
+    public required string UserClaim { get; init; }
+
+    public required string PresenceClaim { get; init; }
+
+    public bool AllowsHttp { get; private init; }
+
+    public IReadOnlyList<KeySource> KeySources { get; private set; } = [];
+
+    /// <summary>The patterns of the topics that a token without a presence claim may join.</summary>
+    public required IReadOnlyList<string> DefaultTopics { get; init; }
 
     public ClaimsPresenceAuthorizer Authorizer { get; private set; } = new();
 
     /// <returns>Null if no option is given.</returns>
     public static TokenSettings? Read(SettingValues values, SettingsReader reader, List<string> faults)
     {
-        if (Options.All(option => reader.Text(option.Name) is null))
+        var allowsHttp = reader.Flag(HostOption.JwtAllowHttp.Name);
+        if (!allowsHttp && !Options.Any(IsSet))
             return null;
 
         string?[] apiKeys = [reader.Text(HostOption.ApiKey.Name), reader.Text(HostOption.PreviousApiKey.Name)];
         var settings = new TokenSettings
         {
             Secrets = [.. (values[HostOption.JwtSecret.Name]?.Items ?? []).SelectMany(LinesOf)],
-            Issuer = reader.Text(HostOption.JwtIssuer.Name),
-            Audience = reader.Text(HostOption.JwtAudience.Name),
-            KeysUrl = reader.Read(HostOption.JwtKeysUrl.Name, SecureUrl, SecureUrlOf),
+            Issuers = reader.Read(HostOption.JwtIssuer.Name, ClaimValues.Format, ClaimValues.Parse),
+            Audiences = reader.Read(HostOption.JwtAudience.Name, ClaimValues.Format, ClaimValues.Parse),
+            AudienceClaim = ClaimName(HostOption.JwtAudienceClaim),
+            UserClaim = ClaimName(HostOption.JwtUserClaim),
+            PresenceClaim = ClaimName(HostOption.JwtPresenceClaim),
+            AllowsHttp = allowsHttp,
+            DefaultTopics = reader.List(HostOption.JwtTopics.Name, "topic patterns", PlainText.Unquoted),
         };
-        var hasKeysUrl = reader.Text(HostOption.JwtKeysUrl.Name) is not null;
-        if (settings.Secrets.Count == 0 && !hasKeysUrl)
-        {
-            settings.DiscoveryUrl = reader.Read(HostOption.JwtIssuer.Name, SecureUrl, issuer =>
-                SecureUrlOf($"{issuer.TrimEnd('/')}/.well-known/openid-configuration")
-            );
-            if (settings.Issuer is null)
-                faults.Add("user tokens need a key: set --jwt-secret, --jwt-keys-url or --jwt-issuer");
-        }
+        settings.KeySources = settings.ReadKeySources(reader, faults);
 
+        var hasProvider = IsSet(HostOption.JwtKeysUrl) || IsSet(HostOption.JwtIssuer);
+        if (settings.Secrets.Count == 0 && !hasProvider)
+            faults.Add("user tokens need a key: set --jwt-secret, --jwt-keys-url or --jwt-issuer");
         if (ExpectedInsteadOf(settings.Secrets, apiKeys) is { } expected)
             faults.Add($"{HostOption.JwtSecret.Spellings}: expected {expected}");
-        if (settings.Audience is null && (hasKeysUrl || settings.Issuer is not null))
-        {
+        if (hasProvider && !IsSet(HostOption.JwtAudience))
             faults.Add("--jwt-issuer and --jwt-keys-url require --jwt-audience, so that tokens for other applications are rejected");
-        }
-
+        if (IsSet(HostOption.JwtAudienceClaim) && !IsSet(HostOption.JwtAudience))
+            faults.Add("--jwt-audience-claim requires --jwt-audience");
+        if (settings.AudienceClaim == "iss")
+            faults.Add("--jwt-audience-claim cannot be iss, which would accept the issuer's tokens for all other applications");
         if (reader.Flag(HostOption.Insecure.Name))
             faults.Add("--insecure cannot be combined with user tokens");
         try
         {
-            settings.Authorizer = new ClaimsPresenceAuthorizer(
-                reader.List(HostOption.JwtTopics.Name, "topic patterns", PlainText.Unquoted)
-            );
+            settings.Authorizer = new ClaimsPresenceAuthorizer(settings.DefaultTopics);
         }
         catch (FormatException invalid)
         {
@@ -78,6 +91,12 @@ internal sealed class TokenSettings
         }
 
         return settings;
+
+        bool IsSet(HostOption option) => reader.Text(option.Name) is not null;
+
+        string ClaimName(HostOption option) =>
+            reader.Read(option.Name, "the name of one claim", text => ClaimValues.Parse(text)?.Items is [var name] ? name : null)
+            ?? option.Default;
     }
 
     public static string[] LinesOf(string text) =>
@@ -94,9 +113,29 @@ internal sealed class TokenSettings
         : secrets.Intersect(apiKeys).Any() ? "a secret that differs from the API key"
         : null;
 
-    /// <returns>Null if anyone on the network could replace the keys that the URL returns.</returns>
-    public static Uri? SecureUrlOf(string? text) =>
-        Uri.TryCreate(text, UriKind.Absolute, out var url) && (url.Scheme == "https" || (url.Scheme == "http" && url.IsLoopback))
+    /// <returns>Null if the URL is invalid, or uses HTTP without the opt-in: anyone on the network could then replace the keys.</returns>
+    public Uri? KeyUrlOf(string? text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url)
+        && (url.Scheme == "https" || (url.Scheme == "http" && (url.IsLoopback || AllowsHttp)))
             ? url
             : null;
+
+    private List<KeySource> ReadKeySources(SettingsReader reader, List<string> faults)
+    {
+        if (reader.Text(HostOption.JwtKeysUrl.Name) is not null)
+            return reader.Read(HostOption.JwtKeysUrl.Name, ValidKeyUrl, KeyUrlOf) is { } keysUrl ? [new(keysUrl, Issuer: null)] : [];
+        if (Secrets.Count > 0 || Issuers is null)
+            return [];
+
+        List<KeySource> sources = [];
+        foreach (var issuer in Issuers.Items)
+        {
+            if (KeyUrlOf($"{issuer.TrimEnd('/')}/.well-known/openid-configuration") is { } url)
+                sources.Add(new KeySource(url, issuer));
+            else
+                faults.Add($"{HostOption.JwtIssuer.Argument} {issuer}: expected {ValidKeyUrl}");
+        }
+
+        return sources;
+    }
 }

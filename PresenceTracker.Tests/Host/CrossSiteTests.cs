@@ -87,6 +87,25 @@ public sealed class CrossSiteTests(SharedHost shared)
     public void Only_a_node_that_is_reached_from_its_machine_alone_knows_its_names(string? expected, params string[] urls) =>
         Assert.Equal(expected, LoopbackHosts.AllowedHosts(urls));
 
+    [Fact]
+    public async Task Origins_of_mobile_and_desktop_apps_can_be_allowed()
+    {
+        string[] verbatim = ["capacitor://localhost", "app://-", "app://.", "chrome-extension://abc", "http://[::1]:81", "file://", "null"];
+        await using var node = await HostNode.StartAsync(
+            "--allowed-origins",
+            $"{string.Join(',', verbatim)},Tauri://Localhost/,https://bücher.example:443"
+        );
+
+        foreach (var origin in verbatim.Concat(["tauri://localhost", "https://xn--bcher-kva.example"]))
+        {
+            await SucceedsAsync(node, origin);
+            using var response = await SendAsync(node, "GET", "/api/nodes", origin);
+            Assert.Equal([origin], response.Headers.GetValues("Access-Control-Allow-Origin"));
+        }
+
+        await Assert.ThrowsAsync<WebSocketException>(() => ConnectAsync(node, "ionic://localhost"));
+    }
+
     private static async Task SucceedsAsync(HostNode node, string? origin)
     {
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, "POST", "/api/presences", origin)).StatusCode);

@@ -1,5 +1,4 @@
 using System.Net.Http.Json;
-using System.Security.Cryptography;
 using Microsoft.AspNetCore.Routing;
 using PresenceTracker.Host;
 using PresenceTracker.Host.Tokens;
@@ -28,13 +27,7 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
         ["not a JWT"] = ("a.b.c", "Unauthenticated", "well-formed JWT"),
         ["unsigned"] = (TestJwts.Sign(new { alg = "none" }, TestJwts.Payload(), _ => []), "Unauthenticated", "signed with HS256"),
         ["no signature"] = (TestJwts.Sign(new { alg = "HS256" }, TestJwts.Payload(), _ => []), "Unauthenticated", "signature"),
-        ["other algorithm"] = (
-            TestJwts.Sign(new { alg = "HS512" }, TestJwts.Payload(), data =>
-                HMACSHA512.HashData(Encoding.UTF8.GetBytes(TestJwts.Secret), data)
-            ),
-            "Unauthenticated",
-            "signed with HS256"
-        ),
+        ["other algorithm"] = (TestJwts.Sign(new { alg = "RS256" }, TestJwts.Payload(), _ => [1]), "Unauthenticated", "signed with HS256"),
         ["other key"] = (TestJwts.Hs256(secret: new string('x', 32)), "Unauthenticated", "signature"),
         ["other audience"] = (TestJwts.Hs256("""{"aud":"shop"}"""), "Unauthenticated", "audience"),
         ["other issuer"] = (TestJwts.Hs256("""{"iss":"https://other.example"}"""), "Unauthenticated", "issuer"),
@@ -90,6 +83,19 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
             await client.SendAsync(JsonSerializer.Serialize<object[]>(["1", "1", "realtime:renewed", name, payload]));
             Assert.Contains("\"status\":\"ok\"", Assert.Single(await client.ReadRepliesAsync(1)), StringComparison.Ordinal);
         }
+    }
+
+    [Theory]
+    [InlineData(24_400, HttpStatusCode.OK, HttpStatusCode.OK, "keys")]
+    [InlineData(24_600, HttpStatusCode.Unauthorized, HttpStatusCode.Unauthorized, "32768")]
+    [InlineData(60_000, HttpStatusCode.RequestUriTooLong, HttpStatusCode.RequestHeaderFieldsTooLarge, "32768")]
+    public async Task A_token_can_have_up_to_32_KiB(int claimLength, HttpStatusCode inQuery, HttpStatusCode inHeader, string text)
+    {
+        const string Request = "GET /api/topics/user:ann/count";
+        var token = TestJwts.Hs256($$"""{"groups":"{{new string('g', claimLength)}}"}""");
+
+        Assert.Equal((inQuery, inHeader), (await StatusAsync($"{Request}?access_token={token}", ""), await StatusAsync(Request, token)));
+        Assert.Contains(text, await TextAsync($"{Request}?access_token={token}", ""), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -260,6 +266,11 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
     [InlineData("require --jwt-audience", "--jwt-issuer", TestJwts.Issuer)]
     [InlineData("an https:// URL", "--jwt-keys-url", "http://issuer.example/keys", "--jwt-audience", "a")]
     [InlineData("an https:// URL", "--jwt-issuer", "http://issuer.example", "--jwt-audience", "a")]
+    [InlineData("requires --jwt-audience", "--jwt-secret", TestJwts.Secret, "--jwt-audience-claim", "azp")]
+    [InlineData("cannot be iss", "--jwt-secret", TestJwts.Secret, "--jwt-audience-claim", "iss", "--jwt-audience", "a")]
+    [InlineData("separated by commas", "--jwt-secret", TestJwts.Secret, "--jwt-audience", ",")]
+    [InlineData("separated by commas", "--jwt-issuer", "https://a.example https://b.example", "--jwt-audience", "a")]
+    [InlineData("one claim", "--jwt-secret", TestJwts.Secret, "--jwt-user-claim", "sub,oid")]
     [InlineData("need a key", "--jwt-topics", "room:*")]
     [InlineData("Invalid pattern '*:room'", "--jwt-secret", TestJwts.Secret, "--jwt-topics", "*:room")]
     [InlineData("--insecure cannot", "--jwt-secret", TestJwts.Secret, "--insecure")]

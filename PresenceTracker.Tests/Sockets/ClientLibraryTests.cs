@@ -70,7 +70,7 @@ public sealed class ClientLibraryTests(ClientLibraryTests.WrappingHost host) : I
         }
     }
 
-    // The manual's setup for Supabase's C# client: the user's token is the socket's API key, and the join has no token.
+    // Like Supabase's C# client, this sends the user's token with the connection and not with the join.
     private async Task<SocketClient> JoinAsync(string payload = """{"config":{}}""")
     {
         var url = new Uri($"ws://{host.Node.Url.Authority}/realtime/v1/websocket?apikey={TestJwts.Hs256()}&vsn=1.0.0");

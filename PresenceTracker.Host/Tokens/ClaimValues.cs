@@ -1,0 +1,32 @@
+using PresenceTracker.Configuration;
+
+namespace PresenceTracker.Host.Tokens;
+
+/// <summary>The values that an option allows for a claim, such as the issuer.</summary>
+internal sealed class ClaimValues
+{
+    public const string Format = "a value, or several separated by commas";
+
+    private ClaimValues(string[] items, string text) => (Items, Accepted) = (items, [.. items.Union([text])]);
+
+    /// <summary>Never empty.</summary>
+    public IReadOnlyList<string> Items { get; }
+
+    /// <summary>The items and the option's whole text, because a single value can contain a comma: <c>Example, Inc.</c></summary>
+    public IReadOnlyList<string> Accepted { get; }
+
+    /// <returns>Null if the list is empty, or is written in a form that would match no token.</returns>
+    public static ClaimValues? Parse(string text)
+    {
+        string[] items = [.. PlainText.Items(Unquoted(text.TrimStart('\uFEFF'))).Select(Unquoted).Distinct()];
+        return items.Length == 0 || text is ['[', .., ']'] || items.Any(HasSeveralUrls) ? null : new ClaimValues(items, text);
+    }
+
+    public override string ToString() => string.Join(" or ", Items.Select(item => $"'{item}'"));
+
+    private static bool HasSeveralUrls(string item) =>
+        item.Split(' ', '\t', '|').Count(word => word.Contains("://", StringComparison.Ordinal)) > 1;
+
+    private static string Unquoted(string text) =>
+        text is ['"', .. { Length: > 0 } inner, '"'] && !inner.Contains('"', StringComparison.Ordinal) ? inner : PlainText.Unquoted(text);
+}

@@ -1,0 +1,91 @@
+using System.Security.Cryptography;
+using PresenceTracker.Host;
+using PresenceTracker.Host.Tokens;
+
+namespace PresenceTracker.Tests.Host;
+
+/// <summary><c>presence-tracker token --check</c>, and through it the token formats that the Host accepts.</summary>
+public sealed class TokenCheckTests
+{
+    [Theory]
+    [InlineData("{}", """join: ["lobby"] (from --jwt-topics""", "--jwt-topics=lobby")]
+    [InlineData("""{"presence":"{\"join\":[\"a\"]}"}""", """join: ["a"]""")]
+    [InlineData("""{"presence":{"list":["a"],"meta":[]}}""", """list: ["a"]""")]
+    [InlineData("""{"https://a.example/p":{"join":["a"]},"presence":1}""", """join: ["a"]""", "--jwt-presence-claim=https://a.example/p")]
+    [InlineData("""{"presence":{"join":["*"]}}""", "join: []", "--jwt-presence-claim=other")]
+    [InlineData("""{"user_id":9007199254740993}""", "user: \"9007199254740993\"", "--jwt-user-claim=user_id")]
+    [InlineData("""{"sub":7}""", "user: \"7\"")]
+    [InlineData("""{"exp":1900000000000}""", "until 9999")]
+    [InlineData("""{"aud":"b/"}""", "user: \"ann\"", "--jwt-audience=a; b")]
+    [InlineData("""{"iss":"Example, Inc.","aud":"a,b"}""", "user: \"ann\"", "--jwt-issuer=Example, Inc.", "--jwt-audience=a,b")]
+    public async Task A_valid_token_is_printed_with_its_user_and_topics(string claims, string expected, params string[] options)
+    {
+        var (isAccepted, output) = await CheckAsync(TestJwts.Hs256(claims), options);
+
+        Assert.True(isAccepted, output);
+        Assert.Contains(expected, output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"exp":1000}""", "(expired)")]
+    [InlineData("""{"presence":"room:1"}""", "Expected a JSON object")]
+    [InlineData("{}", "no user_id claim", "--jwt-user-claim=user_id")]
+    [InlineData("""{"user":{"id":1}}""", "no user claim", "--jwt-user-claim=user")]
+    [InlineData("{}", "(azp) must be 'presence'", "--jwt-audience=presence", "--jwt-audience-claim=azp")]
+    public async Task An_invalid_token_is_printed_with_the_cause_and_its_claims(string claims, string expected, params string[] options)
+    {
+        var token = TestJwts.Hs256(claims);
+
+        var (isAccepted, output) = await CheckAsync(token, options);
+
+        Assert.False(isAccepted, output);
+        Assert.Contains(expected, output, StringComparison.Ordinal);
+        Assert.Contains("\"sub\":\"ann\"", output, StringComparison.Ordinal);
+        Assert.DoesNotContain(token.Split('.')[2], output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(256, 100)]
+    [InlineData(384, 32)]
+    [InlineData(512, 32)]
+    [InlineData(512, 200)]
+    public async Task Each_HMAC_algorithm_works_with_any_allowed_secret(int bits, int secretLength)
+    {
+        var secret = new string('s', secretLength);
+        var token = TestJwts.Sign(new { alg = $"HS{bits}" }, TestJwts.Payload(), data =>
+            CryptographicOperations.HmacData(new($"SHA{bits}"), Encoding.UTF8.GetBytes(secret), data)
+        );
+
+        Assert.True((await CheckAsync(token, [], secret)).IsAccepted);
+        Assert.False((await CheckAsync(token, [], secret + "s")).IsAccepted);
+    }
+
+    [Theory]
+    [InlineData("\uFEFF", "\r\n\r\n")]
+    [InlineData("\"", "\"\n")]
+    [InlineData("authorization: Bearer ", " ")]
+    public async Task Text_that_was_copied_with_the_token_is_ignored(string before, string after) =>
+        Assert.True((await CheckAsync(before + TestJwts.Hs256() + after, [])).IsAccepted);
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("one\ntwo")]
+    public Task Input_that_is_not_one_token_is_an_error(string input) =>
+        Assert.ThrowsAsync<HostStartException>(() => CheckAsync(input, []));
+
+    [Fact]
+    public async Task A_created_token_uses_the_configured_claim_names()
+    {
+        string[] options = ["--jwt-user-claim=id", "--jwt-presence-claim=p", "--jwt-audience-claim=azp", "--jwt-audience=a,b"];
+        var token = TokenCommand.Run(["--user=bob", "--join=room:1", "--jwt-secret", TestJwts.Secret, .. options]);
+
+        Assert.Matches("(?s)^Accepted.*bob.*room:1", (await CheckAsync(token, options)).Output);
+    }
+
+    private static async Task<(bool IsAccepted, string Output)> CheckAsync(string text, string[] options, string secret = TestJwts.Secret)
+    {
+        using var input = new MemoryStream(Encoding.UTF8.GetBytes(text));
+        using var output = new StringWriter();
+        return (await TokenCheck.RunAsync(["--jwt-secret", secret, .. options], input, output), output.ToString());
+    }
+}
