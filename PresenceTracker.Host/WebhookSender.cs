@@ -9,6 +9,7 @@ using System.Text;
 using System.Text.Json;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Handlers;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Host;
 

@@ -1,4 +1,3 @@
-using PresenceTracker.Moderation;
 using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker;

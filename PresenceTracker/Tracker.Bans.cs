@@ -1,5 +1,6 @@
-using PresenceTracker.Moderation;
+using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Bans;
+using PresenceTracker.Reading;
 
 namespace PresenceTracker;
 
@@ -9,7 +10,7 @@ public sealed partial class Tracker
     /// The topic that lists the bans in force. Each key is <see cref="PresenceBan.KeyPrefix"/> followed by the banned key, and each meta
     /// can be read as a <see cref="PresenceBan"/>. Clients cannot access this topic.
     /// </summary>
-    public const string BansTopic = BanLease.Topic;
+    public const string BansTopic = ReservedTopics.Bans;
 
     /// <summary>
     /// Raised with the key and the ban when this node learns of a new or changed ban, regardless of which node created it. If your code

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
-using PresenceTracker.Wire;
 
 namespace PresenceTracker;
 
@@ -130,7 +129,7 @@ public sealed partial class Tracker
         Settings.CheckTopic(topic);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
-        var subscription = new MessageSubscription(topic, _runtime, handle);
+        var subscription = new MessageSubscription(topic, _runtime, _runtime.Messages, Settings.MessageSubscriberQueueBytesMax, handle);
         try
         {
             await subscription.Known.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -153,6 +152,6 @@ public sealed partial class Tracker
         PresenceSettings.CheckChannel(name);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
-        return new NodeChannel(name, _runtime);
+        return new NodeChannel(name, _runtime, _runtime.Messages);
     }
 }

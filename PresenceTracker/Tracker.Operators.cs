@@ -1,7 +1,5 @@
 using System.Text;
-using PresenceTracker.Moderation;
 using PresenceTracker.Protocol.Leases;
-using PresenceTracker.Wire;
 
 namespace PresenceTracker;
 
@@ -12,7 +10,7 @@ public sealed partial class Tracker
     /// The name of the topic that nodes use to agree on which node handles an event, for presence handlers with the scope
     /// <see cref="Handlers.PresenceHandlerScope.OneNode"/>. Clients cannot access this topic.
     /// </summary>
-    public const string HandlersTopic = "presence:handlers";
+    public const string HandlersTopic = ReservedTopics.Handlers;
 
     /// <summary>A sentence that explains why <see cref="IsReady"/> is false, or null if the node is ready.</summary>
     public string? WhyNotReady =>

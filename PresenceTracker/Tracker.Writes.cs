@@ -1,7 +1,7 @@
+using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Replication;
-using PresenceTracker.Reading;
 
 namespace PresenceTracker;
 
@@ -319,7 +319,7 @@ public sealed partial class Tracker
 
         // The node leaves in a moment, and says so for all. If it ended them one by one, some nodes would hear of that before they hear
         // where the client is now.
-        return HostEnd is { Begun.IsCancellationRequested: true }
+        return HostShutdown is { Started.IsCancellationRequested: true }
             ? Task.CompletedTask
             : _shards.ConnectionLostAsync(connectionId, silence, cancellationToken);
     }

@@ -1,6 +1,5 @@
 using PresenceTracker.Actors;
 using PresenceTracker.Configuration;
-using PresenceTracker.Hosting;
 using PresenceTracker.Leases;
 using PresenceTracker.Owners;
 using PresenceTracker.Reading;
@@ -282,7 +281,7 @@ public sealed partial class Tracker
     }
 
     /// <summary>Null if no host knows of this node.</summary>
-    internal HostEnd? HostEnd { get; set; }
+    internal HostShutdown? HostShutdown { get; set; }
 
     /// <summary>
     /// As <see cref="LeaveAsync"/>, because the host of this process ends: that tells its services itself, and a moment later.
@@ -292,7 +291,7 @@ public sealed partial class Tracker
     {
         if (!Volatile.Read(ref _isLeaving))
             _runtime.HostClock ??= clock;
-        await (HostEnd?.CloseServerAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        await (HostShutdown?.CloseServerAsync() ?? Task.CompletedTask).ConfigureAwait(false);
         await LeaveAsync(CancellationToken.None).ConfigureAwait(false);
     }
 }

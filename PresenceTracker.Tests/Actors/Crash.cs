@@ -1,5 +1,3 @@
-using PresenceTracker.Actors;
-
 namespace PresenceTracker.Tests.Actors;
 
 /// <summary>Messages that no correct core sends, and that therefore break an invariant of whoever handles them.</summary>

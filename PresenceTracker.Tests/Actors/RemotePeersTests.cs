@@ -11,7 +11,8 @@ public sealed class RemotePeersTests
         await using var node = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var peers = new RemotePeers(
             (ExtendedActorSystem)node.System,
-            new NodeRuntime(node.Tracker.Settings, new NodeId("self:1", new Incarnation(1, 1))),
+            new PeerPorts(),
+            new FormerNodes(WireLimits.NodesMax),
             ReplicaMonitorActor.Name
         );
         WeakReference? found = null;

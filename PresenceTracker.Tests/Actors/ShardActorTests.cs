@@ -1,4 +1,5 @@
 using PresenceTracker.Actors;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Actors;
 
@@ -36,7 +37,7 @@ public sealed class ShardActorTests : VirtualClockTest
         await completion.Task.InTime();
 
         Assert.Equal((0UL, 100UL), Assert.Single(Pushed()));
-        Assert.Equal(100, Assert.Single(Assert.Single(_publisher.Take<DiffPublisher.ShardBatch>()).Changes.Diffs).Events.Length);
+        Assert.Equal(100, Assert.Single(Assert.Single(_publisher.Take<PublisherMessages.ShardBatch>()).Changes.Diffs).Events.Length);
     }
 
     [Fact]
@@ -105,13 +106,13 @@ public sealed class ShardActorTests : VirtualClockTest
 
         await SettleAsync();
         Assert.Equal(["alice", "bob"], _runtime.Views[0].Topic(Room).Keys);
-        Assert.Empty(_publisher.Take<DiffPublisher.ShardBatch>());
+        Assert.Empty(_publisher.Take<PublisherMessages.ShardBatch>());
         Assert.False(waiting.Task.IsCompleted);
 
         DeliverBob();
         await waiting.Task.InTime();
 
-        var diffs = _publisher.Take<DiffPublisher.ShardBatch>().SelectMany(published => published.Changes.Diffs).ToList();
+        var diffs = _publisher.Take<PublisherMessages.ShardBatch>().SelectMany(published => published.Changes.Diffs).ToList();
         Assert.Equal(["carol"], diffs.SelectMany(diff => diff.Events).Select(change => change.Presence.Key));
         Assert.Equal(["alice", "bob", "carol"], _runtime.Views[0].Topic(Room).Keys);
         Assert.Equal(1, _runtime.Views[0].Topic(Room).GetByKey("alice")[0].Replica.Epoch);
@@ -130,7 +131,7 @@ public sealed class ShardActorTests : VirtualClockTest
 
         Assert.Equal(["alice"], _runtime.Views[0].Topic(Room).Keys);
         var left = Assert.Single(
-            _publisher.Take<DiffPublisher.ShardBatch>().SelectMany(published => published.Changes.Diffs).SelectMany(diff => diff.Events)
+            _publisher.Take<PublisherMessages.ShardBatch>().SelectMany(published => published.Changes.Diffs).SelectMany(diff => diff.Events)
         );
         Assert.Equal(("bob", LeaveReason.Unobserved), (left.Presence.Key, left.Reason));
         DeliverBob();
@@ -153,7 +154,7 @@ public sealed class ShardActorTests : VirtualClockTest
         await SettleAsync();
 
         Assert.Empty(
-            _publisher.Take<DiffPublisher.ShardBatch>().SelectMany(published => published.Changes.Diffs).SelectMany(diff => diff.Events)
+            _publisher.Take<PublisherMessages.ShardBatch>().SelectMany(published => published.Changes.Diffs).SelectMany(diff => diff.Events)
         );
         Assert.Equal(["alice", "bob"], _runtime.Views[0].Topic(Room).Keys);
         Assert.Equal(2, _runtime.Views[0].Topic(Room).GetByKey("alice")[0].Replica.Epoch);

@@ -1,5 +1,6 @@
 using Akka.Event;
 using PresenceTracker.Actors;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Actors;
 
@@ -259,7 +260,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
             "heartbeat" => new PresenceTracker.Protocol.Gossip.GossipInput.MessageReceived(null!, null!),
             "monitor" => new PresenceTracker.Protocol.Membership.MembershipInput.Started(),
             "owner-watch" => new OwnerMessage.Changes(null!),
-            _ => new DiffPublisher.ShardBatch(0, null!, []),
+            _ => new PublisherMessages.ShardBatch(0, null!, []),
         };
 
         actor.Tell(fault);

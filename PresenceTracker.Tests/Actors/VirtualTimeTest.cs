@@ -1,4 +1,4 @@
-using PresenceTracker.Actors;
+using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Actors;
 
@@ -20,12 +20,12 @@ public abstract class VirtualTimeTest : VirtualClockTest
     internal Tracker Tracker { get; }
 
     /// <summary>The supervisor of the node's actors.</summary>
-    internal ActorSelection Node => Sys.ActorSelection($"{PresenceSupervisor.Path}");
+    internal ActorSelection Node => Sys.ActorSelection($"{ActorPaths.Root}");
 
     internal async Task<IActorRef> ActorAsync(string name)
     {
         await Tracker.Ready.InTime();
-        return await Sys.ActorSelection($"{PresenceSupervisor.Path}/{name}").ResolveOne(Expect.WaitTimeout);
+        return await Sys.ActorSelection($"{ActorPaths.Root}/{name}").ResolveOne(Expect.WaitTimeout);
     }
 
     /// <summary>Has the shard find all of this in its mailbox together.</summary>

@@ -1,5 +1,5 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Backplane;
 
@@ -24,7 +24,7 @@ public sealed class StillServerTests : EdgeTest
         var before = client.InvokeAsync<string>("Name", CancellationToken.None);
         await asked.Task.InTime();
 
-        var supervisor = (IInternalActorRef)await second.Node.System.ActorSelection(PresenceSupervisor.Path).ResolveOne(Expect.WaitTimeout);
+        var supervisor = (IInternalActorRef)await second.Node.System.ActorSelection(ActorPaths.Root).ResolveOne(Expect.WaitTimeout);
         supervisor.Suspend();
         await Expect.UntilAsync(() => first.Tracker.Nodes.Any(node => node.State == NodeState.Suspect), "the second server to be doubted");
         await using var flood = await first.Tracker.OpenChannelAsync("flood");

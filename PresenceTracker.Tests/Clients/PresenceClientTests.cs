@@ -1,7 +1,7 @@
 using Akka.Cluster.Tools.Client;
-using PresenceTracker.Actors;
 using PresenceTracker.Clients;
 using PresenceTracker.Tests.Actors;
+using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Clients;
 
@@ -176,7 +176,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     public Task A_node_of_which_a_shard_stays_down_sends_its_clients_to_others() =>
         SendsClientsAwayAsync(async node =>
         {
-            var shards = node.System.ActorSelection($"{PresenceSupervisor.Path}/shard-*");
+            var shards = node.System.ActorSelection($"{ActorPaths.Root}/shard-*");
             for (var crash = 0; crash < 10; crash++)
             {
                 shards.Tell(Crash.Delivery);

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
-using PresenceTracker.Actors;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.Transport;
 using static PresenceTracker.SignalR.Client.RoomChangeKind;
 
 namespace PresenceTracker.Tests.Clients;
@@ -202,7 +202,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         await _room.JoinAsync("alice").InTime();
 
         // The replies are not awaited, and the server cannot send any until all three calls have been made.
-        var path = $"{PresenceSupervisor.Path}/shard-{StableHash.ShardOf(Topic, App.Tracker.Settings.ShardCount)}";
+        var path = $"{ActorPaths.Root}/shard-{StableHash.ShardOf(Topic, App.Tracker.Settings.ShardCount)}";
         var shard = (IInternalActorRef)await App.Node.System.ActorSelection(path).ResolveOne(Expect.WaitTimeout);
         shard.Suspend();
         _ = _room.LeaveAsync();

@@ -134,7 +134,7 @@ public sealed class PresenceConfigTests : IDisposable
         Assert.False(config.HasPath("akka.remote.transport-failure-detector"));
         Assert.False(config.HasPath("akka.remote.dot-netty.tcp.connection-timeout"));
         Assert.All(new[] { "json", "proto", "daemon-create" }, name =>
-            Assert.Equal(RemotingSetting.Refusing, config.GetString($"akka.actor.serializers.{name}"))
+            Assert.Equal(HoconTypeNames.RefusingSerializer, config.GetString($"akka.actor.serializers.{name}"))
         );
     }
 

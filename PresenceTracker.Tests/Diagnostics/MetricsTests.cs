@@ -1,8 +1,7 @@
 using PresenceTracker.Actors;
-using PresenceTracker.Clients;
 using PresenceTracker.Messages;
-using PresenceTracker.Moderation;
 using PresenceTracker.Reading;
+using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Diagnostics;
 
@@ -57,7 +56,7 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
         ];
         foreach (var actor in actors)
         {
-            var selection = Nodes[0].System.ActorSelection(PresenceSupervisor.Path + actor);
+            var selection = Nodes[0].System.ActorSelection(ActorPaths.Root + actor);
             selection.Tell("text");
             selection.Tell(Meta.Empty);
             selection.Tell(new ClientEnvelope(new ClientMessage.Unfollow(Session: 1, Reading: 1)));

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using Akka.TestKit;
-using PresenceTracker.Actors;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Discovery;
@@ -19,9 +19,9 @@ internal sealed class ScriptedDiscovery : IDiscovery
     public static IActorRef StartActor(TestProbe monitor, string self, params ScriptedDiscovery[] discoveries)
     {
         var settings = PresenceSettings.From(ConfigurationFactory.Empty);
-        var runtime = new NodeRuntime(settings, new NodeId(self, new Incarnation(1, 1)));
-        var options = NodeOptions.From(settings, [.. discoveries], seed: 0, "akka.actor.default-dispatcher");
-        return monitor.ChildActorOf(Props.Create(() => new DiscoveryActor(runtime, options)));
+        var metrics = new PresenceMetrics(new NodeDirectory(new NodeId(self, new Incarnation(1, 1))));
+        var options = new DiscoveryOptions([.. discoveries], settings.DiscoveryInterval, self, WireLimits.NodesMax);
+        return monitor.ChildActorOf(Props.Create(() => new DiscoveryActor(metrics, options)));
     }
 
     /// <summary>Tells that it is worth while to look.</summary>

@@ -52,7 +52,7 @@ public sealed class SrvDiscoveryTests : IDisposable
     [InlineData("_node._tcp.ex ample", false)]
     [InlineData("_node._tcp.presence..example", false)]
     [InlineData("", false)]
-    public void A_service_is_told_from_a_host(string name, bool isService) => Assert.Equal(isService, SrvDiscovery.IsService(name));
+    public void A_service_is_told_from_a_host(string name, bool isService) => Assert.Equal(isService, SrvName.IsValid(name));
 
     private SrvDiscovery Of(string self, bool hasServer = true)
     {

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Actors;
 using PresenceTracker.Tests.Actors;
+using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Edge;
 
@@ -64,7 +65,7 @@ internal abstract class EdgeServer : IAsyncDisposable
     /// <summary>Crashes a shard, by default so often that it stays down.</summary>
     public async Task BreakShardAsync(int shard, int crashes = 3)
     {
-        var actor = await Node.System.ActorSelection($"{PresenceSupervisor.Path}/shard-{shard}").ResolveOne(Expect.WaitTimeout);
+        var actor = await Node.System.ActorSelection($"{ActorPaths.Root}/shard-{shard}").ResolveOne(Expect.WaitTimeout);
         for (var crash = 0; crash < crashes; crash++)
         {
             actor.Tell(Crash.Delivery);

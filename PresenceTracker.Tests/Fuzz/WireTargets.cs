@@ -1,6 +1,5 @@
 using CsCheck;
 using PresenceTracker.AkkaCluster;
-using PresenceTracker.Clients;
 using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Fuzz;

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Handlers;
 using PresenceTracker.Host;
+using PresenceTracker.Subscriptions;
 using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;

@@ -105,13 +105,13 @@ public sealed class SlowReaderTests
 
     private static bool Offer(NodeChannel channel) => channel.Offer(new NodeMessage(Peer, NodeMessageKind.Content, new byte[100]));
 
-    private NodeChannel NewChannel() =>
-        new(
-            "slow",
-            new NodeRuntime(
-                PresenceSettings.From(ConfigurationFactory.ParseString("presence.shards = 1")),
-                new NodeId("self:1", new Incarnation(1, 1)),
-                _clock
-            )
+    private NodeChannel NewChannel()
+    {
+        var runtime = new NodeRuntime(
+            PresenceSettings.From(ConfigurationFactory.ParseString("presence.shards = 1")),
+            new NodeId("self:1", new Incarnation(1, 1)),
+            _clock
         );
+        return new NodeChannel("slow", runtime, runtime.Messages);
+    }
 }

@@ -14,6 +14,16 @@ public sealed partial class TidyTests
 
     private static readonly string[] Files = [.. Repository.SourceFiles()];
 
+    // The layer order decides their folder, but their released namespace is public API or a log category.
+    private static readonly string[] FilesWithReleasedNamespace =
+    [
+        "PresenceTracker/Actors/DeliveryActor.cs",
+        "PresenceTracker/Actors/LastSeenActor.cs",
+        "PresenceTracker/Configuration/NodeTls.cs",
+        "PresenceTracker/Subscriptions/KeyChange.cs",
+        "PresenceTracker/Wire/PresenceNews.cs",
+    ];
+
     [Fact]
     public void The_files_are_found()
     {
@@ -37,7 +47,7 @@ public sealed partial class TidyTests
     public void Namespaces_match_folders() =>
         None(
             from file in Files
-            where file.StartsWith("PresenceTracker", StringComparison.Ordinal)
+            where file.StartsWith("PresenceTracker", StringComparison.Ordinal) && !FilesWithReleasedNamespace.Contains(file)
             from declaration in Parse(file).Members.OfType<BaseNamespaceDeclarationSyntax>()
             let name = declaration.Name.ToString()
             where name.StartsWith("PresenceTracker.", StringComparison.Ordinal) && name != file[..file.LastIndexOf('/')].Replace('/', '.')

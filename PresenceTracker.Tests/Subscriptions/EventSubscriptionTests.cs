@@ -1,5 +1,5 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Subscriptions;
 
@@ -13,8 +13,7 @@ public sealed class EventSubscriptionTests
             .StartAsync(new PresenceTrackerOptions { NodePort = 0, Hocon = "presence.shards = 2" })
             .InTime();
         using var metrics = new MeterProbe(node.Tracker.Self.Address);
-        var shard = (IInternalActorRef)
-            await node.System.ActorSelection($"{PresenceSupervisor.Path}/shard-1").ResolveOne(Expect.WaitTimeout);
+        var shard = (IInternalActorRef)await node.System.ActorSelection($"{ActorPaths.Root}/shard-1").ResolveOne(Expect.WaitTimeout);
         await Expect.UntilAsync(() => metrics.Read("presence.subscriptions") == 1, "the node to follow the bans");
         using var end = new CancellationTokenSource();
         shard.Suspend();

@@ -1,7 +1,6 @@
 using CsCheck;
 using Google.Protobuf;
 using PresenceTracker.AkkaCluster;
-using PresenceTracker.Clients;
 
 namespace PresenceTracker.Tests.Wire;
 

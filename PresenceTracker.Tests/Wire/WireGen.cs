@@ -1,6 +1,5 @@
 using CsCheck;
 using PresenceTracker.AkkaCluster;
-using PresenceTracker.Clients;
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Tables;

@@ -1,7 +1,7 @@
 using Akka.Event;
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Subscriptions;
+using static PresenceTracker.Subscriptions.PublisherMessages;
 
 namespace PresenceTracker.Actors;
 
@@ -47,7 +47,7 @@ internal sealed class DiffPublisher : ReceiveActor
 
         subscription.Begin(message.View);
         subscriptions.Add(subscription);
-        _runtime.Metrics.SubscriptionBegan(subscription);
+        _runtime.Gauges.SubscriptionBegan(subscription);
     }
 
     private void Begin(SubscribedAll message)
@@ -57,7 +57,7 @@ internal sealed class DiffPublisher : ReceiveActor
         {
             subscription.Begin(new ShardState(message.Topics, _runtime.Clock.GetUtcNow()));
             _ofShards.Add(subscription);
-            _runtime.Metrics.SubscriptionBegan(subscription);
+            _runtime.Gauges.SubscriptionBegan(subscription);
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class DiffPublisher : ReceiveActor
         }
 
         subscription.Begin(_keys.Add(subscription));
-        _runtime.Metrics.SubscriptionBegan(subscription);
+        _runtime.Gauges.SubscriptionBegan(subscription);
     }
 
     private void Publish(ShardBatch message)
@@ -164,7 +164,7 @@ internal sealed class DiffPublisher : ReceiveActor
     private void End(Subscription subscription)
     {
         Remove(subscription);
-        _runtime.Metrics.SubscriptionEnded(subscription);
+        _runtime.Gauges.SubscriptionEnded(subscription);
     }
 
     private void Remove(Subscription subscription)
@@ -182,34 +182,12 @@ internal sealed class DiffPublisher : ReceiveActor
     private void End(ShardSubscription subscription)
     {
         _ofShards.Remove(subscription);
-        _runtime.Metrics.SubscriptionEnded(subscription);
+        _runtime.Gauges.SubscriptionEnded(subscription);
     }
 
     private void End(KeySubscription subscription)
     {
         _keys.Remove(subscription);
-        _runtime.Metrics.SubscriptionEnded(subscription);
+        _runtime.Gauges.SubscriptionEnded(subscription);
     }
-
-    /// <summary>What one turn of a shard changed.</summary>
-    /// <param name="Keys">The keys that have joined or left the shard, each with whether it is present now.</param>
-    public sealed record ShardBatch(int Shard, Turn Changes, IReadOnlyList<(string Key, bool IsPresent)> Keys);
-
-    /// <summary>The shard's answer to a subscription, in order with its diffs.</summary>
-    public sealed record Subscribed(Subscription Subscription, TopicView View);
-
-    public sealed record Unsubscribe(Subscription Subscription);
-
-    /// <summary>The shard's answer to a subscription of all its topics, in order with its diffs.</summary>
-    public sealed record SubscribedAll(ShardSubscription Subscription, ImmutableDictionary<string, TopicView> Topics);
-
-    public sealed record UnsubscribeAll(ShardSubscription Subscription);
-
-    /// <summary>Starts or restarts reporting which of the keys are online.</summary>
-    public sealed record Watch(KeySubscription Subscription);
-
-    public sealed record Unwatch(KeySubscription Subscription);
-
-    /// <summary>The shard will publish nothing more, so the subscriptions that depend on it fail.</summary>
-    public sealed record ShardStaysDown(int Shard);
 }

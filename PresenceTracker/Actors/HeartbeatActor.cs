@@ -18,7 +18,7 @@ internal sealed class HeartbeatActor : PartActor
     public HeartbeatActor(NodeRuntime runtime, NodeId self, GossipOptions options, ulong seed)
         : base(runtime, Part.Heartbeat)
     {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime, Name);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
         _part = new HeartbeatPart(options, self, new Prng(seed));
         _senders = PresenceSerializer.Of((ExtendedActorSystem)Context.System).Senders;
     }

@@ -20,7 +20,7 @@ internal sealed class LeaseActor : PartActor
     public LeaseActor(NodeRuntime runtime)
         : base(runtime, Part.Leases)
     {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime, Name);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
         var options = Options with { AnswerWait = runtime.AnswerWait };
         _part = new LeasesPart(options, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next);
     }

@@ -1,7 +1,6 @@
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
-using PresenceTracker.Moderation;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Reading;
 using PresenceTracker.Subscriptions;
@@ -14,7 +13,7 @@ namespace PresenceTracker.Actors;
 /// The state that a node's actors share with its callers' threads: the published views and the references to the shards. It survives a
 /// crash of any actor.
 /// </summary>
-internal sealed class NodeRuntime
+internal sealed class NodeRuntime : INodeContext
 {
     private readonly TaskCompletionSource<IReadOnlyList<IActorRef>> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -38,8 +37,9 @@ internal sealed class NodeRuntime
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
         Directory = new NodeDirectory(startedAs);
-        Metrics = new PresenceMetrics(this);
-        Messages = new MessageExchange(this);
+        Metrics = new PresenceMetrics(Directory);
+        Messages = new MessageExchange(this, Metrics);
+        Gauges = new NodeGauges(this);
     }
 
     public PresenceSettings Settings { get; }
@@ -89,6 +89,8 @@ internal sealed class NodeRuntime
     public MessageExchange Messages { get; }
 
     public PresenceMetrics Metrics { get; }
+
+    public NodeGauges Gauges { get; }
 
     public NodeEvents Events { get; } = new();
 

@@ -18,7 +18,7 @@ internal sealed class OverlayActor : PartActor
     public OverlayActor(NodeRuntime runtime, NodeId self, TopologyOptions options, ulong seed)
         : base(runtime, Part.Overlay)
     {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime, Name);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
         _part = new OverlayPart(options, self, new Prng(seed), Encode, Decode);
     }
 
@@ -59,7 +59,7 @@ internal sealed class OverlayActor : PartActor
                 _peers.Tell(to.Address, new BroadcastEnvelope(_part.Core.Self, message) { Traffic = Runtime.Traffic.Of(to.Address) });
                 break;
             case TopologyEffect.NeighborsChanged(var neighbors):
-                Runtime.Metrics.Neighbors(neighbors?.Length ?? 0);
+                Runtime.Gauges.Neighbors(neighbors?.Length ?? 0);
                 break;
             case TopologyEffect.ReportOverlay(var violation, var from):
                 Runtime.Metrics.OverlayViolated(violation.ToString(), from);

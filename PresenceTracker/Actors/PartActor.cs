@@ -1,14 +1,42 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
+using PresenceTracker.Protocol;
+using PresenceTracker.Protocol.Bans;
+using PresenceTracker.Protocol.Gossip;
+using PresenceTracker.Protocol.LastSeen;
+using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
+using PresenceTracker.Protocol.Tables;
 using PresenceTracker.Protocol.Time;
+using PresenceTracker.Protocol.Topology;
 
 namespace PresenceTracker.Actors;
 
 /// <summary>Runs a part of the node with its own mailbox. Each subclass carries out the effects that are specific to its part.</summary>
 internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor, IWithTimers, IPartContext
 {
-    private static readonly ConcurrentDictionary<Type, bool> InternalTypes = new();
+    // The message types of the parts that are public, because they cross from the protocol's assembly into this one.
+    private static readonly Type[] PublicMessageTypes =
+    [
+        typeof(BanRequest),
+        typeof(CoordinatorMessage),
+        typeof(DeliveryInput),
+        typeof(ForwardedStep),
+        typeof(GossipEffect),
+        typeof(GossipInput),
+        typeof(LeaseInput),
+        typeof(LeavesRecorded),
+        typeof(MembershipEffect),
+        typeof(MembershipInput),
+        typeof(OwnerMessage),
+        typeof(ReplicationEffect),
+        typeof(ReplicationInput),
+        typeof(TableMessageReceived),
+        typeof(TopologyInput),
+    ];
+
+    private static readonly ConcurrentDictionary<Type, bool> MessageTypes = new();
 
     protected NodeRuntime Runtime { get; } = runtime;
 
@@ -16,9 +44,9 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
 
     public MonotonicTime Now => new(Context.System.Scheduler.MonotonicClock.Ticks);
 
-    public virtual void Tell(Part other, object message) => (other == part ? Self : Runtime[other]).Tell(message);
+    public virtual void Tell(Part other, object message) => (other == part ? Self : Runtime[other]).Tell(Checked(message));
 
-    public void Schedule(object message, TimeSpan after) => Timers.StartSingleTimer(message, message, after);
+    public void Schedule(object message, TimeSpan after) => Timers.StartSingleTimer(message, Checked(message), after);
 
     public void Watch(object actor) => Context.Watch((IActorRef)actor);
 
@@ -33,16 +61,30 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
     /// </summary>
     protected bool Admit(object message)
     {
-        if (message is ShardRequest || (part == Part.Bans && message is TopicDiff) || InternalTypes.GetOrAdd(message.GetType(), IsInternal))
+        if (IsPartMessage(message) || (part == Part.Bans && message is TopicDiff))
             return true;
 
         Runtime.Metrics.Misaddressed();
         return false;
     }
 
-    // The protocol's messages are public only because they cross assemblies, so they are hidden from IntelliSense.
-    private static bool IsInternal(Type type) =>
-        (type.Assembly == typeof(Part).Assembly || type.Assembly == typeof(PartActor).Assembly)
-        && !type.IsAssignableTo(typeof(Wire.Envelope))
-        && (!type.IsVisible || (type.DeclaringType ?? type).IsDefined(typeof(EditorBrowsableAttribute), inherit: false));
+    private static bool IsPartMessage(object message) =>
+        message is ShardRequest || MessageTypes.GetOrAdd(message.GetType(), IsPartMessageType);
+
+    // No other code can create our non-public types. The exception is an envelope, which comes from a peer.
+    private static bool IsPartMessageType(Type type) =>
+        PublicMessageTypes.Any(type.IsAssignableTo)
+        || (
+            !type.IsVisible
+            && (type.Assembly == typeof(Part).Assembly || type.Assembly == typeof(PartActor).Assembly)
+            && !type.IsAssignableTo(typeof(Wire.Envelope))
+        );
+
+    // Without this check, the receiver would silently drop a new type of message.
+    private static object Checked(object message) =>
+        IsPartMessage(message)
+            ? message
+            : throw new InvariantViolationException(
+                $"{message.GetType()} is missing from {nameof(PartActor)}.{nameof(PublicMessageTypes)}."
+            );
 }

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Logging;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
-using PresenceTracker.Moderation;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Reading;
+using PresenceTracker.Subscriptions;
 using PresenceTracker.Transport;
 
 namespace PresenceTracker.Actors;
@@ -17,9 +17,6 @@ namespace PresenceTracker.Actors;
 /// </summary>
 internal sealed class PresenceSupervisor : PartActor
 {
-    public const string Name = "presence";
-    public const string Path = $"/system/{Name}";
-
     private readonly NodeOptions _options;
     private readonly CoordinatorPart _part;
     private readonly ILogger _log = Context.GetLogger().AsLogger();
@@ -103,7 +100,7 @@ internal sealed class PresenceSupervisor : PartActor
             case CoordinatorEffect.ShardStaysDown(var shard):
                 _log.ShardDown(shard);
                 Runtime.ShardStaysDown(shard);
-                Tell(Part.Publisher, new DiffPublisher.ShardStaysDown(shard));
+                Tell(Part.Publisher, new PublisherMessages.ShardStaysDown(shard));
                 break;
             case GossipEffect.BecameSynced synced:
                 LogReady(synced.Alone);

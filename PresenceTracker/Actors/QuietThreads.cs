@@ -9,8 +9,6 @@ namespace PresenceTracker.Actors;
 internal sealed class QuietThreads(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {
-    public const string Name = "PresenceTracker.Actors.QuietThreads, PresenceTracker";
-
     public override ExecutorService Produce(string id)
     {
         var threads = Config.GetConfig("fork-join-executor");

@@ -2,7 +2,6 @@ using System.Net;
 using Akka.Event;
 using Akka.Remote;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.AkkaCluster;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Discovery;
@@ -47,7 +46,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     {
         _options = options;
         _missing = runtime.Settings.IsInAkkaCluster ? new MissingTrackers(Self) : null;
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime, Name, _missing);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name, _missing);
         _part = new MonitorPart(options.Membership, runtime.StartedAs, new Prng(options.Seed));
         _seeds = new SeedSpellings(options.Membership.Seeds, runtime.StartedAs.Address, options.Membership.AddressesMax);
         _lookUps = new SeedLookUps(_seeds, resolve, _log, runtime.StartedAs.Address, runtime.Ports.Resolver.Family);
@@ -82,8 +81,17 @@ internal sealed class ReplicaMonitorActor : PartActor
 
         if (!_options.Discoveries.IsEmpty)
         {
+            var discovery = new DiscoveryOptions(
+                _options.Discoveries,
+                _options.DiscoveryInterval,
+                Runtime.StartedAs.Address,
+                _options.Membership.AddressesMax
+            );
             Context.ActorOf(
-                Props.Create(() => new DiscoveryActor(Runtime, _options)).WithDeploy(Deploy.Local).WithDispatcher(_options.Dispatcher),
+                Props
+                    .Create(() => new DiscoveryActor(Runtime.Metrics, discovery))
+                    .WithDeploy(Deploy.Local)
+                    .WithDispatcher(_options.Dispatcher),
                 DiscoveryActor.Name
             );
         }
@@ -217,7 +225,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     private void TakeStock()
     {
         var members = _part.Core.Members.ToLookup(member => member.State, member => member.Node.Address);
-        Runtime.Metrics.RemovedNodes(members[MemberState.Removed].Count());
+        Runtime.Gauges.RemovedNodes(members[MemberState.Removed].Count());
         _nodes.LetIn(members[MemberState.Up]);
         if (_seeds.Met(members[MemberState.Up].Concat(members[MemberState.Suspect]).ToHashSet(StringComparer.Ordinal)))
             Self.Tell(Seeds());

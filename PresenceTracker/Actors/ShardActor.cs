@@ -2,6 +2,7 @@ using PresenceTracker.Configuration;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Reading;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Actors;
 
@@ -59,7 +60,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
             case ReplicationEffect.Publish(var batch):
                 // The views are updated first, so that a subscriber that hears of a change can read it.
                 var keys = _view.Publish(batch);
-                Tell(Part.Publisher, new DiffPublisher.ShardBatch(shard, batch, keys));
+                Tell(Part.Publisher, new PublisherMessages.ShardBatch(shard, batch, keys));
                 break;
             case ReplicationEffect.PublishContext(var replica, var context):
                 _view.PublishContext(replica, context);
@@ -74,12 +75,12 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
                 Runtime.Metrics.DotsDelivered(verdict, entryCount);
                 break;
             case SubscribeCall(var subscription):
-                Tell(Part.Publisher, new DiffPublisher.Subscribed(subscription, _view.Topic(subscription.Topic)));
+                Tell(Part.Publisher, new PublisherMessages.Subscribed(subscription, _view.Topic(subscription.Topic)));
                 break;
             case SubscribeAllCall(var subscription):
                 Tell(
                     Part.Publisher,
-                    new DiffPublisher.SubscribedAll(subscription, _view.Topics.ToImmutableDictionary(topic => topic.Topic))
+                    new PublisherMessages.SubscribedAll(subscription, _view.Topics.ToImmutableDictionary(topic => topic.Topic))
                 );
                 break;
             default:

@@ -1,8 +1,6 @@
-using System.Globalization;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
-using PresenceTracker.Subscriptions;
 using PresenceTracker.Threading;
 
 namespace PresenceTracker.Actors;
@@ -64,57 +62,4 @@ internal sealed class OwnerGoneCall(string owner, int shard, bool isConnectionLo
         if (fault.ToException() is { } cause)
             count.TrySetException(cause);
     }
-}
-
-/// <summary>Starts or restarts sending the diffs of a topic.</summary>
-internal sealed class SubscribeCall(Subscription subscription) : ShardRequest([])
-{
-    public Subscription Subscription { get; } = subscription;
-
-    public void Deconstruct(out Subscription subscription) => subscription = Subscription;
-
-    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Carry(this);
-
-    public override void Fail(RequestFault fault, IPartContext context)
-    {
-        if (fault.ToException() is { } cause)
-            Subscription.RequestFailed(cause);
-    }
-}
-
-/// <summary>Starts or restarts sending the diffs of all topics of the shard.</summary>
-internal sealed class SubscribeAllCall(ShardSubscription subscription) : ShardRequest([])
-{
-    public void Deconstruct(out ShardSubscription all) => all = subscription;
-
-    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Carry(this);
-
-    public override void Fail(RequestFault fault, IPartContext context)
-    {
-        if (fault.ToException() is { } cause)
-            subscription.RequestFailed(cause);
-    }
-}
-
-internal static class RequestFaults
-{
-    /// <summary>
-    /// The exception for the caller. Null if the node has stopped, because the node then fails the calls itself, with the reason.
-    /// </summary>
-    public static PresenceException? ToException(this RequestFault fault) =>
-        fault switch
-        {
-            RequestFault.Crashed(var shard, var cause) => new ShardUnavailableException(shard, cause),
-            RequestFault.StaysDown(var shard) => new ShardUnavailableException(shard, cause: null),
-            RequestFault.TooManyWait(var max) when max.ToString(CultureInfo.InvariantCulture) is var most => new LimitExceededException(
-                "waiting-writes",
-                $"more than {most} at one time",
-                $"at most {most} waiting for a restarting shard",
-                option: LimitExceededException.CallLater
-            )
-            {
-                IsTemporary = true,
-            },
-            _ => null,
-        };
 }

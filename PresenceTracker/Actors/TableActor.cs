@@ -11,7 +11,7 @@ internal abstract class TableActor : PartActor
     private readonly RemotePeers _peers;
 
     protected TableActor(NodeRuntime runtime, Part part, string name)
-        : base(runtime, part) => _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime, name);
+        : base(runtime, part) => _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, name);
 
     public override void Carry(object effect)
     {

@@ -7,6 +7,9 @@ namespace PresenceTracker.Clients;
 /// <summary>A request to the cluster from a program outside it, with the completion that the caller awaits.</summary>
 internal abstract record ClientCall
 {
+    /// <summary>The reason with which calls fail once the client is being disposed.</summary>
+    public const string DisposedReason = "the client was disposed";
+
     private ClientCall() { }
 
     /// <summary>An upper bound of the bytes that this call takes in a message.</summary>
@@ -79,7 +82,7 @@ internal abstract record ClientCall
             if (index < counts.Length)
                 Completion.TrySetResult(counts[index]);
             else
-                Fail(new RefusedByClusterException(GatewayToken.Required));
+                Fail(new RefusedByClusterException(RefusedByClusterException.TokenRequired));
         }
     }
 }

@@ -1,6 +1,7 @@
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Replication;
+using PresenceTracker.Wire;
 
 namespace PresenceTracker.Clients;
 

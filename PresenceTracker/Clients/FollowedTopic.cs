@@ -1,4 +1,5 @@
 using PresenceTracker.Subscriptions;
+using PresenceTracker.Wire;
 
 namespace PresenceTracker.Clients;
 

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Subscriptions;
 using PresenceTracker.Wire;
@@ -38,7 +37,7 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
     {
         (_cluster, _token) = (cluster, token);
         Receive<SubscribeCall>(subscribe => Begin(subscribe.Subscription));
-        Receive<DiffPublisher.Unsubscribe>(unsubscribe => End(unsubscribe.Subscription));
+        Receive<PublisherMessages.Unsubscribe>(unsubscribe => End(unsubscribe.Subscription));
         Receive<ClientEnvelope>(envelope => Hear((ClientMessage.News)envelope.Message));
         Receive<Look>(_ => LookAfter());
     }

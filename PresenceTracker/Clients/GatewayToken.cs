@@ -1,13 +1,11 @@
+using PresenceTracker.Wire;
+
 namespace PresenceTracker.Clients;
 
 /// <summary>Lets a program outside the cluster prove that it has the cluster's token.</summary>
 /// <remarks>An eavesdropper can reuse a proof at the gateway, but cannot recover the token or join the cluster with it.</remarks>
 internal static class GatewayToken
 {
-    /// <summary>The gateway's answer to a missing or wrong proof. Clients compare it, so it must not change.</summary>
-    public const string Required =
-        "The gateway requires the cluster's token. Set PresenceClientOptions.Token to the nodes' presence.token.";
-
     // Differs from every statement of the handshake and of discovery.
     private static ReadOnlySpan<byte> Statement => "gateway\0"u8;
 
@@ -15,17 +13,24 @@ internal static class GatewayToken
 
     public static bool IsProven(SharedToken token, ImmutableArray<byte> proof) => token.IsProven(Statement, proof.AsSpan());
 
-    /// <summary>Answers every part of the request with <see cref="Required"/>. Null for a message that has no answer.</summary>
+    /// <summary>Returns a response that rejects every part of the request, or null if the message expects no response.</summary>
     public static ClientMessage? Reject(ClientMessage request)
     {
         switch (request)
         {
             case ClientMessage.ClientCalls calls:
-                var results = calls.Leases.Select(_ => new ClientResult(default, Required)).ToArray();
+                var results = calls.Leases.Select(_ => new ClientResult(default, RefusedByClusterException.TokenRequired)).ToArray();
                 ClientResult.Fit(results);
                 return new ClientMessage.ClientResults(calls.Token, [.. results], Topics: []);
             case ClientMessage.Follow follow:
-                return new ClientMessage.News(follow.Session, Number: 1, follow.Reading, NewsKind.Change, [], Required);
+                return new ClientMessage.News(
+                    follow.Session,
+                    Number: 1,
+                    follow.Reading,
+                    NewsKind.Change,
+                    [],
+                    RefusedByClusterException.TokenRequired
+                );
             default:
                 return null;
         }

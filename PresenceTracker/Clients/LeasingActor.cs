@@ -85,7 +85,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
         // What is tracked now would stay listed without the program, until its lease ends.
         if (_isEnding)
         {
-            call.Fail(PresenceClient.Disposed());
+            call.Fail(new TrackerStoppedException(ClientCall.DisposedReason));
             return;
         }
 

@@ -1,5 +1,4 @@
 using System.Text;
-using PresenceTracker.Wire;
 
 namespace PresenceTracker.Clients;
 

@@ -2,8 +2,6 @@ using System.Text.Json;
 using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.Configuration;
-using PresenceTracker.Actors;
-using PresenceTracker.Hosting;
 using PresenceTracker.Security;
 
 namespace PresenceTracker.Configuration;
@@ -16,9 +14,6 @@ public static class PresenceConfig
 
     /// <summary>The host under which other nodes know this one.</summary>
     internal const string PublicHost = $"{Tcp}.public-hostname";
-
-    /// <summary>What sets the address under which other nodes know this one.</summary>
-    internal const string AdvertisedAddressOptions = $"{PublicHost}, {Tcp}.public-port";
 
     /// <summary>What sets the host that a node listens on.</summary>
     internal const string BindHost = $"{Tcp}.hostname";
@@ -142,10 +137,10 @@ public static class PresenceConfig
     /// the threads of the shards. Otherwise, Akka.Remote's threads belong to the application, and the tracker's dispatcher is used.
     /// </summary>
     internal static string MessageDispatcher(Config config) =>
-        config.GetString($"{RemoteDispatcher}.executor", "") == QuietThreads.Name ? RemoteDispatcher : Dispatcher;
+        config.GetString($"{RemoteDispatcher}.executor", "") == HoconTypeNames.Executor ? RemoteDispatcher : Dispatcher;
 
     /// <summary>Whether the system takes no part in remote death-watch and deployment, as systems of ours do.</summary>
-    internal static bool RefusesSystemMessages(Config config) => config.GetString(SystemMessages) == RemotingSetting.Refusing;
+    internal static bool RefusesSystemMessages(Config config) => config.GetString(SystemMessages) == HoconTypeNames.RefusingSerializer;
 
     // Selections, identification, system messages: harmless as such, but two of them (numbers 16 and 22) carry exceptions, of which Akka
     // builds whatever type the peer names that has a constructor for serialization, and a selection in a selection a few thousand times
@@ -154,9 +149,9 @@ public static class PresenceConfig
     private const string NothingButPresence = $$"""
         akka {
           actor.serializers {
-            akka-containers = "{{RemotingSetting.Refusing}}"
-            akka-misc = "{{RemotingSetting.Refusing}}"
-            akka-system-msg = "{{RemotingSetting.Refusing}}"
+            akka-containers = "{{HoconTypeNames.RefusingSerializer}}"
+            akka-misc = "{{HoconTypeNames.RefusingSerializer}}"
+            akka-system-msg = "{{HoconTypeNames.RefusingSerializer}}"
           }
           remote.untrusted-mode = on
         }
@@ -169,11 +164,11 @@ public static class PresenceConfig
           log-dead-letters = off
           log-dead-letters-during-shutdown = off
           actor.provider = remote
-          scheduler.implementation = "{{TimeProviderScheduler.Name}}"
+          scheduler.implementation = "{{HoconTypeNames.Scheduler}}"
           remote {
             log-remote-lifecycle-events = off
             default-remote-dispatcher {
-              executor = "{{QuietThreads.Name}}"
+              executor = "{{HoconTypeNames.Executor}}"
               fork-join-executor {
                 parallelism-min = 2
                 parallelism-factor = 1.0

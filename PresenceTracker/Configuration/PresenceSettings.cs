@@ -1,7 +1,5 @@
 using System.Net;
 using Akka.Configuration;
-using PresenceTracker.Discovery;
-using PresenceTracker.Wire;
 
 namespace PresenceTracker.Configuration;
 
@@ -37,7 +35,7 @@ public sealed partial class PresenceSettings
         TlsAuthority = reader.AbsolutePath("tls.authority");
         reader.AllOrNone("tls.certificate", "tls.key", "tls.authority");
         DiscoveryDns = reader.Addresses("discovery.dns", DiscoveryNamesMax, $"{NodeAddress.Form}, or _service._proto.name", name =>
-            NodeAddress.IsValid(name) || SrvDiscovery.IsService(name)
+            NodeAddress.IsValid(name) || SrvName.IsValid(name)
         );
         DiscoveryFile = reader.AbsolutePath("discovery.file");
         DiscoveryMulticast = reader.Flag("discovery.multicast");

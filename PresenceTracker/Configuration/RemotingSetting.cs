@@ -1,5 +1,4 @@
 using Akka.Configuration;
-using PresenceTracker.Actors;
 
 namespace PresenceTracker.Configuration;
 
@@ -26,8 +25,6 @@ internal enum SettingScope
 /// <param name="Consequence">What follows if it is not.</param>
 internal sealed record RemotingSetting(SettingScope Scope, string Key, string Value, Func<Config, string, bool> Suits, string Consequence)
 {
-    public const string Refusing = "PresenceTracker.Wire.RefusingSerializer, PresenceTracker";
-
     private const string Remote = "akka.remote";
     private const string FrameSize = $"{Remote}.dot-netty.tcp.maximum-frame-size";
     private const string Serializers = "akka.actor.serializers";
@@ -43,19 +40,19 @@ internal sealed record RemotingSetting(SettingScope Scope, string Key, string Va
         Exactly(
             SettingScope.Ours,
             $"{Serializers}.json",
-            Refusing,
+            HoconTypeNames.RefusingSerializer,
             "any peer that reaches the port can make this process instantiate any type; the tracker does not need this serializer"
         ),
         Exactly(
             SettingScope.Ours,
             $"{Serializers}.proto",
-            Refusing,
+            HoconTypeNames.RefusingSerializer,
             "any peer that reaches the port can make this process instantiate any type with a parameterless constructor"
         ),
         Exactly(
             SettingScope.Ours,
             $"{Serializers}.daemon-create",
-            Refusing,
+            HoconTypeNames.RefusingSerializer,
             "any peer that reaches the port can start actors in this process"
         ),
         AtMost(
@@ -113,7 +110,7 @@ internal sealed record RemotingSetting(SettingScope Scope, string Key, string Va
             SettingScope.Every,
             $"{Remote}.default-remote-dispatcher.executor",
             "fork-join-executor",
-            (config, path) => config.GetString(path) is "fork-join-executor" or QuietThreads.Name,
+            (config, path) => config.GetString(path) is "fork-join-executor" or HoconTypeNames.Executor,
             "remoting shares the thread pool with application code, so thread pool starvation stops heartbeats"
         ),
     ];

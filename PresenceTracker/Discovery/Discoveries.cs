@@ -1,7 +1,6 @@
 using System.Net;
 using DnsClient;
 using PresenceTracker.Configuration;
-using PresenceTracker.Wire;
 
 namespace PresenceTracker.Discovery;
 
@@ -19,7 +18,7 @@ internal static class Discoveries
             settings
                 .DiscoveryDns.Distinct(StringComparer.Ordinal)
                 .Select<string, IDiscovery>(name =>
-                    SrvDiscovery.IsService(name)
+                    SrvName.IsValid(name)
                         ? new SrvDiscovery(
                             name,
                             self,

@@ -1,6 +1,5 @@
 using Akka.Event;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.Discovery;
@@ -18,20 +17,20 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan EagerInterval = TimeSpan.FromSeconds(1);
 
-    private readonly NodeRuntime _runtime;
-    private readonly NodeOptions _options;
+    private readonly PresenceMetrics _metrics;
+    private readonly DiscoveryOptions _options;
     private readonly ImmutableArray<DiscoveryState> _methods;
     private readonly CancellationTokenSource _ending = new();
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly LoopbackWarning _loopback;
     private Discovered _told = new([], AwaitsMore: true);
 
-    public DiscoveryActor(NodeRuntime runtime, NodeOptions options)
+    public DiscoveryActor(PresenceMetrics metrics, DiscoveryOptions options)
     {
-        _runtime = runtime;
+        _metrics = metrics;
         _options = options;
         _methods = [.. options.Discoveries.Select(discovery => new DiscoveryState(discovery))];
-        _loopback = new LoopbackWarning(_log, runtime.StartedAs.Address);
+        _loopback = new LoopbackWarning(_log, options.Self);
         Receive<LookDue>(due => Look(_methods[due.Method]));
         Receive<Looked>(looked => Take(looked.Method, looked.Finding));
         Receive<Status.Failure>(failure => throw new InvalidOperationException("A discovery method failed.", failure.Cause));
@@ -90,7 +89,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         method.IsLooking = false;
         foreach (var fault in finding.Faults)
         {
-            _runtime.Metrics.DiscoveryFailed(method.Discovery.Source, fault);
+            _metrics.DiscoveryFailed(method.Discovery.Source.ToString(), fault.Kind.ToString(), fault.Count);
         }
 
         if (method.IsNews(finding.Faults) is { } news)
@@ -107,8 +106,8 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         else
         {
             var index = _methods.IndexOf(method);
-            var isEager = method.Looks < EagerLooks && EagerInterval < _options.DiscoveryInterval;
-            Timers.StartSingleTimer(index, new LookDue(index), isEager ? EagerInterval : _options.DiscoveryInterval);
+            var isEager = method.Looks < EagerLooks && EagerInterval < _options.Interval;
+            Timers.StartSingleTimer(index, new LookDue(index), isEager ? EagerInterval : _options.Interval);
         }
     }
 
@@ -116,9 +115,9 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
     {
         ImmutableArray<string> all =
         [
-            .. _methods.SelectMany(method => method.Found ?? []).Distinct(StringComparer.Ordinal).Take(_options.Membership.AddressesMax),
+            .. _methods.SelectMany(method => method.Found ?? []).Distinct(StringComparer.Ordinal).Take(_options.AddressesMax),
         ];
-        var hasOthers = all.Any(address => address != _runtime.StartedAs.Address);
+        var hasOthers = all.Any(address => address != _options.Self);
         var found = new Discovered(all, AwaitsMore: !hasOthers && _methods.Any(method => method.Found is null));
         if (found.AwaitsMore == _told.AwaitsMore && found.Addresses.SequenceEqual(_told.Addresses, StringComparer.Ordinal))
         {

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text.RegularExpressions;
 using DnsClient;
 
 namespace PresenceTracker.Discovery;
@@ -13,7 +12,7 @@ namespace PresenceTracker.Discovery;
 /// <param name="countMax">How many addresses are taken.</param>
 /// <param name="names">Asks name servers, which .NET does for addresses alone.</param>
 /// <param name="resolve">Asks for the addresses of a name.</param>
-internal sealed partial class SrvDiscovery(
+internal sealed class SrvDiscovery(
     string service,
     string self,
     int countMax,
@@ -24,15 +23,9 @@ internal sealed partial class SrvDiscovery(
     // Nodes advertise what this one does: the names in the records, or the addresses of these.
     private readonly bool _isByName = !IPAddress.TryParse(NodeAddress.HostOf(self), out _);
 
-    [GeneratedRegex(@"^(_[A-Za-z0-9-]{1,62}\.){2}[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?\z")]
-    private static partial Regex ServiceName { get; }
-
     public string Name { get; } = $"the service {service}";
 
     public DiscoverySource Source => DiscoverySource.Dns;
-
-    /// <summary>Whether it is the name of a service, and not that of a host.</summary>
-    public static bool IsService(string name) => name.Length <= NodeAddress.BytesMax && ServiceName.IsMatch(name);
 
     public async Task<Finding> LookAsync(CancellationToken cancellation)
     {

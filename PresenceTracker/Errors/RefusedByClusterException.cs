@@ -1,5 +1,3 @@
-using PresenceTracker.Clients;
-
 namespace PresenceTracker.Errors;
 
 /// <summary>
@@ -8,12 +6,16 @@ namespace PresenceTracker.Errors;
 /// </summary>
 public sealed class RefusedByClusterException(string reason) : PresenceException($"The cluster rejected the call: {reason}")
 {
+    /// <summary>The gateway's answer to a missing or wrong proof. Clients compare it, so it must not change.</summary>
+    internal const string TokenRequired =
+        "The gateway requires the cluster's token. Set PresenceClientOptions.Token to the nodes' presence.token.";
+
     /// <summary>The error message from the node that rejected the request.</summary>
     public string Reason { get; } = reason;
 
     // The gateway's protocol has no codes. It rejects only these three things, and their text is fixed for released clients.
     private protected override PresenceErrorCode DefaultCode =>
-        Reason == GatewayToken.Required ? PresenceErrorCode.Unauthenticated
+        Reason == TokenRequired ? PresenceErrorCode.Unauthenticated
         : Reason.StartsWith("banned ", StringComparison.Ordinal) ? PresenceErrorCode.Banned
         : PresenceErrorCode.LimitExceeded;
 }

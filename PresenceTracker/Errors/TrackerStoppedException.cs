@@ -1,5 +1,3 @@
-using PresenceTracker.Configuration;
-
 namespace PresenceTracker.Errors;
 
 /// <summary>
@@ -60,13 +58,15 @@ public sealed class ClusterMismatchException(string setting, string expected, st
 
 /// <summary>The tracker has stopped because another live process advertises this node's address.</summary>
 public sealed class AddressTakenException(string address)
-    : TrackerStoppedException($"another process advertises {address} (options: {PresenceConfig.AdvertisedAddressOptions})")
+    : TrackerStoppedException($"another process advertises {address} (options: {AddressOptions})")
 {
+    private const string AddressOptions = "akka.remote.dot-netty.tcp.public-hostname, akka.remote.dot-netty.tcp.public-port";
+
     /// <summary>The address that both this node and another process advertise, as <c>host:port</c>.</summary>
     public string Address { get; } = address;
 
     /// <summary>The options that set the advertised host and port.</summary>
-    public string Option { get; } = PresenceConfig.AdvertisedAddressOptions;
+    public string Option { get; } = AddressOptions;
 }
 
 /// <summary>

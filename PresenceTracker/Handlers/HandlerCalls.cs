@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Handlers;
 

@@ -1,3 +1,5 @@
+using PresenceTracker.Subscriptions;
+
 namespace PresenceTracker.Handlers;
 
 /// <summary>Where an <see cref="EventReporter"/> delivers events. Calls for different shards run concurrently.</summary>

@@ -6,7 +6,7 @@ namespace PresenceTracker.Handlers;
 /// <summary>This node's presence in <see cref="Tracker.HandlersTopic"/>, which tells the other reporters that it takes part.</summary>
 internal sealed class ReporterRegistration(Tracker tracker, string name)
 {
-    public static readonly Owner Owner = Owner.Connection("presence handler");
+    public static readonly Owner Owner = Owner.Reporter;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 

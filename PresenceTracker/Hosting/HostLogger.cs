@@ -3,6 +3,7 @@ using Akka.Dispatch;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Transport;
 using AkkaLevel = Akka.Event.LogLevel;
 
 namespace PresenceTracker.Hosting;
@@ -92,7 +93,7 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     private static bool IsOfMisspelledHandshake(LogEvent log) =>
         log.Message is LogMessage message
         && message.Format.StartsWith("Dropping message [{0}] for non-local recipient", StringComparison.Ordinal)
-        && $"{message}".Contains($"/{Actors.PresenceSupervisor.Name}/{Actors.ReplicaMonitorActor.Name}", StringComparison.Ordinal);
+        && $"{message}".Contains($"/{ActorPaths.RootName}/{Actors.ReplicaMonitorActor.Name}", StringComparison.Ordinal);
 }
 
 /// <summary>Where <see cref="HostLogger"/> finds the logging of the host that the actor system belongs to.</summary>

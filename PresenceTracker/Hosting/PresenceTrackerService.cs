@@ -32,7 +32,7 @@ internal sealed class PresenceTrackerService(
         var node = _node ??= NodeOf(services);
         services.GetRequiredService<ApplicationNode>().CheckOne(services);
         _logged = LogLifeAsync(node);
-        node.Tracker.HostEnd = new HostEnd(lifetime.ApplicationStopping, CloseServerAsync);
+        node.Tracker.HostShutdown = new HostShutdown(lifetime.ApplicationStopping, CloseServerAsync);
         lifetime.ApplicationStopping.Register(() =>
             _left = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? TimeProvider.System)
         );
@@ -119,10 +119,3 @@ internal sealed class PresenceTrackerService(
         }
     }
 }
-
-/// <summary>How the host of a node ends.</summary>
-/// <param name="Begun">Cancelled when it begins to.</param>
-/// <param name="CloseServerAsync">
-/// Has it end, and completes when the connections of clients are closed, or have been waited for long enough.
-/// </param>
-internal sealed record HostEnd(CancellationToken Begun, Func<Task> CloseServerAsync);

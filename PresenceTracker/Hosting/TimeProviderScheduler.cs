@@ -13,9 +13,6 @@ namespace PresenceTracker.Hosting;
 /// </summary>
 internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
-    /// <summary>What <c>akka.scheduler.implementation</c> says.</summary>
-    public const string Name = "PresenceTracker.Hosting.TimeProviderScheduler, PresenceTracker";
-
     // Akka makes schedulers itself, from the name of their type, on the thread that creates the system.
     [ThreadStatic]
     private static TimeProvider? _next;
@@ -44,7 +41,7 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
         _next = clock;
         try
         {
-            return create(new ConfigBuilder().Set("akka.scheduler.implementation", Name).Build());
+            return create(new ConfigBuilder().Set("akka.scheduler.implementation", HoconTypeNames.Scheduler).Build());
         }
         finally
         {

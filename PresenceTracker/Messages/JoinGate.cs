@@ -1,5 +1,3 @@
-using PresenceTracker.Wire;
-
 namespace PresenceTracker.Messages;
 
 /// <summary>

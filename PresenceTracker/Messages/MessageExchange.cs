@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using PresenceTracker.Actors;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
 
@@ -11,18 +11,23 @@ internal sealed class MessageExchange
     // What a message costs in a mailbox besides its content, about.
     private const int MessageBytes = 256;
 
-    private readonly NodeRuntime _runtime;
+    private readonly INodeContext _node;
     private long _toldBytes;
     private long _queuedBytes;
     private volatile bool _hasPeers;
     private volatile bool _hasJoined;
     private volatile IReadOnlyList<NodeId> _brokenLinks = [];
 
-    public MessageExchange(NodeRuntime runtime)
+    public MessageExchange(INodeContext node, PresenceMetrics metrics)
     {
-        _runtime = runtime;
+        _node = node;
+        Metrics = metrics;
         Groups = new LocalGroups(this);
     }
+
+    public static DeliveryOptions Options { get; } = new();
+
+    public PresenceMetrics Metrics { get; }
 
     public TopicReaders Readers { get; } = new();
 
@@ -51,12 +56,12 @@ internal sealed class MessageExchange
         var hasJoined = HasJoined;
         if (hasJoined && !_hasPeers && to is null)
             return Task.CompletedTask;
-        if (!hasJoined && QueuedBytes >= DeliveryActor.Options.WaitingBytesMax)
+        if (!hasJoined && QueuedBytes >= Options.WaitingBytesMax)
             return Task.FromException(TooMuchWaits());
 
         var cost = content.Length + MessageBytes;
         Interlocked.Add(ref _toldBytes, cost);
-        if (!hasJoined || QueuedBytes > DeliveryActor.Options.QueueBytesMax)
+        if (!hasJoined || QueuedBytes > Options.QueueBytesMax)
         {
             return TellAsync(answer => new DeliveryCommand.Send(content, to, groups, cost, answer)).WaitAsync(cancellationToken);
         }
@@ -68,8 +73,8 @@ internal sealed class MessageExchange
     public void Tell(object command)
     {
         // Readers end after the node too.
-        if (!_runtime.Stopped.IsCompleted)
-            _runtime[Part.Delivery].Tell(command, ActorRefs.NoSender);
+        if (!_node.Stopped.IsCompleted)
+            _node[Part.Delivery].Tell(command, ActorRefs.NoSender);
     }
 
     /// <summary>Fails when the node stops, so that no caller waits for a dead actor.</summary>
@@ -77,7 +82,7 @@ internal sealed class MessageExchange
     public async Task<ImmutableArray<NodeId>> TellAsync(Func<TaskCompletionSource<ImmutableArray<NodeId>>, object> command)
     {
         var answer = new TaskCompletionSource<ImmutableArray<NodeId>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var end = _runtime.WhenStopped(cause => answer.TrySetException(cause));
+        using var end = _node.WhenStopped(cause => answer.TrySetException(cause));
         Tell(command(answer));
 
         // Others may wait for it too, when the actor that has called first has stopped.
@@ -88,7 +93,7 @@ internal sealed class MessageExchange
     public async Task DrainAsync()
     {
         // The core has its own deadline, but the actor system's clock may be one that a test has stopped.
-        var timeout = DeliveryActor.Options.DrainWaitMax + (2 * DeliveryActor.Options.Beat);
+        var timeout = Options.DrainWaitMax + (2 * Options.Beat);
         Task drained = TellAsync(answer => new DeliveryCommand.Drain(answer)).WaitAsync(timeout);
         await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -109,7 +114,7 @@ internal sealed class MessageExchange
     {
         var dropped = Readers.Deliver(message);
         if (dropped > 0)
-            _runtime.Metrics.MessagesUnread(dropped);
+            Metrics.MessagesUnread(dropped);
     }
 
     /// <summary>For the readers of all channels.</summary>
@@ -126,7 +131,7 @@ internal sealed class MessageExchange
         new(
             "messages that wait",
             "the queue is full",
-            $"at most {DeliveryActor.Options.WaitingBytesMax} bytes per destination node",
+            $"at most {Options.WaitingBytesMax} bytes per destination node",
             LimitExceededException.CallLater
         )
         {

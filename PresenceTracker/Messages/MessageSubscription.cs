@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using PresenceTracker.Actors;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Messages;
@@ -30,14 +29,20 @@ public sealed class MessageSubscription : IAsyncDisposable
     private bool _isDisposed;
 
     /// <param name="handle">Receives each message in place of the queue; must not throw.</param>
-    internal MessageSubscription(string topic, NodeRuntime runtime, Action<TopicMessage>? handle = null)
+    internal MessageSubscription(
+        string topic,
+        INodeContext node,
+        MessageExchange exchange,
+        int queueBytesMax,
+        Action<TopicMessage>? handle = null
+    )
     {
         (Topic, _handle) = (topic, handle);
-        _exchange = runtime.Messages;
-        _queueBytesMax = runtime.Settings.MessageSubscriberQueueBytesMax;
+        _exchange = exchange;
+        _queueBytesMax = queueBytesMax;
         _exchange.Readers.Add(this);
         Known = _exchange.Groups.JoinAsync(LocalGroups.HashOf("", topic));
-        _end = runtime.WhenStopped(cause => _messages.Writer.TryComplete(cause));
+        _end = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
     }
 
     public string Topic { get; }

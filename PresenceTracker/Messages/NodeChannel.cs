@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Subscriptions;
 
@@ -20,7 +19,7 @@ public sealed class NodeChannel : IAsyncDisposable
     private const int HandledBytesMin = 64 * 1024;
 
     private readonly Channel<NodeMessage> _messages = Channel.CreateUnbounded<NodeMessage>();
-    private readonly NodeRuntime _runtime;
+    private readonly INodeContext _node;
     private readonly MessageExchange _exchange;
     private readonly CancellationTokenRegistration _end;
     private readonly Dictionary<string, int> _groups = new(StringComparer.Ordinal);
@@ -35,17 +34,17 @@ public sealed class NodeChannel : IAsyncDisposable
     // When the reader was done with a message last, or the first came that waits for it.
     private long _readAt;
 
-    internal NodeChannel(string name, NodeRuntime runtime)
+    internal NodeChannel(string name, INodeContext node, MessageExchange exchange)
     {
         Name = name;
-        _runtime = runtime;
-        _exchange = runtime.Messages;
+        _node = node;
+        _exchange = exchange;
         if (!_exchange.Channels.TryAdd(name, this))
         {
             throw new InvalidOperationException($"The channel '{name}' is already open on this node.");
         }
 
-        _end = runtime.WhenStopped(cause => _messages.Writer.TryComplete(cause));
+        _end = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
         _exchange.Tell(new DeliveryCommand.Opened(this));
     }
 
@@ -176,7 +175,7 @@ public sealed class NodeChannel : IAsyncDisposable
             if (!_isPassedOver || message.Kind != NodeMessageKind.Content)
             {
                 if (_unreadBytes + _passedOverBytes == 0)
-                    _readAt = _runtime.Clock.GetTimestamp();
+                    _readAt = _node.Clock.GetTimestamp();
 
                 if (!_messages.Writer.TryWrite(message))
                     return false;
@@ -187,7 +186,7 @@ public sealed class NodeChannel : IAsyncDisposable
         }
 
         Interlocked.Increment(ref _dropped);
-        _runtime.Metrics.MessagesUnread(1);
+        _exchange.Metrics.MessagesUnread(1);
         return false;
     }
 
@@ -203,7 +202,7 @@ public sealed class NodeChannel : IAsyncDisposable
             // With many channels, what each has yet to report is much together.
             var handled = Interlocked.Exchange(ref _handledBytes, 0);
             var bytes = _unreadBytes;
-            if (bytes == 0 || _runtime.Clock.GetElapsedTime(_readAt) < DeliveryActor.Options.ReadWaitMax)
+            if (bytes == 0 || _node.Clock.GetElapsedTime(_readAt) < MessageExchange.Options.ReadWaitMax)
                 return handled;
 
             _isPassedOver = true;
@@ -216,7 +215,7 @@ public sealed class NodeChannel : IAsyncDisposable
     private Task SendAsync(ReadOnlyMemory<byte> content, NodeId? to, IReadOnlyList<ulong>? groups, CancellationToken cancellationToken) =>
         content.Length > MessageBytesMax
             ? Task.FromException(Configuration.PresenceSettings.TooLarge("message", content.Length, MessageBytesMax, nameof(content)))
-            : _exchange.SendAsync(Wire.MessageCodec.Encode(Name, content), to, groups, cancellationToken);
+            : _exchange.SendAsync(MessageCodec.Encode(Name, content), to, groups, cancellationToken);
 
     // A word for each would cost as much as the messages.
     private void Handled(NodeMessage message)
@@ -227,7 +226,7 @@ public sealed class NodeChannel : IAsyncDisposable
             if (_isDisposed)
                 return;
 
-            _readAt = _runtime.Clock.GetTimestamp();
+            _readAt = _node.Clock.GetTimestamp();
             if (_passedOverBytes > 0)
             {
                 _passedOverBytes -= bytes;

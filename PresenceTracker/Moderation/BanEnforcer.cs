@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Reading;
 
 namespace PresenceTracker.Moderation;
 

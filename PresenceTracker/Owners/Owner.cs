@@ -6,6 +6,9 @@ namespace PresenceTracker.Owners;
 /// <summary>Determines the lifetime of a presence. An owner is an actor, a connection or a lease. Immutable.</summary>
 public abstract record Owner
 {
+    /// <summary>The owner of the presences with which event reporters register in <see cref="ReservedTopics.Handlers"/>.</summary>
+    internal static readonly Owner Reporter = new ConnectionOwner("presence handler");
+
     private Owner() { }
 
     /// <summary>The owner's id in the form <c>kind:name</c>, as it appears in <see cref="Protocol.Presences.Presence.Owner"/>.</summary>

@@ -1,4 +1,3 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Node;
 
@@ -8,7 +7,7 @@ namespace PresenceTracker.Reading;
 /// Shares the last-seen part between the shards, its actor and readers. Shards record a leave before they publish it, so a reader never
 /// finds a key offline without its time. Thread-safe; the lock is never held across a wait.
 /// </summary>
-internal sealed class LastSeenTimes(NodeRuntime runtime)
+internal sealed class LastSeenTimes(INodeContext runtime)
 {
     private readonly Lock _gate = new();
     private readonly LastSeenPart _part = new(new LastSeenOptions(), runtime.StartedAs, () => runtime.Clock.GetUtcNow().UtcTicks);

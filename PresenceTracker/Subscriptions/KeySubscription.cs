@@ -1,5 +1,3 @@
-using PresenceTracker.Actors;
-
 namespace PresenceTracker.Subscriptions;
 
 /// <summary>A subscription to the online state of a set of keys across all topics, for example a friends list.</summary>
@@ -16,9 +14,9 @@ public sealed class KeySubscription : Subscription<ImmutableSortedSet<string>, K
     /// <summary>The keys that are watched.</summary>
     public ImmutableSortedSet<string> Keys { get; }
 
-    internal override void Request() => Publisher.Tell(new DiffPublisher.Watch(this), ActorRefs.NoSender);
+    internal override void Request() => Publisher.Tell(new PublisherMessages.Watch(this), ActorRefs.NoSender);
 
-    private protected override void Unsubscribe() => Publisher.Tell(new DiffPublisher.Unwatch(this), ActorRefs.NoSender);
+    private protected override void Unsubscribe() => Publisher.Tell(new PublisherMessages.Unwatch(this), ActorRefs.NoSender);
 
     private protected override KeyDiff Between(ImmutableSortedSet<string> before, ImmutableSortedSet<string> after) =>
         new([.. after.Except(before)], [.. before.Except(after)]);

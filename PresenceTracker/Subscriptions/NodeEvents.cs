@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Moderation;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Replication;
@@ -85,7 +84,7 @@ internal sealed class NodeEvents
                 }
                 catch (Exception fault)
                 {
-                    Log.EventHandlerFailed(fault, nameof(Tracker.Refreshed));
+                    Log.EventHandlerFailed(fault, nameof(Refreshed));
                 }
             }
         }

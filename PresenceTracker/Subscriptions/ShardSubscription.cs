@@ -1,5 +1,3 @@
-using PresenceTracker.Actors;
-
 namespace PresenceTracker.Subscriptions;
 
 /// <summary>One reader's window on all topics of a shard.</summary>
@@ -9,7 +7,7 @@ internal sealed class ShardSubscription(int shard, SubscriptionSource source, IA
 
     internal override void Request() => actor.Tell(new SubscribeAllCall(this), ActorRefs.NoSender);
 
-    private protected override void Unsubscribe() => Publisher.Tell(new DiffPublisher.UnsubscribeAll(this), ActorRefs.NoSender);
+    private protected override void Unsubscribe() => Publisher.Tell(new PublisherMessages.UnsubscribeAll(this), ActorRefs.NoSender);
 
     private protected override ShardDiff Between(ShardState before, ShardState after) =>
         new(

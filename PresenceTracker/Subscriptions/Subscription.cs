@@ -1,5 +1,3 @@
-using PresenceTracker.Actors;
-
 namespace PresenceTracker.Subscriptions;
 
 /// <summary>A subscription to one topic: a snapshot of its presences, followed by every change.</summary>
@@ -36,7 +34,7 @@ public sealed class Subscription : Subscription<TopicView, TopicDiff>
     /// <summary>Asks the shard, which answers in order with its diffs.</summary>
     internal override void Request() => _shard.Tell(new SubscribeCall(this), ActorRefs.NoSender);
 
-    private protected override void Unsubscribe() => Publisher.Tell(new DiffPublisher.Unsubscribe(this), ActorRefs.NoSender);
+    private protected override void Unsubscribe() => Publisher.Tell(new PublisherMessages.Unsubscribe(this), ActorRefs.NoSender);
 
     private protected override TopicDiff Between(TopicView before, TopicView after) => TopicDiff.Between(before, after);
 

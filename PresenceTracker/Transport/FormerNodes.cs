@@ -1,5 +1,4 @@
 using Akka.Event;
-using PresenceTracker.Actors;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Transport;
@@ -47,7 +46,7 @@ internal sealed class FormerPathActor : ReceiveActor
         {
             if (
                 letter.Message is Wire.Envelope { IsSentTwice: false } envelope
-                && letter.Recipient.Path.Elements is ["user", PresenceSupervisor.Name, var actor]
+                && letter.Recipient.Path.Elements is ["user", ActorPaths.RootName, var actor]
             )
             {
                 ((IInternalActorRef)Context.Parent).GetChild([actor]).Tell(envelope with { CameByFormerPath = true }, ActorRefs.NoSender);

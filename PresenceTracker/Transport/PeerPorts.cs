@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using PresenceTracker.Security;
-using PresenceTracker.Wire;
 
 namespace PresenceTracker.Transport;
 

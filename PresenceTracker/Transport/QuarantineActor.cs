@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Akka.Event;
 using Akka.Remote;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.Transport;
@@ -21,14 +20,16 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
     // An operator who restarts the other process wants to see that the restart helped.
     private static readonly TimeSpan LookAgain = TimeSpan.FromMinutes(1);
 
-    private readonly NodeRuntime _runtime;
+    private readonly NodeDirectory _nodes;
+    private readonly PeerPorts _ports;
+    private readonly Quarantines _quarantines;
     private readonly ILogger _log = Context.GetLogger().AsLogger();
 
-    public QuarantineActor(NodeRuntime runtime)
+    public QuarantineActor(NodeDirectory nodes, PeerPorts ports, Quarantines quarantines)
     {
-        _runtime = runtime;
-        Receive<QuarantinedEvent>(quarantine => Begin(quarantine.Address, runtime.Ports));
-        Receive<ThisActorSystemQuarantinedEvent>(quarantine => Begin(quarantine.RemoteAddress, runtime.Ports));
+        (_nodes, _ports, _quarantines) = (nodes, ports, quarantines);
+        Receive<QuarantinedEvent>(quarantine => Begin(quarantine.Address));
+        Receive<ThisActorSystemQuarantinedEvent>(quarantine => Begin(quarantine.RemoteAddress));
         Receive<Settled>(quarantine => TryPort(quarantine.Address).PipeTo(Self, success: answer => new Tried(quarantine, answer)));
         Receive<Tried>(Judge);
     }
@@ -43,18 +44,18 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
 
     protected override void PostStop() => Context.System.EventStream.Unsubscribe(Self);
 
-    private void Begin(Address remote, PeerPorts ports)
+    private void Begin(Address remote)
     {
         var settled = new Settled($"{remote.Host}:{remote.Port}");
-        ports.Quarantined(settled.Address);
+        _ports.Quarantined(settled.Address);
         if (!Timers.IsTimerActive(settled))
             Timers.StartSingleTimer(settled, settled, Settling);
     }
 
     // If the port cannot be tried, the node counts as alive.
     private Task<SocketError> TryPort(string address) =>
-        _runtime.Ports.CanTry(((ExtendedActorSystem)Context.System).Provider.DefaultAddress)
-            ? _runtime.Ports.DialAsync(address)
+        _ports.CanTry(((ExtendedActorSystem)Context.System).Provider.DefaultAddress)
+            ? _ports.DialAsync(address)
             : Task.FromResult(SocketError.Success);
 
     /// <summary>
@@ -63,22 +64,22 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
     private void Judge(Tried tried)
     {
         var address = tried.Quarantine.Address;
-        var known = _runtime.Directory.Nodes.Select(node => node.Record.Node).FirstOrDefault(node => node.Address == address);
+        var known = _nodes.Nodes.Select(node => node.Record.Node).FirstOrDefault(node => node.Address == address);
 
         // If a new process has taken the address, a connection to it exists by now.
-        if (tried.Answer != SocketError.Success || _runtime.Ports.IsOpen(address))
+        if (tried.Answer != SocketError.Success || _ports.IsOpen(address))
         {
-            _runtime.Quarantines.Remove(address);
+            _quarantines.Remove(address);
         }
-        else if (known is not null && _runtime.Quarantines.Add(known))
+        else if (known is not null && _quarantines.Add(known))
         {
             _log.PeerQuarantined(address);
         }
 
         var isOver =
             tried.Answer == SocketError.ConnectionRefused
-            || _runtime.Ports.IsOpen(address)
-            || (known is null && !_runtime.Quarantines.Processes.ContainsKey(address));
+            || _ports.IsOpen(address)
+            || (known is null && !_quarantines.Processes.ContainsKey(address));
         if (!isOver)
             Timers.StartSingleTimer(tried.Quarantine, tried.Quarantine, LookAgain);
     }

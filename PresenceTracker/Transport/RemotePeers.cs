@@ -1,4 +1,3 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Transport;
@@ -8,29 +7,32 @@ namespace PresenceTracker.Transport;
 /// selection, so Akka.Remote's untrusted mode can stay on.
 /// </summary>
 /// <param name="missing">Set if some of the contacted nodes may have no tracker; otherwise null.</param>
-internal sealed class RemotePeers(ExtendedActorSystem system, NodeRuntime runtime, string actorName, MissingTrackers? missing = null)
+internal sealed class RemotePeers(
+    ExtendedActorSystem system,
+    PeerPorts ports,
+    FormerNodes formerNodes,
+    string actorName,
+    MissingTrackers? missing = null
+)
 {
-    private const string FormerParent = $"/user/{PresenceSupervisor.Name}";
-
     // The protocol has another name with TLS.
     private readonly string _protocol = system.Provider.DefaultAddress.Protocol;
 
-    private readonly bool _hasPorts = runtime.Ports.CanTry(system.Provider.DefaultAddress);
+    private readonly bool _hasPorts = ports.CanTry(system.Provider.DefaultAddress);
 
     public void Tell(string address, Wire.Envelope envelope)
     {
-        if (!_hasPorts || runtime.Ports.IsOpen(address))
+        if (!_hasPorts || ports.IsOpen(address))
         {
             Send(address, envelope);
         }
         else
         {
-            _ = runtime.Ports.SendAsync(address, () => Send(address, envelope));
+            _ = ports.SendAsync(address, () => Send(address, envelope));
         }
     }
 
-    internal IActorRef Find(string address) =>
-        Find(address, runtime.FormerNodes.Contains(address) ? FormerParent : PresenceSupervisor.Path);
+    internal IActorRef Find(string address) => Find(address, formerNodes.Contains(address) ? ActorPaths.FormerRoot : ActorPaths.Root);
 
     private void Send(string address, Wire.Envelope envelope)
     {
@@ -38,8 +40,8 @@ internal sealed class RemotePeers(ExtendedActorSystem system, NodeRuntime runtim
         {
             // The node's release is not known yet, so the contact attempt goes to both paths. Current nodes ignore the copy that goes to
             // the former path.
-            SendHello(Find(address, PresenceSupervisor.Path), envelope);
-            SendHello(Find(address, FormerParent), envelope);
+            SendHello(Find(address, ActorPaths.Root), envelope);
+            SendHello(Find(address, ActorPaths.FormerRoot), envelope);
         }
         else
         {

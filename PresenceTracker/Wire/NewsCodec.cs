@@ -1,6 +1,5 @@
 using PresenceTracker.AkkaCluster;
-using PresenceTracker.Clients;
-using static PresenceTracker.Clients.ClientMessage;
+using static PresenceTracker.Wire.ClientMessage;
 
 namespace PresenceTracker.Wire;
 

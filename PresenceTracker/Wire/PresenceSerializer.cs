@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Akka.Serialization;
 using Google.Protobuf;
 using PresenceTracker.AkkaCluster;
-using PresenceTracker.Clients;
 using PresenceTracker.Protocol.Broadcast;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Leases;

@@ -29,12 +29,10 @@ internal sealed class DeliveryActor : PartActor
         : base(runtime, Part.Delivery)
     {
         _exchange = runtime.Messages;
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime, Name);
-        _part = new DeliveryPart(Options, runtime.StartedAs);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
+        _part = new DeliveryPart(MessageExchange.Options, runtime.StartedAs);
         _gate = new JoinGate(runtime.StartedAs.Address);
     }
-
-    public static DeliveryOptions Options { get; } = new();
 
     protected override void OnReceive(object message)
     {

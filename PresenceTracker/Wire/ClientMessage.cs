@@ -1,9 +1,8 @@
 using System.Text;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Replication;
-using PresenceTracker.Wire;
 
-namespace PresenceTracker.Clients;
+namespace PresenceTracker.Wire;
 
 /// <summary>
 /// What a program outside the cluster and the gateway of a node say to each other. Whatever is lost is asked for again by the client.

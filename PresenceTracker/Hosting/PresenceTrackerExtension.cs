@@ -5,13 +5,13 @@ using Akka.Remote.Transport.DotNetty;
 using PresenceTracker.Actors;
 using PresenceTracker.AkkaCluster;
 using PresenceTracker.Clients;
+using PresenceTracker.Compatibility;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Discovery;
 using PresenceTracker.Gateway;
 using PresenceTracker.Hosting;
 using PresenceTracker.Moderation;
-using PresenceTracker.Reading;
 using PresenceTracker.Security;
 using PresenceTracker.Transport;
 using PresenceTracker.Wire;
@@ -73,7 +73,7 @@ public sealed class PresenceTrackerExtension : IExtension
             Ports = new PeerPorts(HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config) },
             AnswerWait = nodeSetup.HasValue ? nodeSetup.Value.AnswerWait : LeaseActor.Options.AnswerWait,
         };
-        runtime.Metrics.Observe(serializer);
+        runtime.Gauges.Observe(serializer);
 
         // An operator may stop the last old node as soon as this one is ready.
         var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen);
@@ -82,11 +82,14 @@ public sealed class PresenceTrackerExtension : IExtension
         var options = NodeOptions.From(settings, discoveries, RandomUInt64(), PresenceConfig.Dispatcher);
         var supervisor = system.SystemActorOf(
             Props.Create(() => new PresenceSupervisor(runtime, options)).WithDispatcher(options.Dispatcher),
-            PresenceSupervisor.Name
+            ActorPaths.RootName
         );
         if (hasRemoting && !PresenceConfig.RefusesSystemMessages(system.Settings.Config))
         {
-            system.SystemActorOf(Props.Create(() => new QuarantineActor(runtime)), $"{PresenceSupervisor.Name}-{QuarantineActor.Name}");
+            system.SystemActorOf(
+                Props.Create(() => new QuarantineActor(runtime.Directory, runtime.Ports, runtime.Quarantines)),
+                $"{ActorPaths.RootName}-{QuarantineActor.Name}"
+            );
         }
 
         var tracker = new Tracker(runtime, supervisor);

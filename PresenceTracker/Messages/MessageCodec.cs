@@ -1,7 +1,8 @@
 using Google.Protobuf;
-using PresenceTracker.Messages;
+using PresenceTracker.Wire;
+using Schema = PresenceTracker.Wire.Schema;
 
-namespace PresenceTracker.Wire;
+namespace PresenceTracker.Messages;
 
 /// <summary>What is delivered between nodes, as bytes: its sender encodes it once for all of them.</summary>
 internal static class MessageCodec

@@ -1,9 +1,7 @@
 using System.Globalization;
 using PresenceTracker.Configuration;
-using PresenceTracker.Owners;
-using PresenceTracker.Wire;
 
-namespace PresenceTracker;
+namespace PresenceTracker.Owners;
 
 /// <summary>Refuses what a caller may not ask for, before anything is changed.</summary>
 internal sealed class RequestCheck(PresenceSettings settings)
@@ -23,7 +21,7 @@ internal sealed class RequestCheck(PresenceSettings settings)
         _ = Id(request.Topic, request.Key, request.Owner);
 
         // The limit is for the application's metas. A low one must not keep a reporter from registering.
-        if (!ReferenceEquals(request.Owner, Handlers.ReporterRegistration.Owner))
+        if (!ReferenceEquals(request.Owner, Owner.Reporter))
             settings.CheckMeta(request.Meta);
         if (request.Owner is Owner.ReadOwner or Owner.LeaseOwner { IsRead: true })
         {

@@ -1,8 +1,7 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Node;
 
-namespace PresenceTracker.Moderation;
+namespace PresenceTracker.Actors;
 
 /// <summary>Runs the part that holds the bans, and publishes them for readers.</summary>
 internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.Bans, Name)

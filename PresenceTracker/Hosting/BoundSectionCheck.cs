@@ -4,9 +4,9 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using PresenceTracker.Hosting;
+using PresenceTracker.Configuration;
 
-namespace PresenceTracker.Configuration;
+namespace PresenceTracker.Hosting;
 
 /// <summary>
 /// Checks our options after the application has bound them with <c>services.Configure&lt;TOptions&gt;(section)</c>. .NET's binder reads

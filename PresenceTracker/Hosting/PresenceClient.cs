@@ -177,9 +177,6 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     /// <summary>Calls <see cref="DisposeAsync"/> and blocks until it completes.</summary>
     public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
-    /// <summary>What every call gets once the client has begun to end.</summary>
-    internal static TrackerStoppedException Disposed() => new("the client was disposed");
-
     // Also when the process is asked to end.
     private async Task<Done> LeaveAsync()
     {
@@ -222,7 +219,10 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     private CancellationTokenRegistration WhenStopped(Action<Exception> callback) =>
         _end.Token.Register(() =>
             callback(
-                new TrackerStoppedException(Disposed().Reason) { HostClock = ProcessEnd.IsByHost(_system) ? TimeProvider.System : null }
+                new TrackerStoppedException(ClientCall.DisposedReason)
+                {
+                    HostClock = ProcessEnd.IsByHost(_system) ? TimeProvider.System : null,
+                }
             )
         );
 }

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using PresenceTracker.Messages;
+using PresenceTracker.Reading;
 
-namespace PresenceTracker.Reading;
+namespace PresenceTracker.Compatibility;
 
 /// <summary>
 /// Exchanges last-seen times with nodes of release 0.2, which do not replicate the table. Such a node asks one other node at its start,
@@ -119,7 +120,7 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
 
     private static bool IsValid(DepartedKey departed) =>
         departed is { Key: not null, SecondsAgo: >= 0 and < int.MaxValue }
-        && System.Text.Encoding.UTF8.GetByteCount(departed.Key) <= Wire.WireLimits.KeyBytesMax;
+        && System.Text.Encoding.UTF8.GetByteCount(departed.Key) <= WireLimits.KeyBytesMax;
 
     private sealed record DepartedKey(string Key, long SecondsAgo);
 }

@@ -1,7 +1,7 @@
 using Akka.Cluster;
 using static Akka.Cluster.ClusterEvent;
 
-namespace PresenceTracker.AkkaCluster;
+namespace PresenceTracker.Actors;
 
 /// <summary>
 /// Tells the monitor, whose child it is, who may be a peer in the eyes of Akka.Cluster. Translates, and decides nothing:

@@ -1,7 +1,7 @@
-using PresenceTracker.Actors;
+using PresenceTracker.Reading;
 using PresenceTracker.Wire;
 
-namespace PresenceTracker.Reading;
+namespace PresenceTracker.Actors;
 
 /// <summary>
 /// Puts together what is known of each node, from what its parts have published. Runs on the caller's thread, without a lock.

@@ -1,4 +1,4 @@
-namespace PresenceTracker.Moderation;
+namespace PresenceTracker;
 
 /// <summary>
 /// Placeholder presences that address all connections of a user on a node, including those that are not listed. They travel in the request
@@ -24,7 +24,7 @@ internal static class UserConnections
         new(
             new ReplicaId(node, Shard: 0, Epoch: 0),
             dot: 0,
-            new PresenceId(Tracker.BansTopic, userId, owner),
+            new PresenceId(ReservedTopics.Bans, userId, owner),
             @ref: "",
             Meta.Empty,
             TimeSpan.Zero

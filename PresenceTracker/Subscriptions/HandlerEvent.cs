@@ -1,7 +1,7 @@
+using PresenceTracker.Handlers;
 using PresenceTracker.Protocol.Reporting;
-using PresenceTracker.Subscriptions;
 
-namespace PresenceTracker.Handlers;
+namespace PresenceTracker.Subscriptions;
 
 /// <summary>The arguments of one call of a handler.</summary>
 internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key)
@@ -19,7 +19,7 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
         select Of(joined, state.At);
 
     /// <summary>Whether the tracker uses the topic for itself. Handlers receive no events of such a topic.</summary>
-    public static bool IsInternal(string topic) => topic is Tracker.HandlersTopic or Tracker.BansTopic;
+    public static bool IsInternal(string topic) => topic is ReservedTopics.Handlers or ReservedTopics.Bans;
 
     private static HandlerEvent Of(KeyEvent seen, DateTimeOffset at) =>
         new(

@@ -1,8 +1,7 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Node;
 
-namespace PresenceTracker.Moderation;
+namespace PresenceTracker.Actors;
 
 /// <summary>A ban or an unban, with the task that its caller awaits.</summary>
 internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, string reason)

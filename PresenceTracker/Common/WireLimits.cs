@@ -1,7 +1,7 @@
 using PresenceTracker.Protocol.Broadcast;
 using PresenceTracker.Protocol.Replication;
 
-namespace PresenceTracker.Wire;
+namespace PresenceTracker;
 
 /// <summary>
 /// The bounds of the protocol. Every node refuses what is beyond them, so they are the same everywhere; the options of a node

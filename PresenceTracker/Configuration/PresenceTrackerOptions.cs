@@ -1,9 +1,9 @@
 using System.Net;
 using Akka.Configuration;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Actors;
 using PresenceTracker.Configuration;
 using PresenceTracker.Configuration.Hocon;
+using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Security;
 
 namespace PresenceTracker;
@@ -133,7 +133,7 @@ public sealed class PresenceTrackerOptions
     internal bool HasSection { get; set; }
 
     /// <summary>How long a forwarded call waits for the node that holds the presence. Only tests change it.</summary>
-    internal TimeSpan AnswerWait { get; set; } = LeaseActor.Options.AnswerWait;
+    internal TimeSpan AnswerWait { get; set; } = new LeaseOptions().AnswerWait;
 
     /// <summary>Every node of a cluster must name its actor system alike: the name is part of the addresses of actors.</summary>
     internal const string SystemName = "presence";

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
+using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Bans;
 
-namespace PresenceTracker.Moderation;
+namespace PresenceTracker.Reading;
 
 /// <summary>The ban table as readers see it. Only <see cref="BansActor"/> writes it, and any thread may read it without a lock.</summary>
 internal sealed class BanView

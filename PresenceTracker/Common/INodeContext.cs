@@ -1,0 +1,23 @@
+using PresenceTracker.Protocol.Node;
+
+namespace PresenceTracker;
+
+/// <summary>What the layers below the actors need from a running node: its clock, its actors and its lifetime. Thread-safe.</summary>
+internal interface INodeContext
+{
+    /// <summary>The node's id at startup. The handshake may raise its incarnation later.</summary>
+    NodeId StartedAs { get; }
+
+    TimeProvider Clock { get; }
+
+    /// <summary>Completes with the reason when the node has stopped.</summary>
+    Task<string> Stopped { get; }
+
+    /// <summary>The actor that runs a part, or <see cref="ActorRefs.Nobody"/> until the supervisor has started it.</summary>
+    IActorRef this[Part part] { get; }
+
+    /// <summary>
+    /// Calls back when the node stops, or at once if it has, so that no caller waits for a dead actor. Dispose the result to unregister.
+    /// </summary>
+    CancellationTokenRegistration WhenStopped(Action<Exception> callback);
+}

@@ -1,0 +1,10 @@
+using PresenceTracker.Protocol.Bans;
+
+namespace PresenceTracker;
+
+/// <summary>The topics that the tracker uses for itself.</summary>
+internal static class ReservedTopics
+{
+    public const string Bans = BanLease.Topic;
+    public const string Handlers = "presence:handlers";
+}

@@ -1,0 +1,28 @@
+using System.Globalization;
+using PresenceTracker.Protocol.Node;
+
+namespace PresenceTracker.Errors;
+
+/// <summary>Converts a shard's failures to public exceptions.</summary>
+internal static class RequestFaults
+{
+    /// <summary>
+    /// The exception for the caller. Null if the node has stopped, because the node then fails the calls itself, with the reason.
+    /// </summary>
+    public static PresenceException? ToException(this RequestFault fault) =>
+        fault switch
+        {
+            RequestFault.Crashed(var shard, var cause) => new ShardUnavailableException(shard, cause),
+            RequestFault.StaysDown(var shard) => new ShardUnavailableException(shard, cause: null),
+            RequestFault.TooManyWait(var max) when max.ToString(CultureInfo.InvariantCulture) is var most => new LimitExceededException(
+                "waiting-writes",
+                $"more than {most} at one time",
+                $"at most {most} waiting for a restarting shard",
+                option: LimitExceededException.CallLater
+            )
+            {
+                IsTemporary = true,
+            },
+            _ => null,
+        };
+}

@@ -1,0 +1,29 @@
+using PresenceTracker.Protocol.Replication;
+
+namespace PresenceTracker.Subscriptions;
+
+/// <summary>The messages of the actor that passes diffs to subscriptions.</summary>
+internal static class PublisherMessages
+{
+    /// <summary>What one turn of a shard changed.</summary>
+    /// <param name="Keys">The keys that have joined or left the shard, each with whether it is present now.</param>
+    public sealed record ShardBatch(int Shard, Turn Changes, IReadOnlyList<(string Key, bool IsPresent)> Keys);
+
+    /// <summary>The shard's answer to a subscription, in order with its diffs.</summary>
+    public sealed record Subscribed(Subscription Subscription, TopicView View);
+
+    public sealed record Unsubscribe(Subscription Subscription);
+
+    /// <summary>The shard's answer to a subscription of all its topics, in order with its diffs.</summary>
+    public sealed record SubscribedAll(ShardSubscription Subscription, ImmutableDictionary<string, TopicView> Topics);
+
+    public sealed record UnsubscribeAll(ShardSubscription Subscription);
+
+    /// <summary>Starts or restarts reporting which of the keys are online.</summary>
+    public sealed record Watch(KeySubscription Subscription);
+
+    public sealed record Unwatch(KeySubscription Subscription);
+
+    /// <summary>The shard will publish nothing more, so the subscriptions that depend on it fail.</summary>
+    public sealed record ShardStaysDown(int Shard);
+}
