@@ -1,6 +1,6 @@
 using PresenceTracker.Tests.Cluster.Applications;
 
-// To the test host this assembly is a library; to the tests that need nodes in processes of their own it is that process.
+// Tests start this assembly as a program when they need a node in a separate process.
 return args switch
 {
     ["node"] => await NodeProgram.RunAsync(),

@@ -21,7 +21,7 @@ internal static class Repository
 
     public static string Read(params string[] path) => File.ReadAllText(Path.Combine([Root, .. path]));
 
-    /// <summary>Every file of source code, relative to the root; none that a build has made.</summary>
+    /// <summary>Returns the C# files, relative to the root, excluding build output.</summary>
     public static IEnumerable<string> SourceFiles() =>
         from project in Projects
         from file in Directory.EnumerateFiles(Path.Combine(Root, project), "*.cs", SearchOption.AllDirectories)

@@ -2,9 +2,7 @@ using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>
-/// Nodes that are members of one Akka.Cluster, which says who is a peer. That cuts heal is shown by <see cref="CutTests"/>.
-/// </summary>
+/// <summary>Nodes that take their membership from an Akka.Cluster. <see cref="CutTests"/> covers recovery from partitions.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class AkkaClusterTests
@@ -22,7 +20,7 @@ public sealed class AkkaClusterTests
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task Its_members_are_peers_and_whom_it_removes_is_gone_with_all_presences_until_another_life_is_let_in()
+    public async Task Removed_member_loses_its_presences_and_can_rejoin_after_a_restart()
     {
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(3);
         await TrackOnEachAsync(cluster);
@@ -36,16 +34,16 @@ public sealed class AkkaClusterTests
         await witness.AskAsync(it => it.Down(victim.Address));
         Assert.Equal("NodeDown", (await witness.AskAsync(it => it.AwaitEvent(Topic, "Left", "key-2"))).Reason);
 
-        // Not hidden, as it would be while only the tracker holds it for dead.
+        // The node is removed. If only the tracker had marked it down, it would still be in the node list.
         await SeesAsync(witness, nodes: 1);
         var next = await cluster.RestartAsync(victim);
         await next.AskAsync(it => it.Track(Topic, "key-3", "{}"));
         await witness.AskAsync(it => it.AwaitEvent(Topic, "Joined", "key-3"));
     }
 
-    // By default an operator gives a member up; in the long form Akka's resolver does, on the smaller side of a cut.
+    // The short form downs the member manually. In the long form, the split brain resolver downs the minority side of a partition.
     [Fact]
-    public async Task A_node_that_is_given_up_stops_and_says_why_and_is_let_in_again_as_a_new_life()
+    public async Task Downed_node_stops_with_a_reason_and_can_rejoin_after_a_restart()
     {
         var network = new CutNetwork();
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(3, LongTests.AreOn ? Resolver : "", network);
@@ -75,7 +73,7 @@ public sealed class AkkaClusterTests
     }
 
     [Fact]
-    public async Task Actors_on_all_nodes_hear_of_each_change_once_also_when_the_node_that_tells_them_leaves()
+    public async Task Published_changes_reach_all_nodes_once_even_when_the_publisher_leaves()
     {
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(
             3,
@@ -107,7 +105,7 @@ public sealed class AkkaClusterTests
     }
 
     private static Task HaveAllHeardAsync(IReadOnlyList<NodeProcess> nodes, string kind, string key, Func<Task>? meanwhile = null) =>
-        Eventually.HoldsAsync($"{kind} {key} heard by all", WaitTimeout, async () =>
+        Eventually.HoldsAsync($"{kind} {key} received by all", WaitTimeout, async () =>
         {
             await (meanwhile?.Invoke() ?? Task.CompletedTask);
             var heard = await Task.WhenAll(nodes.Select(node => node.AskAsync(it => it.News())));

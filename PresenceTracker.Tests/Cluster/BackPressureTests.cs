@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>A peer that takes nothing must not fill the memory of a node that goes on.</summary>
+/// <summary>A peer that stops reading must not exhaust the memory of a node that keeps writing.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class BackPressureTests(ITestOutputHelper output)
@@ -10,14 +10,14 @@ public sealed class BackPressureTests(ITestOutputHelper output)
 
     private static readonly string[] Topics = [.. Enumerable.Range(0, 16).Select(topic => $"room:{topic}")];
 
-    // Long enough that the connection is given up, and the peer held for suspect and then for down.
+    // Long enough for the connection to time out and the peer to be suspected. In the long form, it is also marked down.
     private static readonly TimeSpan PausedFor = TimeSpan.FromSeconds(LongTests.AreOn ? 60 : 5);
 
-    // A process that begins to work takes memory in any case: code is compiled, and the heap takes its size.
+    // Memory always grows at first, from JIT compilation and heap sizing.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
 
     [Fact]
-    public async Task A_process_keeps_its_memory_while_another_is_stopped_and_brings_it_up_to_date_in_5_s()
+    public async Task Writer_memory_stays_bounded_while_a_peer_is_paused_and_the_peer_catches_up_within_5_s()
     {
         await using var cluster = await ProcessCluster.StartAsync(2);
         var (writer, reader) = (cluster.Nodes[0], cluster.Nodes[1]);

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>A machine that is busy is not a machine that is dead.</summary>
+/// <summary>CPU saturation must not be mistaken for a node failure.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class CalmTests(ITestOutputHelper output) : SeveralNodesTest(Count, "akka.loglevel = WARNING")
@@ -11,7 +11,7 @@ public sealed class CalmTests(ITestOutputHelper output) : SeveralNodesTest(Count
     private static readonly TimeSpan Busy = LongTests.AreOn ? TimeSpan.FromMinutes(10) : TimeSpan.FromSeconds(10);
 
     [Fact]
-    public async Task No_node_is_called_down_while_every_core_is_busy()
+    public async Task No_node_is_marked_down_while_every_core_is_busy()
     {
         await Task.WhenAll(
             Nodes.Select(node => node.Tracker.TrackAsync(Topic, node.Tracker.Self.Address, Owner.Lease(TimeSpan.FromHours(1))))
@@ -25,27 +25,27 @@ public sealed class CalmTests(ITestOutputHelper output) : SeveralNodesTest(Count
         var used = Environment.CpuUsage.TotalTime;
         var began = Stopwatch.GetTimestamp();
 
-        // On a thread of its own: of those of the pool, which bring what comes from other nodes, there are as few as processors.
+        // Use a dedicated thread, because the nodes need the thread pool to receive messages.
         var (looks, suspected) = await Task.Factory.StartNew(BurnAndWatch, TaskCreationOptions.LongRunning);
         var cores = (Environment.CpuUsage.TotalTime - used) / Stopwatch.GetElapsedTime(began);
 
         Figures.Print(
             output,
-            $"calm: {Count} nodes for {Busy} in a process that used {cores:F2} of {Environment.ProcessorCount} cores: "
-                + $"{suspected} of {looks} looks saw a suspect"
+            $"CPU saturation: {Count} nodes for {Busy} in a process that used {cores:F2} of {Environment.ProcessorCount} cores: "
+                + $"{suspected} of {looks} samples saw a suspect"
         );
         Assert.True(looks > 0);
         foreach (var (node, fold) in Nodes.Zip(folds))
         {
-            // Whoever is called down, even for a moment, is told to have left.
+            // If a node had been marked down even briefly, subscribers would have seen its presence leave.
             Assert.DoesNotContain(fold.Events, seen => seen.Kind == "Left");
             Assert.Equal(Count, node.Tracker.Count(Topic).Keys);
             await fold.DisposeAsync();
         }
     }
 
-    /// <summary>Keeps every core busy with twice as many threads, of the same priority as those of the nodes.</summary>
-    /// <returns>How often the nodes were looked at, and how often one of them then suspected another.</returns>
+    /// <summary>Runs two spinning threads per core, at normal priority.</summary>
+    /// <returns>The number of samples, and how many of them found a suspected node.</returns>
     private (int Looks, int Suspected) BurnAndWatch()
     {
         using var stop = new ManualResetEventSlim();

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>Programs outside an Akka.Cluster of three processes; the test is one of them.</summary>
+/// <summary>Tests <see cref="PresenceClient"/> against an Akka.Cluster of separate processes.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ClusterClientTests(ITestOutputHelper output)
@@ -8,23 +8,23 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
     private const string Topic = "room:1";
 
     [Fact]
-    public async Task A_killed_client_is_gone_when_its_lease_ends_and_a_killed_contact_costs_the_others_nothing()
+    public async Task Killed_client_expires_with_its_lease_and_other_clients_survive_the_loss_of_their_node()
     {
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(3, "presence.cluster.gateway = on");
         var contacts = cluster.Nodes.Select(node => node.Address).ToArray();
         await using var mortal = NodeProcess.Launch(new NodeProcessOptions(0, []));
         await using var client = PresenceClient.Start(NodeCommands.ClientOptions(contacts, TimeSpan.FromSeconds(6)));
-        await mortal.AskAsync(it => it.TrackFromOutside(contacts, Topic, "mortal", TimeSpan.FromSeconds(2)));
+        await mortal.AskAsync(it => it.TrackFromOutside(contacts, Topic, "victim", TimeSpan.FromSeconds(2)));
         await client.TrackOrUpdateAsync(Topic, "client", new { from = "outside" }).InTime();
         await using var subscription = await client.SubscribeAsync(Topic).InTime();
         var fold = new TopicFold(subscription.Snapshot);
 
         await mortal.KillAsync();
         var killed = Stopwatch.GetTimestamp();
-        await UntilAsync(diff => diff.KeysLeft.Contains("mortal"));
+        await UntilAsync(diff => diff.KeysLeft.Contains("victim"));
         Figures.Print(output, $"a killed client with a lease of 2 s is gone after {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s");
 
-        // The gateway beside its contact holds what it tracks.
+        // The node that the client is connected to holds its presences.
         var list = await cluster.Nodes[0].AskAsync(it => it.List(Topic));
         var holder = Assert.Single(list, listed => listed.Key == "client").Node;
         var contact = cluster.Nodes.Single(node => node.Address == holder);
@@ -34,10 +34,10 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         killed = Stopwatch.GetTimestamp();
         await others[0].AskAsync(it => it.Track(Topic, "later", "{}"));
         await UntilAsync(diff => diff.KeysJoined.Contains("later"));
-        Figures.Print(output, $"a subscription goes on {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s after its contact was killed");
+        Figures.Print(output, $"a subscription resumes {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s after its contact was killed");
 
-        // Renewed with another node, the presence moves there. Whether readers see an update of it or a join before a leave depends on
-        // whether the others hold its node for dead by then.
+        // The next renewal moves the presence to another node. Readers see either an update or a join followed by a leave, depending on
+        // whether the old node is already marked down.
         foreach (var node in others)
         {
             await Eventually.HoldsAsync("the presence of the client on a living node", Expect.WaitTimeout, async () =>
@@ -83,12 +83,9 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>
-    /// The others hold what a client has tracked for as long as its lease, so that it can renew it there; what it ends must not wait for
-    /// that.
-    /// </summary>
+    /// <summary>Survivors keep a failed node's client presences for the lease duration, so that the client can renew them.</summary>
     [Fact]
-    public async Task What_a_client_ends_after_its_contact_was_killed_does_not_stay_until_the_lease_would_have_ended()
+    public async Task Untrack_after_the_contact_node_is_killed_does_not_wait_for_the_lease_to_expire()
     {
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(2, "presence.cluster.gateway = on");
         var contacts = cluster.Nodes.Select(node => node.Address).ToArray();
@@ -102,14 +99,14 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         await cluster.Nodes.Single(node => node.Address == holder).KillAsync();
         var killed = Stopwatch.GetTimestamp();
         await client.UntrackAsync(Topic, "leaver").InTime();
-        await Eventually.HoldsAsync("who was untracked has left", TimeSpan.FromSeconds(30), async () =>
+        await Eventually.HoldsAsync("the untracked presence has left", TimeSpan.FromSeconds(30), async () =>
         {
             var keys = (await other.AskAsync(it => it.List(Topic))).Select(listed => listed.Key).ToArray();
             return keys is ["stayer"] ? null : string.Join(", ", keys);
         });
         Figures.Print(
             output,
-            $"what a client ends is gone {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s after its contact was killed"
+            $"an untracked presence is gone {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s after its contact was killed"
         );
     }
 }

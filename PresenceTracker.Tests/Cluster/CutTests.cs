@@ -2,12 +2,12 @@ using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>One of three processes is cut off from the others, both sides go on, and the cut heals.</summary>
+/// <summary>One of three processes is partitioned from the others while both sides keep writing. The partition then heals.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class CutTests(ITestOutputHelper output)
 {
-    // The least that is allowed: some 160 operations in each of 8 shards.
+    // The minimum size, which holds about 160 operations in each of the 8 shards.
     private const string SmallLog = "presence.operation-log-size = 4 KiB";
     private const ulong ChangesMin = 4 * 8 * 160;
     private const int ChangesPerSecond = 1_000;
@@ -16,19 +16,19 @@ public sealed class CutTests(ITestOutputHelper output)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public Task Both_sides_of_a_cut_agree_again_soon_after_it_heals_however_long_it_was_and_in_either_manner() =>
+    public Task Nodes_converge_soon_after_a_partition_of_any_length_and_kind_heals() =>
         CutAndHealAsync(Enum.GetValues<CutLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: false);
 
-    // The other mode has the same protocol, so by default one cut is enough, and not one that is longer than the logs.
+    // Replication works the same way in an Akka.Cluster, so the short form tests only one brief partition.
     [Fact]
-    public Task So_do_they_as_members_of_an_Akka_Cluster_that_gives_nobody_up() =>
+    public Task Akka_Cluster_members_converge_after_a_partition_if_none_is_downed() =>
         LongTests.AreOn
             ? CutAndHealAsync(Enum.GetValues<CutLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: true)
             : CutAndHealAsync([CutLength.UntilChanged], [CutManner.Reset], inAkkaCluster: true);
 
     /// <summary>
-    /// Cuts of one length last at the same time, because that takes long, and heal one after the other, because that is measured. Longer
-    /// ones come after that: while their sides hold each other for down, or remove each other, that keeps the processors busy.
+    /// Partitions of the same length run concurrently to save time, but heal one at a time because healing is timed. Different lengths run
+    /// separately, because failure detection and removal would add CPU load to the measurement.
     /// </summary>
     private async Task CutAndHealAsync(CutLength[] lengths, CutManner[] manners, bool inAkkaCluster)
     {
@@ -97,19 +97,18 @@ public sealed class CutTests(ITestOutputHelper output)
         await cluster.EqualAsync(Topics, WaitTimeout);
 
         var took = RunningTime.Between(healedAt);
-        Figures.Print(output, $"cut ({cut.Name}): all lists equal {took.TotalSeconds:F2} s after the heal");
+        Figures.Print(output, $"partition ({cut.Name}): all lists equal {took.TotalSeconds:F2} s after the heal");
         await ProcessCluster.FoldsHoldAsync(cluster.Nodes);
         Assert.True(took <= cut.HealingTime, $"after {cut.Name} the lists were equal after {took}");
     }
 
-    /// <summary>Cuts the first node off from the others, which go on seeing each other.</summary>
     private static void Cut(CutNetwork network, ProcessCluster cluster, CutManner manner)
     {
         var ports = cluster.Nodes.Select(node => node.Options.PublicPort!.Value).ToArray();
         network.Cut(ports[0], ports[1..], manner);
     }
 
-    /// <summary>Changes so much on both sides; and what was there before goes, in part.</summary>
+    /// <summary>Makes at least the given number of changes on each side, and removes half of each writer's initial presences.</summary>
     private async Task ChangeBothSidesAsync(ProcessCluster cluster, string cut, ulong changesMin)
     {
         var writers = cluster.Nodes.Take(2).ToArray();
@@ -124,10 +123,10 @@ public sealed class CutTests(ITestOutputHelper output)
             return changed.Any(changes => changes < changesMin) ? $"{string.Join(" and ", changed)} changes" : null;
         });
         var churned = await Task.WhenAll(writers.Select(node => node.AskAsync(it => it.StopChurn())));
-        Figures.Print(output, $"cut ({cut}): {string.Join(" and ", churned.Select(side => side.Changes))} changes on the two sides");
+        Figures.Print(output, $"partition ({cut}): {string.Join(" and ", churned.Select(side => side.Changes))} changes on the two sides");
     }
 
-    /// <returns>What must still come about before the cut may heal; null if nothing.</returns>
+    /// <returns>What must still happen before the partition may heal, or null if it has lasted long enough.</returns>
     private static async Task<string?> MissingAsync(ProcessCluster cluster, CutLength length)
     {
         var (cutOff, others) = (cluster.Nodes[0], cluster.Nodes.Skip(1).ToArray());

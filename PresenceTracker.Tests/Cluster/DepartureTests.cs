@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>How three processes see one of them go.</summary>
+/// <summary>One of three processes is killed, restarted or stopped gracefully.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class DepartureTests(ITestOutputHelper output)
@@ -11,7 +11,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task Of_many_killed_processes_each_is_gone_within_8_s_as_down()
+    public async Task Presences_of_a_killed_process_leave_with_NodeDown_within_8_s()
     {
         var times = new List<TimeSpan>();
         for (var kill = 0; kill < Kills; kill++)
@@ -41,7 +41,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
 
         await cluster.EqualAsync([Topic], WaitTimeout);
 
-        Figures.Print(output, $"restart at once: the next life is ready, and the one before gone, after {took.TotalSeconds:F1} s");
+        Figures.Print(output, $"restart at once: the new incarnation is ready, and the old one removed, after {took.TotalSeconds:F1} s");
         Assert.All(await GoneAsync(others), seen => Assert.Equal("NodeDown", seen.Reason));
         foreach (var node in cluster.Nodes)
         {
@@ -49,7 +49,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
             Assert.Equal(["dave"], listed.Select(presence => presence.Key));
         }
 
-        // Each was told of as there once and as gone once: none came back, not even for a moment.
+        // Each user joined once and left once, so none reappeared even briefly.
         foreach (var node in others)
         {
             var told = await node.AskAsync(it => it.Events());
@@ -60,7 +60,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_process_that_is_asked_to_end_is_gone_within_1_s_as_left()
+    public async Task Presences_leave_with_NodeLeft_within_1_s_after_SIGTERM()
     {
         await using var cluster = await StartAsync();
         var askedAt = RunningTime.Now;
@@ -76,7 +76,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
         await ProcessCluster.FoldsHoldAsync(cluster.Nodes.Skip(1));
     }
 
-    /// <returns>From the kill of one of three processes until both others have told that all of its presences are gone.</returns>
+    /// <returns>The time from the kill until both survivors have reported all leaves.</returns>
     private static async Task<TimeSpan> KillAsync()
     {
         await using var cluster = await StartAsync();
@@ -88,7 +88,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
         return RunningTime.Between(killedAt, gone.Max(seen => seen.At));
     }
 
-    /// <summary>Three processes; the first has tracked the users, and the others have been told.</summary>
+    /// <summary>Starts three processes, tracks the users on the first, and waits until the others have reported the joins.</summary>
     private static async Task<ProcessCluster> StartAsync()
     {
         var cluster = await ProcessCluster.StartAsync(3);

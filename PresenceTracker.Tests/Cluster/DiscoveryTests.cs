@@ -2,10 +2,7 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>
-/// Nodes that find each other in each of the ways there are, several actor systems in one process: started at the same moment, one after
-/// the other, and as two clusters that learn of each other.
-/// </summary>
+/// <summary>Forms clusters with each discovery method, using several actor systems in one process.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
@@ -33,7 +30,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     [InlineData("file")]
     [InlineData("multicast")]
     [InlineData("akka")]
-    public async Task Nodes_that_start_at_the_same_moment_are_one_cluster_in_10_s(string way)
+    public async Task Nodes_that_start_simultaneously_form_one_cluster_within_10_s(string way)
     {
         var took = new List<TimeSpan>();
         for (var round = 0; round < Rounds; round++)
@@ -72,13 +69,13 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         );
     }
 
-    // Each of them waits 2 s for those that are not there yet, unless it finds nodes by multicast.
+    // Except with multicast, each node waits 2 s for the addresses that have not started yet.
     [Theory]
     [InlineData("dns", false)]
     [InlineData("file", false)]
     [InlineData("names", false)]
     [InlineData("multicast", true)]
-    public async Task Nodes_that_start_one_after_the_other_in_any_order_join(string way, bool isQuick)
+    public async Task Nodes_that_start_in_reverse_order_form_one_cluster(string way, bool isQuick)
     {
         var ports = Ports(isQuick || LongTests.AreOn ? 3 : 2);
         var settings = Way(way, ports);
@@ -103,7 +100,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         await Task.WhenAll(_nodes.Select(node => node.Tracker.Ready)).InTime();
         Assert.All(_nodes, node => Assert.Equal(2, node.Tracker.Nodes.Count));
 
-        // One of the two is told of one node of the other.
+        // Give the left cluster the address of one node of the right cluster.
         await File.AppendAllTextAsync(PathOf("left"), $"\n{Address(ports[3])}");
 
         await OneClusterAsync(Bar);
@@ -111,7 +108,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_finds_nobody_is_not_ready_for_10_s_and_found_later()
+    public async Task Node_without_peers_delays_readiness_and_discovers_a_peer_later()
     {
         var ports = Ports(2);
         var settings = Way("file", []);
@@ -136,7 +133,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
             new PresenceTrackerOptions { NodePort = port, Hocon = $"akka {{ stdout-loglevel = OFF, loggers = [] }}\n{settings}" }
         );
 
-    /// <summary>The settings by which nodes at these ports find each other, the same for all.</summary>
+    /// <summary>Returns the HOCON with which nodes at these ports discover each other.</summary>
     private string Way(string way, int[] ports, string name = "file")
     {
         switch (way)
@@ -149,7 +146,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
                 File.WriteAllLines(PathOf(name), ports.Select(Address));
                 return $"presence.discovery.file = {JsonSerializer.Serialize(PathOf(name))}";
             case "names":
-                // Nodes advertise another spelling.
+                // The nodes advertise 127.0.0.1, so these names must be resolved.
                 File.WriteAllLines(PathOf(name), ports.Select(port => $"localhost:{port}"));
                 return $"presence.discovery.file = {JsonSerializer.Serialize(PathOf(name))}";
             case "multicast":

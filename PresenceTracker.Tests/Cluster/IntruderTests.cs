@@ -5,7 +5,7 @@ using Akka.Remote.Transport.DotNetty;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>Whoever may not join a cluster with TLS and a token knocks at it, over and over, while it works.</summary>
+/// <summary>Unauthorized clients and nodes repeatedly connect to a running cluster that uses TLS and a token.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
@@ -63,7 +63,7 @@ public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
             refused.Reason[(refused.Reason.IndexOf(": ", StringComparison.Ordinal) + 2)..]
         );
         Assert.All(lone, tracker => Assert.Single(tracker.Nodes));
-        Assert.All(knocks, count => Assert.True(count > 0, $"each must have knocked: {string.Join(", ", knocks)}"));
+        Assert.All(knocks, count => Assert.True(count > 0, $"each intruder must have connected: {string.Join(", ", knocks)}"));
         foreach (var node in cluster.Nodes)
         {
             Assert.False(node.HasExited);
@@ -82,7 +82,7 @@ public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
         return ratio;
     }
 
-    /// <returns>The 99th percentile of the times from a change on one node until all others have told it.</returns>
+    /// <returns>The p99 of the time from a change until all other nodes have reported it.</returns>
     private static async Task<TimeSpan> TimesAsync(ProcessCluster cluster, string prefix, int count)
     {
         var times = new List<TimeSpan>();
@@ -97,7 +97,7 @@ public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
         return times[(int)(0.99 * (count - 1))];
     }
 
-    /// <summary>Three that are no nodes at all, each at all targets in turn.</summary>
+    /// <summary>Starts three clients: TLS without a certificate, plain HTTP, and random bytes.</summary>
     private List<Task<int>> Knock(string[] targets) => [KnockAsync(targets, async (stream, cancellation) =>
             {
                 await using var tls = new SslStream(stream, leaveInnerStreamOpen: true, (_, _, _, _) => true);
@@ -116,7 +116,7 @@ public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
                 await stream.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, cancellation);
             })];
 
-    /// <returns>How often.</returns>
+    /// <returns>The number of connections made.</returns>
     private async Task<int> KnockAsync(string[] targets, Func<NetworkStream, CancellationToken, Task> say)
     {
         using var pace = new PeriodicTimer(KnockEvery);
@@ -139,20 +139,20 @@ public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
                 }
                 catch (Exception refused) when (refused is IOException or AuthenticationException)
                 {
-                    // As it must be.
+                    // The node is expected to reject the connection.
                 }
             }
         }
         catch (OperationCanceledException)
         {
-            // It has knocked long enough.
+            // The measurement is over.
         }
 
         return knocks;
     }
 
     /// <summary>
-    /// Nodes with the right token: one without TLS, and one that lets in anybody, with a certificate of another authority.
+    /// Starts two nodes with the right token: one without TLS, and one that trusts any peer but has a certificate from another CA.
     /// </summary>
     private List<Tracker> StartLone(string[] targets)
     {

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>A node joins a cluster that holds a lot.</summary>
+/// <summary>A node joins a cluster that has many presences.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class JoinTests(ITestOutputHelper output)
@@ -26,7 +26,7 @@ public sealed class JoinTests(ITestOutputHelper output)
         var others = cluster.Nodes.ToArray();
         var joiner = cluster.Launch(new NodeProcessOptions(FreePorts.Take(), [others[0].Address]));
 
-        // Only what is read between the arrival of the joiner and its being ready: what goes before and after is quick anyway.
+        // Time only the reads during the synchronization. Earlier and later reads would dilute the result.
         var began = await Task.WhenAll(others.Select(node => node.AskAsync(it => it.StartReading(Topics[0], 3))));
         await joiner.StartNodeAsync();
         var joined = joiner.AskAsync(it => it.DigestOnceReady(Topics), WaitTimeout);
@@ -41,7 +41,7 @@ public sealed class JoinTests(ITestOutputHelper output)
                 + $"was started; meanwhile reads of {PresencesPerTopic} elsewhere: {string.Join(" and ", reads.AsEnumerable())}"
         );
         Assert.Equal(all, ready.Digest);
-        Assert.All(reads, read => Assert.True(read.Count >= ReadsMin, $"too few to say anything: {read}"));
+        Assert.All(reads, read => Assert.True(read.Count >= ReadsMin, $"too few samples: {read}"));
         Assert.All(reads, read => Assert.True(read.Percentile99 <= TimeSpan.FromMilliseconds(5), $"{read}"));
     }
 }

@@ -3,7 +3,7 @@ namespace PresenceTracker.Tests.Cluster;
 public sealed class NodeStatusTests() : SeveralNodesTest(count: 2)
 {
     [Fact]
-    public async Task Each_node_tells_what_it_lists_of_each_and_what_went_between_them()
+    public async Task Node_status_reports_the_presences_and_traffic_of_each_node()
     {
         var owner = Owner.Connection("c1");
 

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>What an actor hears of presences on a member of an Akka.Cluster that has no tracker.</summary>
+/// <summary>Tests <see cref="PresenceNews"/> on an Akka.Cluster member that has no tracker.</summary>
 public sealed class PresenceNewsTests
 {
     private const string Room = "room:1";
 
     [Fact]
-    public async Task An_actor_on_a_node_without_a_tracker_is_told_of_each_change()
+    public async Task Actor_on_a_node_without_a_tracker_receives_changes()
     {
         var seed = FreePorts.Take();
         var settings = $$"""
@@ -28,7 +28,7 @@ public sealed class PresenceNewsTests
             var heard = new ConcurrentQueue<NodeReply.SeenEvent>();
             other.ActorOf(Props.Create(() => new NewsListener(Room, heard)));
 
-            // Until the mediators have told each other of the subscription nobody is told.
+            // Keep making changes, because they are lost until the subscription has spread between the pub-sub mediators.
             var changes = 0;
             await Eventually.HoldsAsync("news at the node without a tracker", Expect.WaitTimeout, async () =>
             {

@@ -8,10 +8,7 @@ using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>
-/// Tests that start processes or measure times: one after the other, and not beside any other test, so that what they measure is the
-/// product and not the load of the rest.
-/// </summary>
+/// <summary>Tests that measure time. They run alone, so that the load of other tests does not affect them.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class ProcessCollection
 {
@@ -19,8 +16,8 @@ public sealed class ProcessCollection
 }
 
 /// <summary>
-/// Tests that start programs and measure nothing: one after the other, so that few programs run at a time, but beside other tests. They
-/// mostly wait, and the processors are free for those.
+/// Tests that start processes but do not measure time. They run one at a time to limit the number of processes, but in parallel with other
+/// collections.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class SlowProcessCollection

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>
-/// A test that needs another program. Where that is not on the path the test is skipped and says how to get it, except in continuous
-/// integration: there it fails, because nobody reads what was skipped.
+/// A test that needs an external program. If the program is not on the PATH, the test is skipped with installation instructions. In CI it
+/// fails instead, because a skip would go unnoticed.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal class ProgramFactAttribute : FactAttribute
 {
-    /// <param name="program">Its file.</param>
-    /// <param name="package">What has it in Debian.</param>
+    /// <param name="program">The name of the executable.</param>
+    /// <param name="package">The Debian package that contains it.</param>
     public ProgramFactAttribute(string program, string package)
     {
         var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
@@ -19,14 +19,14 @@ internal class ProgramFactAttribute : FactAttribute
     }
 }
 
-/// <summary>A test of a client in JavaScript, which needs Node.js 18 or later with npm.</summary>
+/// <summary>A test that needs Node.js 18 or later, with npm.</summary>
 internal sealed class NodeFactAttribute : ProgramFactAttribute
 {
     public NodeFactAttribute()
         : base("npm", "nodejs npm") => Skip = Skip is null ? null : $"{Skip} It must be Node.js 18 or later.";
 }
 
-/// <summary>Where nobody reads what was skipped, a test whose program is missing fails instead.</summary>
+/// <summary>Detects CI, where a missing program fails a test instead of skipping it.</summary>
 internal static class ContinuousIntegration
 {
     public static bool IsOn { get; } = Environment.GetEnvironmentVariable("CI") is "true" or "1";

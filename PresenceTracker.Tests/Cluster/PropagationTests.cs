@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>How soon a change on one of three processes is seen on the others.</summary>
+/// <summary>Measures how quickly a change on one of three processes reaches the others.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class PropagationTests(ITestOutputHelper output)
@@ -8,7 +8,7 @@ public sealed class PropagationTests(ITestOutputHelper output)
     private const string Topic = "room:1";
     private const int Changes = 50;
 
-    // The first changes after a process starts compile the code they run; what is measured is a running node.
+    // The first changes are not timed, because they include JIT compilation.
     private const int WarmUp = 20;
 
     [Theory]

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>A node that cannot be part of the cluster says why and stops; the cluster goes on.</summary>
+/// <summary>A node whose settings do not match the cluster stops with an explanation, and the cluster is not affected.</summary>
 public sealed class RefusedStartTests
 {
     private const string Topic = "room:1";
@@ -38,7 +38,7 @@ public sealed class RefusedStartTests
     }
 
     [Fact]
-    public async Task A_joiner_that_learns_after_its_first_contact_that_its_settings_differ_stops_too()
+    public async Task Joiner_with_mismatched_settings_stops_when_its_seed_starts_late()
     {
         await using var joiner = PresenceNode.Start(
             new PresenceTrackerOptions

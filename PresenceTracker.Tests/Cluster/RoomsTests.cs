@@ -2,7 +2,7 @@ using PresenceTracker.Tests.Data;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>A year of seven real chat rooms, over three actor systems.</summary>
+/// <summary>Replays a year of activity in seven real chat rooms on three nodes.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(count: 3, hocon: "")
@@ -11,7 +11,7 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task At_the_end_of_each_day_of_a_year_every_node_lists_what_the_trace_folds_to()
+    public async Task Every_node_lists_the_expected_users_after_each_day_of_the_trace()
     {
         Tracker[] nodes = [.. Nodes.Select(node => node.Tracker)];
         var folds = await Task.WhenAll(from node in nodes from room in Rooms2014.Rooms select FoldedTopic.SubscribeAsync(node, room));
@@ -35,7 +35,7 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
         Figures.Print(
             output,
             $"rooms: {events} events of {days} days in {took.TotalSeconds:F1} s, {events / took.TotalSeconds:F0} events/s in all, "
-                + $"{events / (took - inQuiet).TotalSeconds:F0} without the waits for quiet; "
+                + $"{events / (took - inQuiet).TotalSeconds:F0} without the waits for convergence; "
                 + $"after a day's last event all are equal within {inQuiet.TotalMilliseconds / days:F1} ms on average"
         );
         Assert.Equal((171_169, 365), (events, days));
@@ -43,8 +43,8 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
         await Task.WhenAll(folds.Select(fold => fold.DisposeAsync().AsTask()));
     }
 
-    /// <summary>A user is always on the same node, so that what it does stays in order.</summary>
-    /// <param name="operations">By node, how many changes it has made so far.</param>
+    /// <summary>Applies a day's events. Each user always uses the same node, which keeps their events in order.</summary>
+    /// <param name="operations">The number of changes that each node has made so far.</param>
     private static async Task ApplyAsync(Tracker[] nodes, IEnumerable<RoomEvent> day, ulong[] operations)
     {
         List<(int Node, Task<TrackResult> Result)> pending = [];
@@ -63,7 +63,7 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
 
         foreach (var (node, result) in pending)
         {
-            // Who joins twice or leaves without being there changes nothing.
+            // A duplicate join, or a leave of an absent user, is not a change.
             operations[node] += (await result).Status is TrackStatus.Tracked or TrackStatus.Untracked ? 1UL : 0;
         }
 
@@ -80,7 +80,7 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
             );
         });
 
-    // Two joiners may hear of each other a moment after each is ready.
+    // The writer may still be unknown, because two joining nodes can meet shortly after both are ready.
     private static ulong AppliedBy(Tracker by, NodeId of) =>
         by.Nodes.Where(node => node.Node == of).SelectMany(node => node.Contexts).Aggregate(0UL, (sum, context) => sum + context);
 

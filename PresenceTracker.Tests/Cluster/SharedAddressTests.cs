@@ -1,13 +1,13 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>Two processes cannot be one node.</summary>
+/// <summary>Two processes must not run with the same advertised address.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class SharedAddressTests(ITestOutputHelper output)
 {
     private const string Topic = "room:1";
 
     [Fact]
-    public async Task Of_two_processes_that_advertise_one_address_one_stops_and_the_cluster_goes_on()
+    public async Task Duplicate_address_stops_one_process_and_the_cluster_keeps_working()
     {
         await using var cluster = await ProcessCluster.StartAsync(2);
         var (seed, first) = (cluster.Nodes[0], cluster.Nodes[1]);

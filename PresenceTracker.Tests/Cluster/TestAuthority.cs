@@ -5,7 +5,7 @@ using Akka.Remote.Transport.DotNetty;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>An authority that signs certificates of nodes, and their files in a folder of its own. Disposing it deletes them.</summary>
+/// <summary>A certificate authority that writes node certificates to a temporary folder. Disposing it deletes the folder.</summary>
 internal sealed class TestAuthority : IDisposable
 {
     private static readonly DateTimeOffset Yesterday = DateTimeOffset.UtcNow.AddDays(-1);
@@ -13,11 +13,11 @@ internal sealed class TestAuthority : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("presence-authority-");
     private readonly X509Certificate2 _certificate;
 
-    // What stands behind a node's own certificate in its file.
+    // The intermediate CA's certificate, if any, which is appended to each node's certificate file.
     private readonly string _intermediate = "";
 
-    /// <param name="issuer">Who has signed this authority's own certificate, and is named to nodes in its place; null for itself.</param>
-    /// <param name="until">When it ends.</param>
+    /// <param name="issuer">The root CA that nodes trust, if this is an intermediate CA. Null creates a root CA.</param>
+    /// <param name="until">When a root CA's certificate expires.</param>
     public TestAuthority(TestAuthority? issuer = null, DateTimeOffset? until = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -39,7 +39,7 @@ internal sealed class TestAuthority : IDisposable
 
     public string AuthorityFile => PathOf("ca.crt");
 
-    /// <summary>A system for a node, which speaks TLS as its settings say, unless it is told otherwise.</summary>
+    /// <summary>Creates a node's actor system. It uses the given TLS setup, or else the TLS settings in the HOCON.</summary>
     public static ActorSystem CreateSystem(string hocon, DotNettySslSetup? tls = null)
     {
         var config = ConfigurationFactory.ParseString($"akka {{ stdout-loglevel = OFF, loggers = [] }}\n{hocon}");
@@ -50,9 +50,9 @@ internal sealed class TestAuthority : IDisposable
         return ActorSystem.Create("presence", tls is null ? setup : setup.WithSetup(tls));
     }
 
-    /// <summary>The settings of a node with a certificate of this authority.</summary>
-    /// <param name="trusted">Whose nodes it lets in, if that is another.</param>
-    /// <param name="until">When its certificate ends.</param>
+    /// <summary>Issues a node certificate, and returns the HOCON that uses it.</summary>
+    /// <param name="trusted">The CA that the node trusts. Defaults to this one.</param>
+    /// <param name="until">When the certificate expires.</param>
     public string Settings(TestAuthority? trusted = null, DateTimeOffset? until = null)
     {
         var (certificate, key) = Write(Path.GetRandomFileName(), until ?? Yesterday.AddDays(8));
@@ -65,8 +65,8 @@ internal sealed class TestAuthority : IDisposable
             """;
     }
 
-    /// <summary>Writes a certificate and its key, over those of that name.</summary>
-    /// <returns>The two files.</returns>
+    /// <summary>Writes a new certificate and its key, replacing any files with that name.</summary>
+    /// <returns>The paths of the two files.</returns>
     public (string Certificate, string Key) Write(string name, DateTimeOffset until)
     {
         using var certificate = Sign(until);
@@ -86,7 +86,7 @@ internal sealed class TestAuthority : IDisposable
         request.CertificateExtensions.Add(names.Build());
         using var authorityKey = _certificate.GetECDsaPrivateKey()!;
 
-        // So it signs too when its own certificate has ended, as openssl does.
+        // Like openssl, this overload signs even if the CA's certificate has expired.
         using var signed = request.Create(
             _certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(authorityKey),
@@ -106,7 +106,7 @@ internal sealed class TestAuthority : IDisposable
         return folder;
     }
 
-    /// <summary>Puts the authority's own key beside its certificate, where the script looks for it.</summary>
+    /// <summary>Writes the CA's private key next to its certificate, where config/make-certificates expects it.</summary>
     public void WriteKey()
     {
         using var key = _certificate.GetECDsaPrivateKey()!;

@@ -6,7 +6,7 @@ using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>Nodes that speak TLS under an authority of their own.</summary>
+/// <summary>Mutual TLS between nodes, with a private certificate authority (CA).</summary>
 public sealed class TlsTests : IAsyncLifetime
 {
     private readonly TestAuthority _authority = new();
@@ -23,7 +23,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nodes_with_certificates_of_the_authority_replicate()
+    public async Task Nodes_with_certificates_from_the_same_CA_replicate()
     {
         var a = Start(_authority.Settings(), out _);
         var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
@@ -51,7 +51,7 @@ public sealed class TlsTests : IAsyncLifetime
 
     [ProgramFact("openssl", "openssl")]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task The_files_of_the_script_and_the_settings_that_come_with_it_make_a_node()
+    public async Task Generated_certificates_and_the_example_settings_form_a_cluster()
     {
         var folder = Path.GetDirectoryName(_authority.AuthorityFile)!;
         await using var script = new ConsoleProcess(
@@ -74,7 +74,7 @@ public sealed class TlsTests : IAsyncLifetime
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task The_script_says_why_it_signs_nothing_where_half_of_the_authority_is_missing()
+    public async Task Certificate_script_fails_if_the_CA_key_is_missing()
     {
         var folder = Path.GetDirectoryName(_authority.AuthorityFile)!;
         await using var script = new ConsoleProcess(Path.Combine(Repository.Root, "config", "make-certificates"), [folder, "127.0.0.1"]);
@@ -85,7 +85,7 @@ public sealed class TlsTests : IAsyncLifetime
 
     [ProgramFact("openssl", "openssl")]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task The_script_signs_nothing_for_an_authority_that_has_ended()
+    public async Task Certificate_script_fails_if_the_CA_has_expired()
     {
         using var ended = new TestAuthority(until: DateTimeOffset.UtcNow.AddHours(-1));
         ended.WriteKey();
@@ -100,7 +100,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_certificate_of_another_authority_is_refused_although_its_node_would_let_in_anybody()
+    public async Task Incoming_node_with_a_certificate_from_another_CA_is_rejected()
     {
         var a = Start(_authority.Settings(), out var faults);
         using var certificate = _other.Sign(DateTimeOffset.UtcNow.AddDays(1));
@@ -117,11 +117,11 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.Single(b.Nodes);
     }
 
-    /// <summary>Akka.Remote ends the actor system that dials another one and fails in the TLS handshake.</summary>
+    /// <summary>By default, Akka.Remote terminates the actor system when an outbound TLS handshake fails.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_node_does_not_join_one_with_a_certificate_of_another_authority_or_without_TLS_and_serves_on(bool hasCertificate)
+    public async Task Node_rejects_an_untrusted_seed_and_keeps_running(bool hasCertificate)
     {
         using var certificate = _other.Sign(DateTimeOffset.UtcNow.AddDays(1));
         var stranger = hasCertificate
@@ -138,9 +138,11 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.Single(stranger.Nodes);
     }
 
-    /// <summary>It refuses behind a handshake that the others take for done. Akka.Remote ended all of them.</summary>
+    /// <summary>
+    /// The rejection arrives after the client considers the handshake complete, and would make Akka.Remote terminate the system.
+    /// </summary>
     [Fact]
-    public async Task A_node_that_trusts_no_other_stops_none_of_them()
+    public async Task Node_keeps_running_when_a_peer_rejects_its_certificate()
     {
         using var both = new TestAuthority();
         File.WriteAllText(both.AuthorityFile, $"{File.ReadAllText(_authority.AuthorityFile)}\n{File.ReadAllText(_other.AuthorityFile)}");
@@ -155,7 +157,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_a_node_with_a_certificate_that_has_ended_the_log_says_that_it_has()
+    public async Task Expired_peer_certificate_is_named_in_the_log()
     {
         using var ended = _authority.Sign(DateTimeOffset.UtcNow.AddHours(-1));
         var stranger = Start(
@@ -169,7 +171,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nodes_that_join_each_other_have_nothing_to_warn_of()
+    public async Task Join_and_leave_over_TLS_log_no_warnings()
     {
         var a = Start(_authority.Settings(), out var faults);
         var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
@@ -181,11 +183,9 @@ public sealed class TlsTests : IAsyncLifetime
         await faults.SaidFirstAsync("the end");
     }
 
-    /// <summary>
-    /// The file of a node's certificate has that of the intermediate authority too, and the other file names the root alone.
-    /// </summary>
+    /// <summary>Each node's certificate file includes the intermediate certificate. The authority file contains only the root.</summary>
     [Fact]
-    public async Task Nodes_with_certificates_of_one_intermediate_authority_join_each_other()
+    public async Task Nodes_with_certificates_from_an_intermediate_CA_form_a_cluster()
     {
         using var intermediate = new TestAuthority(issuer: _authority);
         var a = Start(intermediate.Settings(), out _);
@@ -208,7 +208,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Files_that_cannot_be_used_stop_the_start_with_all_of_their_faults()
+    public void Unusable_TLS_files_fail_startup_with_all_errors()
     {
         File.WriteAllText(_authority.PathOf("text"), "no certificate");
         var text = _authority.PathOf("text");
@@ -236,7 +236,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_certificate_that_others_will_refuse_stops_the_start()
+    public void Untrusted_or_expired_own_certificate_fails_startup()
     {
         Assert.Contains("PartialChain", Assert.Single(FaultsOf(_authority.Settings(trusted: _other))), StringComparison.Ordinal);
         Assert.Contains(
@@ -247,7 +247,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Of_an_authority_that_has_ended_the_start_says_so_and_not_of_the_certificate_that_it_has_signed()
+    public void Startup_error_for_an_expired_CA_names_the_CA_and_not_the_node_certificate()
     {
         using var ended = new TestAuthority(until: DateTimeOffset.UtcNow.AddHours(-1));
 
@@ -258,7 +258,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_warns_of_the_end_of_its_certificate()
+    public async Task Node_warns_when_a_certificate_expires_soon()
     {
         var log = new RecordingLoggerProvider("PresenceTracker.Security");
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log));
@@ -291,7 +291,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Akkas_own_settings_may_name_a_folder_of_certificates()
+    public async Task Akka_TLS_settings_accept_a_certificate_folder()
     {
         await using var node = PresenceNode.Start(
             new PresenceTrackerOptions { NodePort = 0, Hocon = AkkasSettings($"path = \"{_authority.Pkcs12Folder()}\"") }
@@ -304,11 +304,11 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("common-name = node")]
     [InlineData("use-thumbprint-over-file = on")]
     [InlineData("use-thumprint-over-file = on")]
-    public void The_path_of_Akkas_own_settings_does_not_matter_where_they_name_a_certificate_in_another_way(string way) =>
+    public void Akka_certificate_path_is_ignored_if_the_certificate_is_selected_by_name_or_thumbprint(string way) =>
         Assert.Empty(new PresenceTrackerOptions { Hocon = AkkasSettings($"path = /no/such.pfx, {way}") }.Faults());
 
     [Fact]
-    public void A_certificate_of_Akkas_own_settings_that_cannot_be_read_stops_the_start() =>
+    public void Unreadable_certificate_in_Akka_TLS_settings_fails_startup() =>
         Assert.StartsWith(
             "akka.remote.dot-netty.tcp.ssl.certificate.path = /no/such.pfx (",
             Assert.Single(FaultsOf("akka.remote.dot-netty.tcp { enable-ssl = on, ssl.certificate.path = /no/such.pfx }")),
@@ -316,7 +316,7 @@ public sealed class TlsTests : IAsyncLifetime
         );
 
     [Fact]
-    public void A_system_that_was_created_without_TLS_is_not_used_where_it_was_asked_for()
+    public void Tracker_with_TLS_settings_rejects_an_actor_system_without_TLS()
     {
         using var system = ActorSystem.Create(
             "presence",
@@ -338,7 +338,7 @@ public sealed class TlsTests : IAsyncLifetime
 
     private Tracker Start(string own, out WarningLog faults, string? seed = null, DotNettySslSetup? tls = null)
     {
-        // With a name of its own, so that hosts which other tests start do not take it for a second tracker of theirs.
+        // A distinct cluster name keeps the hosts of other tests from reporting this tracker as a duplicate of their own.
         var system = TestAuthority.CreateSystem(
             $"presence.cluster-name = tls\n{(seed is null ? "" : $"presence.seeds = [\"{seed}\"]")}\n{own}",
             tls

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace PresenceTracker.Tests.Data;
 
-/// <summary>One line of the trace.</summary>
-/// <param name="Day">Of the year, from 0.</param>
-/// <param name="Left">Who is in the room no more, whether or not they were; null for nobody.</param>
-/// <param name="Joined">Who is in the room now, whether or not they were; null for nobody.</param>
+/// <summary>One line of the chat room trace.</summary>
+/// <param name="Day">The day of the year, starting at 0.</param>
+/// <param name="Left">The user who left, if any. They may not have been present.</param>
+/// <param name="Joined">The user who joined, if any. They may already have been present.</param>
 internal sealed record RoomEvent(int Day, string Room, string? Left, string? Joined)
 {
     private const int MinutesPerDay = 24 * 60;
@@ -18,7 +18,7 @@ internal sealed record RoomEvent(int Day, string Room, string? Left, string? Joi
             "join" => new RoomEvent(day, fields[1], Left: null, Joined: fields[3]),
             "leave" => new RoomEvent(day, fields[1], Left: fields[3], Joined: null),
             "rename" => new RoomEvent(day, fields[1], Left: fields[3], Joined: fields[4]),
-            var other => throw new InvalidDataException($"{other} is no action of a room"),
+            var other => throw new InvalidDataException($"Unknown action '{other}'."),
         };
     }
 }

@@ -2,12 +2,12 @@ using System.IO.Compression;
 
 namespace PresenceTracker.Tests.Data;
 
-/// <summary>The joins, leaves and renames of 4,265 people in seven public chat rooms during 2014, under pseudonyms.</summary>
+/// <summary>The joins, leaves and renames of 4,265 users in seven public chat rooms during 2014, under pseudonyms.</summary>
 internal static class Rooms2014
 {
     public static IReadOnlyList<string> Rooms { get; } = [.. Enumerable.Range(0, 7).Select(room => $"room{room:00}")];
 
-    /// <summary>In order.</summary>
+    /// <summary>Returns all events in chronological order.</summary>
     public static IEnumerable<RoomEvent> Events()
     {
         using var resource = typeof(Rooms2014).Assembly.GetManifestResourceStream("rooms-2014.tsv.gz")!;
@@ -20,7 +20,7 @@ internal static class Rooms2014
         }
     }
 
-    /// <summary>The events of each day together.</summary>
+    /// <summary>Returns the events grouped by day.</summary>
     public static IEnumerable<List<RoomEvent>> Days()
     {
         List<RoomEvent> day = [];

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Data;
 
-/// <summary>What the trace folds to, by the plainest means: a set of users for each room.</summary>
+/// <summary>The expected result of replaying the trace: a set of users for each room.</summary>
 internal sealed class RoomsFold
 {
     private readonly Dictionary<string, SortedSet<string>> _users = new(StringComparer.Ordinal);

@@ -2,12 +2,12 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>What the pages say that can be compared with the repository.</summary>
+/// <summary>Checks the documentation's links, names and tables against the repository.</summary>
 public sealed class DocumentationTests
 {
     private static readonly string Root = Repository.Root;
 
-    // Packages, samples and the client for JavaScript have theirs in their folders.
+    // Includes the READMEs of the packages, the samples and the JavaScript client.
     private static readonly string[] Paths =
     [
         .. Directory
@@ -59,11 +59,9 @@ public sealed class DocumentationTests
         Assert.Equal([], links.Where(link => !SectionsOf(link.Page).Contains(link.Section)).ToArray());
     }
 
-    /// <summary>
-    /// Where names are the same in small and capital letters, as on Windows and macOS, only one of two such files can be there.
-    /// </summary>
+    /// <summary>Such files would collide on the case-insensitive file systems of Windows and macOS.</summary>
     [Fact]
-    public void No_two_pages_differ_in_case_alone() =>
+    public void No_two_page_names_differ_only_in_case() =>
         Assert.Equal(
             [],
             Paths
@@ -86,7 +84,7 @@ public sealed class DocumentationTests
     }
 
     [Fact]
-    public void The_settings_to_paste_are_those_that_do_no_harm_in_any_system()
+    public void Recommended_remoting_settings_match_the_code()
     {
         var page = Repository.Read("docs", "operations", "actor-system-security.md");
         var blocks = Regex.Matches(page, "```hocon\n(.*?)```", RegexOptions.Singleline);
@@ -111,11 +109,11 @@ public sealed class DocumentationTests
     }
 
     [Fact]
-    public void The_protocol_described_is_that_of_the_code() =>
+    public void Documented_protocol_version_matches_the_code() =>
         Assert.Equal($"{ProtocolVersions.Own.Newest}", Figure(@"^Version (\d+)\.", "docs", "internals", "protocol.md"));
 
     [Fact]
-    public void Every_message_between_nodes_is_in_the_protocol()
+    public void Every_node_message_is_documented()
     {
         var page = Repository.Read("docs", "internals", "protocol.md");
 
@@ -128,7 +126,7 @@ public sealed class DocumentationTests
     }
 
     [Fact]
-    public void Every_folder_of_tests_is_in_the_table()
+    public void Every_test_folder_is_documented()
     {
         var page = Repository.Read("docs", "internals", "testing.md");
         var folders = Directory
@@ -142,7 +140,7 @@ public sealed class DocumentationTests
     }
 
     [Fact]
-    public void Every_folder_of_the_sources_is_in_the_tree()
+    public void Documented_source_layout_matches_the_folders()
     {
         var tree = string.Concat(
             from page in new[] { "architecture.md", "testing.md", "performance.md" }
@@ -181,7 +179,7 @@ public sealed class DocumentationTests
     private static string Figure(string pattern, params string[] page) =>
         Assert.Single(Regex.Matches(Repository.Read(page), pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value));
 
-    /// <summary>As GitHub names them in links: in small letters, without punctuation, and with a hyphen for each space.</summary>
+    /// <summary>Returns a page's anchors as GitHub generates them: lowercase, without punctuation, and with hyphens for spaces.</summary>
     private static IEnumerable<string> SectionsOf(string path) =>
         Regex
             .Matches(File.ReadAllText(path), "^#+ (.+)$", RegexOptions.Multiline)

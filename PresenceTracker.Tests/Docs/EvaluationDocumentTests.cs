@@ -4,7 +4,7 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>The page that is kept in the repository, as against what would be written now.</summary>
+/// <summary>Checks that the generated evaluation.md in the repository is up to date.</summary>
 public sealed class EvaluationDocumentTests
 {
     private const string Advice = "dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals";
@@ -27,7 +27,7 @@ public sealed class EvaluationDocumentTests
     private static readonly string Page = Repository.Read("docs", "internals", EvaluationPage.FileName);
 
     [Fact]
-    public void It_has_a_section_for_each_measurement_with_its_title_and_its_method()
+    public void Page_has_a_current_section_for_each_measurement()
     {
         var missing = MeasurementCatalog
             .All.Where(measurement =>
@@ -36,30 +36,30 @@ public sealed class EvaluationDocumentTests
             .Select(measurement => measurement.Name)
             .ToList();
 
-        Assert.True(missing.Count == 0, $"{string.Join(", ", missing)}: no section, or an old one; write the page anew: {Advice}");
+        Assert.True(missing.Count == 0, $"{string.Join(", ", missing)}: no section, or an old one; regenerate the page: {Advice}");
     }
 
     [Fact]
-    public void It_has_a_row_for_each_figure_of_a_quick_measurement_as_it_is_now() =>
+    public void Page_has_the_current_results_of_the_clock_measurement() =>
         Assert.All(new ClockMeasurement().Run(_ => { }).Figures, figure =>
             Assert.True(
                 Regex.IsMatch(
                     Page,
                     Regex.Escape($"| {figure.What} | {figure.Measured} | {figure.Bar} | ") + $"({Regex.Escape(figure.Anchor)}|same) \\|"
                 ),
-                $"{figure} has no row; write the page anew: {Advice}"
+                $"{figure} has no row; regenerate the page: {Advice}"
             )
         );
 
     [Fact]
-    public void What_other_commands_show_is_in_it_as_it_was_written_down() =>
+    public void Page_includes_the_current_results_from_other_commands() =>
         Assert.True(
             Page.Contains($"\n\n{EvaluationPage.Elsewhere}\n", StringComparison.Ordinal),
-            $"Elsewhere.md was edited since; write the page anew: {Advice}"
+            $"Elsewhere.md has changed; regenerate the page: {Advice}"
         );
 
     [Fact]
-    public void Every_goal_of_the_cores_is_a_figure_of_a_measurement_or_shown_by_another_command()
+    public void Every_protocol_goal_has_a_result()
     {
         var shown = Regex
             .Matches(Page, @"^\| (G\d+): ", RegexOptions.Multiline)
@@ -70,7 +70,7 @@ public sealed class EvaluationDocumentTests
     }
 
     [Fact]
-    public void What_other_commands_show_has_a_command_that_exists_and_a_figure()
+    public void Each_result_from_another_command_names_an_existing_command()
     {
         var names = typeof(EvaluationDocumentTests).Assembly.GetTypes().Select(type => type.FullName!).ToList();
         Assert.All(Elsewhere, row =>
@@ -88,7 +88,7 @@ public sealed class EvaluationDocumentTests
     }
 
     [Fact]
-    public void It_links_every_plot_that_there_is_and_each_is_well_formed()
+    public void Page_links_every_plot_and_each_plot_is_valid_SVG()
     {
         var folder = Path.Combine(Repository.Root, "docs", "internals");
         var linked = Regex

@@ -2,16 +2,12 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>A block of code on a page of the manual.</summary>
-/// <param name="Page">Below the root of the repository.</param>
-/// <param name="Line">Where the text begins.</param>
-/// <param name="Language">As the page has it: <c>csharp</c>, <c>js</c>, <c>sh</c>.</param>
-/// <param name="Printed">
-/// The lines that it prints: those of the block <c>text</c> or <c>json</c> that follows. Three dots stand for anything.
-/// </param>
-/// <param name="File">
-/// Where its reader writes it, as <c>Chat/Program.cs</c>: what the paragraph before it names last. Null for a piece.
-/// </param>
+/// <summary>A code block in the manual.</summary>
+/// <param name="Page">The page's path, relative to the repository root.</param>
+/// <param name="Line">The line on which the code starts.</param>
+/// <param name="Language">The block's language tag, such as <c>csharp</c>, <c>js</c> or <c>sh</c>.</param>
+/// <param name="Printed">The expected output, from the <c>text</c> or <c>json</c> block that follows. Three dots match any text.</param>
+/// <param name="File">The file that the preceding paragraph tells the reader to create, such as <c>Chat/Program.cs</c>, or null.</param>
 public sealed partial record Example(string Page, int Line, string Language, string Text, IReadOnlyList<string> Printed, string? File)
 {
     /// <summary>The examples of all user-facing pages.</summary>
@@ -21,12 +17,12 @@ public sealed partial record Example(string Page, int Line, string Language, str
 
     private static string[] ProgramSigns => [".CreateBuilder(", "args[", "import "];
 
-    /// <summary>Whether it is more than a piece of somebody's program.</summary>
+    /// <summary>Whether the example is a complete program instead of a snippet.</summary>
     public bool IsProgram => Printed.Count > 0 || ProgramSigns.Any(sign => Text.Contains(sign, StringComparison.Ordinal));
 
     public override string ToString() => $"{Page}:{Line}";
 
-    /// <returns>What a line that is printed must match.</returns>
+    /// <summary>Converts a line of expected output to a regular expression.</summary>
     public static string PatternOf(string printed) => $"^{Regex.Escape(printed).Replace(@"\.\.\.", ".*", StringComparison.Ordinal)}$";
 
     private static IEnumerable<Example> In(string page)
@@ -52,11 +48,11 @@ public sealed partial record Example(string Page, int Line, string Language, str
     private static string? FileIn(string paragraph) =>
         paragraph.EndsWith(':') && FileName().Matches(paragraph).LastOrDefault() is { } name ? name.Groups[1].Value : null;
 
-    // In the folder of a program, which begins with a capital letter.
+    // A path that starts with a project folder, whose name is capitalized.
     [GeneratedRegex(@"`([A-Z][\w.]*/[\w/]+\.\w+)`")]
     private static partial Regex FileName();
 
-    // Within a list a block is indented.
+    // A block inside a list is indented.
     [GeneratedRegex(@"^ *```(?<language>\w+)\n(?<text>.*?)^ *```$", RegexOptions.Singleline | RegexOptions.Multiline)]
     private static partial Regex Block();
 }

@@ -9,9 +9,7 @@ using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>
-/// What the pages for users take for granted in pieces of code: things that their reader has, under the names that they have there.
-/// </summary>
+/// <summary>The variables and types that the manual's snippets use without declaring them.</summary>
 public abstract class Given
 {
     protected static WebApplicationBuilder builder { get; private set; } = null!;
@@ -36,10 +34,11 @@ public abstract class Given
 
     protected static Config config => system.Settings.Config;
 
-    /// <summary>
-    /// Makes them real: a server with a page and a client in a room, an application that is being written, and an actor system.
-    /// </summary>
-    /// <returns>Ends them, but not the server and the system. What was written is built, and not started.</returns>
+    /// <summary>Initializes the variables with a real client, Blazor circuit, application builder and actor system.</summary>
+    /// <returns>
+    /// An object that, when disposed, checks that the snippets' application builds and then cleans up. The caller still owns the server and
+    /// the cluster.
+    /// </returns>
     internal static async Task<IAsyncDisposable> StartAsync(HubApp server, ClusterOfOne cluster)
     {
         builder = WebApplication.CreateBuilder();

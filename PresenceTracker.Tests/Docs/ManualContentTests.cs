@@ -16,7 +16,7 @@ public sealed class ManualContentTests
     }
 
     [Fact]
-    public void Settings_and_options_are_taken()
+    public void HOCON_and_command_line_examples_are_valid()
     {
         var settings = Example.All.Where(example => example.Language == "hocon").ToList();
         var commands = Example
@@ -35,7 +35,7 @@ public sealed class ManualContentTests
         Assert.Equal([], faults);
     }
 
-    /// <summary>Those are built from the packages alone, and run on two servers, by <see cref="QuickStartTests"/>.</summary>
+    /// <summary><see cref="QuickStartTests"/> builds these programs from the packages and runs them.</summary>
     [Fact]
     public void Every_file_that_a_page_shows_belongs_to_a_program_that_is_built()
     {

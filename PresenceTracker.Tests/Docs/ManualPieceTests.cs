@@ -6,15 +6,15 @@ using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>Every piece of code on the pages for users is taken from its page, compiled with what its reader has, and run.</summary>
+/// <summary>Compiles and runs every C# snippet in the manual.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {
-    // A node of Akka.Cluster on the pages.
+    // The example address of an Akka.Cluster node in the manual.
     private const string Node = "10.0.0.4:4053";
 
     [Fact]
-    public async Task Every_piece_of_code_runs()
+    public async Task Every_snippet_compiles_and_runs()
     {
         var pieces = Example.All.Where(example => example is { Language: "csharp", IsProgram: false }).ToList();
         Assert.True(pieces.Count > 20, $"only {pieces.Count} are found");
@@ -38,7 +38,7 @@ public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<Clust
             Assert.True(fault is null, $"{piece}: {fault}");
         }
 
-        // Who is told of changes is told until the node stops.
+        // Snippets that read a subscription run until the node stops.
         Assert.All(endless, one => Assert.False(one.Run.IsCompleted, $"{one.Piece}: {one.Run.Exception}"));
         await server.DisposeAsync();
         foreach (var (piece, run) in endless)
@@ -74,7 +74,7 @@ public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<Clust
         return Assembly.Load(assembly.ToArray());
     }
 
-    /// <summary>Around it comes what its reader has: statements stand in a method, methods in a class.</summary>
+    /// <summary>Puts a snippet's statements into a method, and its methods into a class that derives from <see cref="Given"/>.</summary>
     private static string Completed(Example piece, int index)
     {
         var root = CSharpSyntaxTree.ParseText(piece.Text).GetCompilationUnitRoot();

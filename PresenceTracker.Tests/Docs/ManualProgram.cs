@@ -2,11 +2,8 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>
-/// A program that a page for users has its reader make: by which template of <c>dotnet new</c>, with which of our projects, and of which
-/// files.
-/// </summary>
-/// <param name="Package">Null if it needs none.</param>
+/// <summary>A project that the manual tells the reader to create with <c>dotnet new</c>.</summary>
+/// <param name="Package">The package that it references, or null if it needs none.</param>
 internal sealed partial record ManualProgram(string Name, string Template, string? Package)
 {
     public static IReadOnlyList<ManualProgram> All { get; } =
@@ -21,7 +18,7 @@ internal sealed partial record ManualProgram(string Name, string Template, strin
     /// <summary>The command that creates its project.</summary>
     public string Command => $"dotnet new {Template} -o {Name}";
 
-    /// <summary>By their paths below the folder of the program.</summary>
+    /// <summary>The contents of the program's files, by their paths within the project.</summary>
     public IReadOnlyDictionary<string, string> Files =>
         Example
             .All.Where(example => example.File?.StartsWith($"{Name}/", StringComparison.Ordinal) == true)

@@ -2,9 +2,7 @@ using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>
-/// Every example in JavaScript of the pages for users is taken from its page and run by Node.js, with the packages that it imports.
-/// </summary>
+/// <summary>Runs every JavaScript example in the manual with Node.js.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ManualScriptTests : IDisposable
@@ -12,7 +10,7 @@ public sealed class ManualScriptTests : IDisposable
     private const string Server = "http://127.0.0.1:5000";
     private const string End = "[the end]";
 
-    // What browsers have and Node.js has not, or not in each version. A page without a build step has its addresses from the server.
+    // Browser APIs that some Node.js versions lack. Relative URLs resolve against the test server.
     private const string Browser = """
         import WebSocket from "ws";
         import { createRequire } from "node:module";
@@ -22,7 +20,7 @@ public sealed class ManualScriptTests : IDisposable
         globalThis.document = Object.assign(new EventTarget(), { hidden: false });
         """;
 
-    // What stands before a piece of a program: a client that has not joined yet.
+    // Prepended to each snippet. It provides a client that has not joined a room yet.
     private const string Given = """
         import { HttpTransportType, HubConnectionBuilder } from "@microsoft/signalr";
         import { Presence, PresenceClient } from "presence-tracker-client";
@@ -36,7 +34,7 @@ public sealed class ManualScriptTests : IDisposable
     private readonly TestFolder _folder = new();
 
     [NodeFact]
-    public async Task They_run_and_print_what_their_page_says()
+    public async Task JavaScript_examples_run_and_print_the_documented_output()
     {
         await JavaScriptClient.BuiltAsync();
         await ForeignClients.InstalledAsync();

@@ -2,14 +2,14 @@ using Xunit.Sdk;
 
 namespace PresenceTracker.Tests.Docs;
 
-/// <summary>Every program of the pages for users is taken from its page, compiled and run; so are its HTTP requests.</summary>
+/// <summary>Compiles and runs the manual's complete C# programs, and runs its curl commands.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ManualTests
 {
     private const string Server = "http://127.0.0.1:5000";
 
-    // What the SDK gives the projects of users.
+    // The implicit usings of the Web SDK.
     internal static readonly string Usings = string.Join(
         '\n',
         new[]
@@ -40,12 +40,12 @@ public sealed class ManualTests
 
     [Theory]
     [MemberData(nameof(Programs))]
-    public async Task A_program_runs_and_prints_what_its_page_says(string name)
+    public async Task Program_runs_and_prints_the_documented_output(string name)
     {
         var example = CSharp.Single(example => $"{example}" == name);
         if (example.Text.Contains("args[", StringComparison.Ordinal))
         {
-            // Those tests run it that know its arguments.
+            // Only compile a program that needs arguments. QuickStartTests runs it.
             new CompiledProgram(example.Text, Usings).Dispose();
             return;
         }
@@ -74,7 +74,7 @@ public sealed class ManualTests
         Assert.ThrowsAny<XunitException>(() => new CompiledProgram(CSharp.First().Text + "app.NoSuchMethod();", Usings));
 
     [ProgramFact("curl", "curl")]
-    public async Task Requests_are_answered_as_their_pages_say()
+    public async Task Curl_examples_get_the_documented_responses()
     {
         await using var host = await HostNode.StartAsync();
         foreach (
@@ -91,7 +91,7 @@ public sealed class ManualTests
                     .Where(line => line.StartsWith("curl ", StringComparison.Ordinal))
             )
             {
-                // Each answer on a line of its own; one that never ends is left after its first line.
+                // End each response with a newline. For an endless event stream, check only the first event.
                 await using var curl = new ConsoleProcess(
                     "bash",
                     "-c",

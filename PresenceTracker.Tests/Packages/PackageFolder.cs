@@ -1,15 +1,14 @@
 namespace PresenceTracker.Tests.Packages;
 
 /// <summary>
-/// All packages, as <c>dotnet pack</c> makes them of what these tests were built from, and what users build from them. Made once, by the
-/// first test that asks.
+/// A fixture with the NuGet packages of the current build, and the user programs built from them. Each is created on first use.
 /// </summary>
 public sealed class PackageFolder : IDisposable
 {
-    // What a publisher names.
+    // A placeholder for the URL that a publisher would set.
     internal const string RepositoryUrl = "https://git.example/presence.git";
 
-    // That of these tests.
+    // The build configuration of the tests, such as Debug.
     private static readonly string Configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("presence-packages-");
@@ -26,13 +25,13 @@ public sealed class PackageFolder : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    /// <returns>The folder.</returns>
+    /// <returns>The folder that contains the packages.</returns>
     internal Task<string> PackedAsync() => _packed.Value;
 
     internal Task<UserPrograms> ProgramsAsync() => _programs.Value;
 
-    /// <summary>Carries out targets of projects one after the other, as builds of several projects at a time may order them.</summary>
-    /// <returns>The folder of the packages that this makes.</returns>
+    /// <summary>Runs MSBuild targets in a fixed order, to reproduce one interleaving of a parallel build.</summary>
+    /// <returns>The folder that contains the resulting packages.</returns>
     internal async Task<string> BuildInOrderAsync(params (string Project, string Target)[] steps)
     {
         var folder = _folder.CreateSubdirectory("in-order");

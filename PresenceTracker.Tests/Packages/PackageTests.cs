@@ -6,10 +6,7 @@ using System.Xml.Linq;
 
 namespace PresenceTracker.Tests.Packages;
 
-/// <summary>
-/// What is in the packages. With <see cref="LongTests"/> the programs of their READMEs are built from nothing else and run;
-/// <see cref="QuickStartTests"/> always runs those of the manual.
-/// </summary>
+/// <summary>Checks the contents of the NuGet packages. The long test also builds and runs the programs in their READMEs.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class PackageTests(PackageFolder packages)
@@ -30,7 +27,7 @@ public sealed class PackageTests(PackageFolder packages)
     private string _packed = "";
 
     [Fact]
-    public async Task What_is_packed_has_all_that_its_users_need()
+    public async Task Packages_contain_assemblies_docs_symbols_and_repository_metadata()
     {
         _packed = await packages.PackedAsync();
         foreach (var package in Packages)
@@ -71,9 +68,9 @@ public sealed class PackageTests(PackageFolder packages)
         Assert.Contains("error PRESENCE002: PresenceTracker does not support trimming", output, StringComparison.Ordinal);
     }
 
-    /// <summary>To pack the Host publishes it. That took the scripts out of a package that was being made at the same time.</summary>
+    /// <summary>Packing the Host publishes it, which can remove the static web assets from a package that is being built.</summary>
     [Fact]
-    public async Task Scripts_for_pages_are_packed_whatever_is_packed_meanwhile()
+    public async Task SignalR_package_keeps_its_scripts_when_the_Host_is_packed_concurrently()
     {
         _packed = await packages.BuildInOrderAsync(
             ("PresenceTracker.SignalR", "IncludeStaticWebAssetsPackItems"),

@@ -4,13 +4,13 @@ using static Microsoft.Playwright.Assertions;
 
 namespace PresenceTracker.Tests.Packages;
 
-/// <summary>The programs that the manual begins with, each over two servers, and where it matters with one of them killed.</summary>
+/// <summary>Runs the manual's tutorials end to end, most of them on two servers, and some with a server failure.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) : IClassFixture<Chromium>
 {
     [BrowserFact]
-    public async Task Each_program_does_what_the_manual_says_with_nothing_but_the_packages()
+    public async Task Tutorials_work_when_built_from_the_packages()
     {
         var programs = await packages.ProgramsAsync();
         var tools = Path.Combine(await packages.PackedAsync(), "tools");
@@ -31,14 +31,14 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     }
 
     [BrowserFact]
-    public async Task So_it_does_with_nothing_but_a_clone_of_the_repository()
+    public async Task Tutorials_work_when_built_from_a_clone_of_the_repository()
     {
         using var folder = new TestFolder();
         var programs = await UserPrograms.FromCloneAsync(folder.FullName);
         await Task.WhenAll(GameAsync(programs), PagesAsync(programs));
     }
 
-    // One after the other, for a machine that is busy with other tests. The game mostly waits.
+    // These run sequentially to limit the CPU load. The game can run in parallel, because it mostly waits.
     private async Task PagesAsync(UserPrograms programs)
     {
         await ChatAsync(programs);
@@ -80,7 +80,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
 
         using var phil = await SocketClient.ConnectAsync(new Uri(url));
 
-        // What the bot says to him may come before the state.
+        // Expect only the join's reply, because the bot's message may arrive before the presence state.
         await phil.AskAsync(
             """["1","1","lobby","phx_join",{"key":"phil"}]""",
             """["1","1","lobby","phx_reply",{"status":"ok","response":{}}]"""
@@ -90,7 +90,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
 
         await LeftAsync(url);
 
-        // Whoever goes while typing does not say so.
+        // The typing indicator must disappear even if the user disconnects while typing.
         await bob.Locator("input").PressSequentiallyAsync("well");
         await second.KillAsync();
         await Expect(bob.Locator("#people")).ToHaveTextAsync("no connection");
@@ -115,7 +115,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await ann.EndsWellAsync();
     }
 
-    /// <summary>Whoever has left a room of the chat neither speaks there nor hears it.</summary>
+    /// <summary>A user who has left a room can neither send nor receive its messages.</summary>
     private static async Task LeftAsync(string url)
     {
         const string room = "games";
@@ -158,7 +158,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann"]);
     }
 
-    /// <summary>The list with a template of its own, and the one for browsers.</summary>
+    /// <summary>Checks the manual's custom PresenceList template, and PresenceView.</summary>
     private async Task ComponentsAsync(UserPrograms programs)
     {
         var (server, url, _) = await programs.ServeAsync(UserPrograms.Components);
@@ -180,7 +180,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         Assert.Equal("alice is in a call with bob\nalice has hung up\n", await backend.RestAsync());
     }
 
-    /// <returns>So many lines of what a program prints, beside what its node logs.</returns>
+    /// <summary>Reads the given number of output lines, skipping log lines.</summary>
     private static async Task<List<string>> LinesAsync(ConsoleProcess program, int count)
     {
         List<string> lines = [];

@@ -5,8 +5,7 @@ using PresenceTracker.Tests.Docs;
 namespace PresenceTracker.Tests.Packages;
 
 /// <summary>
-/// The programs of the manual, from its pages, in a folder outside the repository, each in a project as <c>dotnet new</c> makes it, and
-/// built together. A warning is an error.
+/// Builds the manual's programs as a user would: outside the repository, in projects like those of <c>dotnet new</c>. Warnings are errors.
 /// </summary>
 internal sealed partial class UserPrograms
 {
@@ -18,7 +17,7 @@ internal sealed partial class UserPrograms
 
     private UserPrograms(string folder, Func<string, string> referenceTo) => (_folder, _referenceTo) = (folder, referenceTo);
 
-    /// <summary>From packages alone. The samples of each release are built with them, as <c>VERSION/samples/NAME</c>.</summary>
+    /// <summary>Builds the programs from the packages. The samples of each release are built too, in <c>VERSION/samples/NAME</c>.</summary>
     public static async Task<UserPrograms> FromPackagesAsync(string folder, string packages)
     {
         var programs = await WithPackagesAsync(folder, packages);
@@ -36,7 +35,7 @@ internal sealed partial class UserPrograms
         var present = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
 
-        // What is packed here is kept nowhere else: another package of the same version may follow.
+        // Restore our packages into a private folder. In the global cache, they would hide later builds with the same version.
         await File.WriteAllTextAsync(
             Path.Combine(folder, "nuget.config"),
             $"""
@@ -50,7 +49,7 @@ internal sealed partial class UserPrograms
         return new UserPrograms(folder, package => $"""<PackageReference Include="{package}" Version="{version}" />""");
     }
 
-    /// <summary>From a clone of the repository beside them, as a submodule is one, by references to its projects.</summary>
+    /// <summary>Builds the programs with project references to a clone of the repository, as with a Git submodule.</summary>
     public static async Task<UserPrograms> FromCloneAsync(string folder)
     {
         const string clone = "presence-tracker";
@@ -62,7 +61,7 @@ internal sealed partial class UserPrograms
         var reference = Example.All.Single(example => example.Text.StartsWith("dotnet add Chat reference ", StringComparison.Ordinal)).Text;
         await ConsoleProcess.ExecuteAsync("bash", "-c", $"cd '{folder}' && set -e\n{create}\n{reference}");
 
-        // The analyzers have seen the sources of the clone when the tests were built.
+        // The analyzers have already checked these sources when the tests were built.
         await programs.BuildAsync(programs.Create(), "-p:RunAnalyzers=false");
         return programs;
     }
@@ -71,8 +70,8 @@ internal sealed partial class UserPrograms
     public ConsoleProcess Start(string program, params string[] arguments) =>
         new(Path.Combine(_folder, program, "bin", "Debug", "net10.0", $"{Path.GetFileName(program)}.dll"), arguments);
 
-    /// <summary>As <c>dotnet run</c> starts it.</summary>
-    /// <returns>The program, once it serves, with its address and that of its node.</returns>
+    /// <summary>Starts a web program with the settings of <c>dotnet run</c>, and waits until it is listening.</summary>
+    /// <returns>The process, its URL and its node address.</returns>
     public async Task<(ConsoleProcess Process, string Url, string Node)> ServeAsync(string program, string? seed = null)
     {
         var (url, port) = ($"http://127.0.0.1:{FreePorts.Take()}", $"{FreePorts.Take()}");
@@ -95,8 +94,8 @@ internal sealed partial class UserPrograms
         return (process, url, $"127.0.0.1:{port}");
     }
 
-    /// <summary>Builds one more program, with one of the packages.</summary>
-    /// <param name="template">That of <c>dotnet new</c>.</param>
+    /// <summary>Builds an additional program that references one package.</summary>
+    /// <param name="template">The name of a <c>dotnet new</c> template.</param>
     public Task AddAsync(string name, string template, string package, params IEnumerable<(string File, string Text)> files)
     {
         foreach (var (file, text) in files)
@@ -165,8 +164,8 @@ internal sealed partial class UserPrograms
     }
 
     /// <summary>
-    /// All Razor of the manual: the program that the page begins with, whose own page has what the manual shows later in place of its list.
-    /// <c>PresenceView</c> runs on the server here; <see cref="AutoModeTests"/> runs it in WebAssembly.
+    /// Creates a copy of the Blazor tutorial that contains all Razor examples of the manual. <c>PresenceView</c> runs on the server here;
+    /// <see cref="AutoModeTests"/> runs it in WebAssembly.
     /// </summary>
     private void CreateComponents()
     {
@@ -219,8 +218,8 @@ internal sealed partial class UserPrograms
             """
         );
 
-    /// <summary>As their users have them, with packages in place of the projects that were beside them.</summary>
-    /// <returns>The folders of their projects.</returns>
+    /// <summary>Unpacks a release's samples, and replaces their project references with package references.</summary>
+    /// <returns>The folders of the projects.</returns>
     private IEnumerable<string> UnpackSamples(string version)
     {
         var folder = Directory.CreateDirectory(Path.Combine(_folder, version)).FullName;
@@ -229,7 +228,7 @@ internal sealed partial class UserPrograms
             TarFile.ExtractToDirectory(unpacked, folder, overwriteFiles: false);
         }
 
-        // As an application may have called its own types by then.
+        // An existing application may have types with the same names as ours. They must not become ambiguous.
         File.WriteAllText(
             Path.Combine(folder, "samples", "ChatServer", "Namesakes.cs"),
             """
@@ -274,8 +273,8 @@ internal sealed partial class UserPrograms
         );
         File.WriteAllText(solution, $"<Solution>{string.Concat(projects)}</Solution>");
 
-        // What NuGet's audit says depends on the day. One compiler for all takes half as long as one for each; it stays, and would hold a
-        // pipe open.
+        // NuGet's audit is off, because its results change over time. The shared compiler halves the build time, but it keeps running and
+        // would hold an output pipe open, so the output goes to a file.
         return ConsoleProcess.ExecuteAsync(
             "bash",
             [

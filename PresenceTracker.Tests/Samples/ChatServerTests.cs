@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Samples;
 public sealed class ChatServerTests
 {
     [Fact]
-    public async Task It_serves_its_page_and_tells_who_is_there_on_each_server_and_what_is_said()
+    public async Task Chat_serves_its_page_and_shares_users_and_messages_between_servers()
     {
         await using var first = SampleProcess.Start("ChatServer", "--urls", "http://127.0.0.1:0");
         var chat = await first.PrintsAsync(@"^Chat on (\S+), node (\S+)");
@@ -48,7 +48,7 @@ public sealed class ChatServerTests
     }
 
     [Fact]
-    public async Task Who_has_gone_from_a_room_neither_hears_it_nor_speaks_there()
+    public async Task User_who_left_a_room_cannot_send_or_receive_its_messages()
     {
         await using var server = SampleProcess.Start("ChatServer", "--urls", "http://127.0.0.1:0");
         var url = (await server.PrintsAsync(@"^Chat on (\S+), node")).Groups[1].Value;

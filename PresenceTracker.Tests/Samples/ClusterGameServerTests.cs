@@ -9,7 +9,7 @@ public sealed class ClusterGameServerTests(ClusterOfOne cluster) : IClassFixture
     private static readonly string[] Rooms = ["arena", "castle"];
 
     [Fact]
-    public async Task Its_players_are_seen_on_the_nodes_and_those_of_others_by_it_and_all_are_gone_with_it()
+    public async Task Game_shares_players_with_the_cluster_and_removes_its_own_on_SIGTERM()
     {
         await using var game = SampleProcess.Start("ClusterGameServer", cluster.Tracker.Self.Address);
 
@@ -23,7 +23,7 @@ public sealed class ClusterGameServerTests(ClusterOfOne cluster) : IClassFixture
         game.Terminate();
         await game.ExitedAsync();
 
-        // It ends when the node has answered its goodbye; without one its players would be listed until their lease of 15 s ends.
+        // The sample exits only after the node has confirmed the removal. Otherwise the players would stay for their 15 s lease.
         Assert.All(Rooms, room => Assert.Equal(0, cluster.Tracker.Count(room).Keys));
     }
 }

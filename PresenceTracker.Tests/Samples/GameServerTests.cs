@@ -9,7 +9,7 @@ public sealed class GameServerTests
     private static readonly string[] Rooms = ["arena", "castle", "swamp"];
 
     [Fact]
-    public async Task Its_players_are_seen_on_other_nodes_and_gone_after_Ctrl_C()
+    public async Task Players_are_listed_on_other_nodes_and_removed_after_Ctrl_C()
     {
         await using var game = SampleProcess.Start("GameServer");
         var address = (await game.PrintsAsync(@"^Game server (\S+:\d+)\.")).Groups[1].Value;
@@ -25,7 +25,7 @@ public sealed class GameServerTests
         game.Interrupt();
         await game.ExitedAsync();
 
-        // Players come and go by themselves, so it is not known in which rooms some were.
+        // Players move at random, so accept a leave in any room.
         await (await left.InTime());
         await Expect.UntilAsync(() => Rooms.All(room => node.Tracker.Count(room).Keys == 0), "no player is listed");
     }

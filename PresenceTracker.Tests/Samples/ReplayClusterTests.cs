@@ -4,8 +4,8 @@ using Replay;
 namespace PresenceTracker.Tests.Samples;
 
 /// <summary>
-/// The replay as fast as it goes into three Hosts as processes. By default it plays the first weeks of the year, with
-/// <c>PRESENCE_LONG_TESTS=1</c> all of it.
+/// Runs the Replay sample at full speed against three Hosts. It plays three weeks of the trace, or the whole year with
+/// <c>PRESENCE_LONG_TESTS=1</c>.
 /// </summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
@@ -17,7 +17,7 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(LongTests.AreOn ? 10 : 2);
 
     [Fact]
-    public async Task Three_Hosts_and_a_client_of_each_come_to_what_the_trace_folds_to()
+    public async Task Hosts_and_event_streams_match_the_trace_after_a_replay()
     {
         await using var cluster = await HostCluster.StartAsync(3);
 
@@ -27,7 +27,7 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task So_they_do_if_one_is_killed_half_way_and_started_again()
+    public async Task Hosts_match_the_trace_when_one_is_killed_and_restarted_during_the_replay()
     {
         await using var cluster = await HostCluster.StartAsync(3);
         var halfWay = HalfWay();
@@ -44,11 +44,11 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
         var fold = Fold().UsersOf(halfWay.Room).ToList();
         await Expect.UntilAsync(
             () => events.Refs.Keys.SequenceEqual(fold),
-            "a client has folded every diff",
+            "a client has applied every diff",
             () => string.Join(", ", events.Refs.Keys)
         );
 
-        // Its users have moved to the others.
+        // The killed Host's users have moved to the other Hosts.
         foreach (var room in Rooms2014.Rooms)
         {
             var listed = await cluster.Hosts[2].Http.GetStringAsync($"api/topics/{room}/presences?nodes=true");
@@ -56,7 +56,7 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
         }
     }
 
-    // The nodes are compared with the trace by the replay itself too, and its clients of their event streams with the nodes.
+    // The sample itself also compares the nodes with the trace, and its event streams with the nodes.
     private async Task PlayAsync(HostCluster cluster)
     {
         var options = new ReplayOptions([.. cluster.Hosts.Select(host => host.Url)], Speed: null, Days);
@@ -79,7 +79,7 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Somebody who comes for the first time when half is played, and stays for long enough to be seen.</summary>
+    /// <summary>Finds the join of a new user in the second half of the trace, who stays long enough for the test to observe it.</summary>
     private static RoomEvent HalfWay()
     {
         var events = Events().ToList();

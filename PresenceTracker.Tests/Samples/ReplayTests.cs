@@ -8,7 +8,7 @@ public sealed class ReplayTests
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task It_plays_the_trace_into_the_nodes_and_finds_them_equal_to_its_fold_also_a_second_time()
+    public async Task Nodes_match_the_trace_after_each_of_two_replays()
     {
         await using var a = await HubApp.StartAsync();
         await using var b = await HubApp.StartAsync(first: a);
@@ -25,7 +25,7 @@ public sealed class ReplayTests
     }
 
     [Fact]
-    public async Task Into_a_node_with_a_key_it_writes_with_that_key_alone()
+    public async Task Replay_needs_the_API_key_of_a_protected_node()
     {
         await using var node = await HostNode.StartAsync("--api-key", "secret");
         var options = ReplayOptions.Parse(["--nodes", node.Url.AbsoluteUri, "--days", "1"]);
@@ -41,21 +41,21 @@ public sealed class ReplayTests
     }
 
     [Fact]
-    public async Task Who_is_listed_and_not_in_the_trace_is_a_difference()
+    public async Task Replay_reports_a_listed_user_who_is_not_in_the_trace()
     {
         await using var a = await HubApp.StartAsync();
-        await a.Tracker.TrackAsync("room00", "stranger", Owner.Connection("c"), new { device = "irc" });
+        await a.Tracker.TrackAsync("room00", "unexpected", Owner.Connection("c"), new { device = "irc" });
         await a.Tracker.TrackAsync("room01", "guest", Owner.Connection("c"), new { device = "phone" });
         using var output = new StringWriter();
 
         var player = new Player(new ReplayOptions([a.Url], Speed: null, Days: 1), output) { WaitTimeout = TimeSpan.FromMilliseconds(100) };
 
         Assert.False(await player.RunAsync().WaitAsync(WaitTimeout));
-        Assert.Contains("room00: wrongly lists 1 users: stranger", output.ToString(), StringComparison.Ordinal);
+        Assert.Contains("room00: wrongly lists 1 users: unexpected", output.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_diff_that_tells_something_twice_or_of_nobody_is_a_fault()
+    public void Duplicate_join_or_unmatched_leave_is_an_error()
     {
         var alice = Json("""{"alice":{"metas":[{"device":"irc","phx_ref":"1"}]}}""");
         var nobody = Json("{}");
@@ -68,7 +68,7 @@ public sealed class ReplayTests
     }
 
     [Fact]
-    public async Task A_node_that_is_not_there_is_told_in_one_line()
+    public async Task Unreachable_node_is_reported_as_not_responding()
     {
         var options = new ReplayOptions([new Uri($"http://127.0.0.1:{FreePorts.Take()}")], Speed: null, Days: 1);
 
@@ -84,7 +84,7 @@ public sealed class ReplayTests
     [InlineData("--api-key", "")]
     [InlineData("--api-key", "two\nlines")]
     [InlineData("--fast", "1")]
-    public void A_wrong_argument_is_refused(string name, string value) =>
+    public void Invalid_argument_is_rejected_by_name(string name, string value) =>
         Assert.Contains(name, Assert.Throws<ReplayException>(() => ReplayOptions.Parse([name, value])).Message, StringComparison.Ordinal);
 
     private static void AssertFolded(HubApp app, int days)

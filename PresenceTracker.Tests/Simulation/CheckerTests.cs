@@ -6,14 +6,14 @@ using PresenceTracker.Tests.Presences;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>What looks on must be able to find something.</summary>
+/// <summary>Verifies that the simulator's checkers detect violations.</summary>
 public sealed class CheckerTests
 {
     private static readonly TopicView Nobody = TopicView.Empty("room");
     private static readonly TopicView Alice = Nobody.With(Presence("r1"), version: 1);
 
     [Fact]
-    public void A_join_of_what_is_there_is_found()
+    public void Duplicate_join_is_detected()
     {
         var subscriber = new Subscriber("room");
         subscriber.Begin(Alice);
@@ -22,7 +22,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_leave_of_what_is_not_there_is_found()
+    public void Leave_of_an_absent_presence_is_detected()
     {
         var subscriber = new Subscriber("room");
         subscriber.Begin(Nobody);
@@ -33,7 +33,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_list_that_the_diffs_do_not_give_is_found()
+    public void List_that_does_not_match_its_diffs_is_detected()
     {
         var node = Node();
         var subscriber = new Subscriber("room");
@@ -45,7 +45,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_presence_that_nobody_tracked_is_found()
+    public void Presence_that_was_never_tracked_is_detected()
     {
         var node = Node();
         var turn = new Turn(1, [Diff(Nobody, Alice, PresenceEvent.Joined(Presence("r1")))]);
@@ -56,7 +56,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_context_that_goes_back_and_one_that_nobody_has_written_are_found()
+    public void Context_that_decreases_or_is_ahead_of_its_replica_is_detected()
     {
         var node = Node();
         var checker = new ContextChecker();
@@ -74,7 +74,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_message_that_grows_with_anything_but_the_nodes_is_found()
+    public void Oversized_membership_message_is_detected()
     {
         var node = Node();
         var update = new MemberUpdate(node.StartedAs, 1, UpdateKind.Alive);

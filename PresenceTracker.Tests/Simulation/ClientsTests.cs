@@ -3,10 +3,7 @@ using PresenceTracker.Simulator.Reports;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>
-/// Simulated nodes are judged from what their clients see, by the rules by which real processes are: the first seeds of what `clients`
-/// runs.
-/// </summary>
+/// <summary>Runs the first seeds of the simulator's <c>clients</c> command, which checks only what clients see.</summary>
 public sealed class ClientsTests
 {
     [Fact]
@@ -17,7 +14,7 @@ public sealed class ClientsTests
     public void Twenty_seeds_pass_every_checker_and_inject_every_kind_of_fault() => Assert.Equal([], Run(seeds: 20).Missed);
 
     [Fact]
-    public void A_seed_leaves_the_same_trace_each_time() =>
+    public void Same_seed_produces_the_same_trace() =>
         Assert.Equal(ClientSimulation.Run(1, isTraced: true).TraceHash, ClientSimulation.Run(1, isTraced: true).TraceHash);
 
     private static SwarmSummary Run(int seeds) =>

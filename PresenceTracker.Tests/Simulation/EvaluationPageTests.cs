@@ -5,7 +5,7 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>The page that `measure all --write docs/internals` writes.</summary>
+/// <summary>Tests the generator of evaluation.md.</summary>
 public sealed class EvaluationPageTests : IDisposable
 {
     private static readonly Figure Missed = new("G0: the missed one", "7", "≤ 5", "6 (somebody)", IsMet: false)
@@ -29,7 +29,7 @@ public sealed class EvaluationPageTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void Every_figure_has_a_row_with_its_bar_its_anchor_and_its_verdict()
+    public void Each_figure_has_a_row_with_its_target_and_reference()
     {
         var clocks = new ClockMeasurement();
         var report = clocks.Run(_ => { });
@@ -51,7 +51,7 @@ public sealed class EvaluationPageTests : IDisposable
     }
 
     [Fact]
-    public void What_is_missed_stands_out_with_its_reason()
+    public void Missed_target_is_bold_and_has_its_reason()
     {
         var page = Write((new ClockMeasurement(), new MeasurementReport([Missed])));
 
@@ -60,7 +60,7 @@ public sealed class EvaluationPageTests : IDisposable
     }
 
     [Fact]
-    public void Every_table_has_as_many_cells_in_each_row_as_in_its_head()
+    public void Table_rows_have_as_many_cells_as_their_header()
     {
         var table = new ResultTable(
             "Three rows",
@@ -82,7 +82,7 @@ public sealed class EvaluationPageTests : IDisposable
     }
 
     [Fact]
-    public void A_plot_is_linked_and_is_well_formed_with_its_title_both_axes_and_a_legend_that_names_each_line()
+    public void Plot_is_linked_and_has_a_title_axes_and_a_legend()
     {
         var page = Write((new ClockMeasurement(), new MeasurementReport([]) { Plots = [TwoLines] }));
         var link = Regex.Match(page, @"!\[Rounds < nodes\]\((.*)\)").Groups[1].Value;
@@ -98,7 +98,7 @@ public sealed class EvaluationPageTests : IDisposable
     }
 
     [Fact]
-    public void What_is_not_measured_again_stays_as_it_was()
+    public void Sections_that_are_not_measured_again_are_preserved()
     {
         var pauses = new MeasurementReport(
             [Missed],
@@ -126,7 +126,7 @@ public sealed class EvaluationPageTests : IDisposable
     }
 
     [Fact]
-    public void What_other_commands_show_is_in_it_as_it_was_written_down() =>
+    public void Results_from_other_commands_are_included_verbatim() =>
         Assert.Contains(
             $"\n\n{EvaluationPage.Elsewhere}\n## clocks\n",
             Write((new ClockMeasurement(), new MeasurementReport([]))),

@@ -2,7 +2,7 @@ using PresenceTracker.Simulator.Histories;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>The rules by which a run with random faults is judged find what is wrong, and forgive what was done to the nodes.</summary>
+/// <summary>The history rules detect lost and ghost presences, and exempt only what an injected fault explains.</summary>
 public sealed class HistoryRulesTests
 {
     private const string Topic = "room";
@@ -11,7 +11,7 @@ public sealed class HistoryRulesTests
     private readonly History _history = new();
 
     [Fact]
-    public void A_key_that_is_kept_and_not_listed_is_lost()
+    public void Tracked_key_that_disappears_is_reported_as_lost()
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(15, "alice", 1).Joins(20, "alice", 1);
@@ -26,7 +26,7 @@ public sealed class HistoryRulesTests
     [Theory]
     [InlineData(0, false)]
     [InlineData(2, true)]
-    public void A_key_may_be_gone_for_less_than_a_second_only_where_it_goes_from_one_holder_to_another(int next, bool isExcused)
+    public void Brief_gap_is_allowed_only_when_the_holder_changes(int next, bool isExcused)
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(15, "alice", 1).Joins(15.5, "alice", 2, holder: next);
@@ -35,7 +35,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void So_is_one_that_a_node_never_lists()
+    public void Tracked_key_that_a_node_never_lists_is_reported_as_lost()
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 1);
@@ -45,7 +45,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_happens_later_is_no_excuse()
+    public void Later_fault_does_not_exempt_an_earlier_violation()
     {
         Keep("alice", 1, At(10), through: 0);
         Write("alice", null, At(20), through: 0, isAcknowledged: true);
@@ -57,7 +57,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void A_key_may_leave_when_its_end_was_asked_for_or_nobody_renews_it()
+    public void Key_may_leave_after_an_end_request_or_lease_expiry()
     {
         Keep("alice", 1, At(10), through: 0);
         Write("alice", null, At(15), through: 0, isAcknowledged: false);
@@ -82,7 +82,7 @@ public sealed class HistoryRulesTests
     [InlineData(DisturbanceKind.CutByReset, 0, 1, true)]
     [InlineData(DisturbanceKind.Suspend, 2, null, false)]
     [InlineData(DisturbanceKind.CutBySwallowing, 0, 2, false)]
-    public void What_was_done_to_the_holder_or_the_viewer_or_between_them_excuses_a_loss_until_it_is_over(
+    public void Loss_is_exempt_only_during_a_fault_of_the_holder_the_viewer_or_their_link(
         DisturbanceKind kind,
         int node,
         int? other,
@@ -98,7 +98,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_stays_lost_after_a_fault_is_lost()
+    public void Key_that_stays_missing_after_a_fault_is_reported_as_lost()
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(14, "alice", 1);
@@ -108,7 +108,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_a_dead_node_held_is_lost_only_once_it_was_renewed_elsewhere()
+    public void Key_of_a_killed_holder_may_be_missing_until_it_is_renewed()
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(21, "alice", 1);
@@ -120,7 +120,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void A_node_that_died_before_the_write_is_no_excuse_for_who_holds_the_lease_now()
+    public void Crash_of_a_former_holder_does_not_exempt_a_later_loss()
     {
         Keep("alice", 1, At(10), through: 0);
         Keep("alice", 2, At(15), through: 2);
@@ -136,7 +136,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_nobody_has_asked_for_is_a_ghost()
+    public void Presence_that_was_never_tracked_is_a_ghost()
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 2);
@@ -145,7 +145,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_was_ended_and_comes_back_is_a_ghost()
+    public void Ended_presence_that_reappears_without_a_fault_is_a_ghost()
     {
         Keep("alice", 1, At(10), through: 0);
         Write("alice", null, At(15), through: 2, isAcknowledged: true);
@@ -159,7 +159,7 @@ public sealed class HistoryRulesTests
     [Theory]
     [InlineData(1, true)]
     [InlineData(2, false)]
-    public void What_was_done_to_another_holder_of_the_lease_excuses_who_has_not_heard_of_it(int holder, bool isExcused)
+    public void Stale_meta_is_exempt_during_a_fault_of_the_new_holder(int holder, bool isExcused)
     {
         Keep("alice", 1, At(10), through: 0);
         Keep("alice", 2, At(15), through: 0);
@@ -170,7 +170,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_was_done_to_who_holds_the_lease_only_later_is_no_excuse()
+    public void Fault_of_a_future_holder_does_not_exempt_a_stale_meta()
     {
         Keep("alice", 1, At(10), through: 0);
         Keep("alice", 2, At(15), through: 0);
@@ -190,11 +190,7 @@ public sealed class HistoryRulesTests
     [InlineData(2, 22, 27)]
     [InlineData(null, 22, 21)]
     [InlineData(null, 18, 45)]
-    public void Of_two_holders_that_could_not_hear_of_each_other_either_may_stay_until_the_next_write_unless_the_lease_was_ended(
-        int? then,
-        int next,
-        int ghostFrom
-    )
+    public void Meta_of_a_partitioned_holder_may_stay_until_the_next_write_unless_the_lease_was_ended(int? then, int next, int ghostFrom)
     {
         Keep("alice", 1, At(14), through: 1);
         Write("alice", then, At(15), through: 0, isAcknowledged: true);
@@ -207,7 +203,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void Who_died_after_it_ended_a_lease_has_nobody_told_who_could_not_hear_of_it_and_the_lease_runs_out()
+    public void Lease_may_stay_until_expiry_if_its_holder_missed_the_end_and_the_ending_node_crashed()
     {
         Keep("alice", 1, At(10), through: 0);
         Write("alice", null, At(15), through: 2, isAcknowledged: true);
@@ -228,10 +224,7 @@ public sealed class HistoryRulesTests
     [Theory]
     [InlineData(2, 45)]
     [InlineData(1, 25)]
-    public void An_end_is_forgotten_if_a_node_stood_still_that_was_asked_before_it_to_track_the_lease_and_then_that_runs_out(
-        int suspended,
-        int ghostFrom
-    )
+    public void Ended_lease_may_stay_until_expiry_if_an_earlier_track_waited_on_a_paused_node(int suspended, int ghostFrom)
     {
         Keep("alice", 1, At(10), through: 0);
         Write("alice", 2, At(11), through: 2, isAcknowledged: false);
@@ -243,14 +236,13 @@ public sealed class HistoryRulesTests
         Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
     }
 
-    /// <summary>20 ms for the question, and a thousandth of the 13 s until the holder is sure to be told.</summary>
+    /// <summary>
+    /// The threshold is 33 ms: 20 ms for the round trip, plus 0.1% clock drift over the 13 s until the holder learns of the end.
+    /// </summary>
     [Theory]
     [InlineData(0.032, 45)]
     [InlineData(0.034, 23)]
-    public void An_end_that_is_told_later_is_forgotten_if_the_lease_was_renewed_too_shortly_before_it_for_two_clocks_to_tell(
-        double before,
-        int ghostFrom
-    )
+    public void Ended_lease_may_stay_until_expiry_if_its_last_renewal_is_too_close_to_a_delayed_end(double before, int ghostFrom)
     {
         Keep("alice", 1, At(10), through: 0);
         Write("alice", null, At(10 + before), through: 1, isAcknowledged: true);
@@ -261,7 +253,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void The_share_that_is_judged_is_what_no_fault_excuses()
+    public void Checked_time_excludes_exempt_periods()
     {
         Keep("alice", 1, At(8), through: 0);
         Write("alice", null, At(30), through: 0, isAcknowledged: true);
@@ -276,7 +268,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_was_updated_and_stays_is_a_ghost_unless_it_was_ever_in_doubt()
+    public void Replaced_meta_that_stays_is_a_ghost_unless_one_of_its_writes_was_unacknowledged()
     {
         Keep("alice", 1, At(10), through: 0);
         Keep("alice", 2, At(15), through: 0);
@@ -288,7 +280,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void What_a_dead_node_held_is_a_ghost_once_all_must_know()
+    public void Presence_of_a_killed_node_is_a_ghost_after_the_detection_deadline()
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(40, "alice", 1);
@@ -302,7 +294,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void One_ref_is_one_presence()
+    public void Same_ref_with_different_holders_is_a_violation()
     {
         Keep("alice", 1, At(10), through: 0);
         Watch(node: 1).Joins(10, "alice", 1);
@@ -312,7 +304,7 @@ public sealed class HistoryRulesTests
     }
 
     [Fact]
-    public void A_list_is_what_the_stream_folds_to_at_that_time()
+    public void List_must_match_the_event_stream_at_that_time()
     {
         Watch(node: 1).Joins(10, "alice", 1).Joins(20, "bob", 2).Leaves(30, "alice", 1);
         void Read(double at, params string[] refs) => _history.Add(new ListRead(1, Topic, At(at), At(at), WatchSession.Digest(refs)));
@@ -341,7 +333,7 @@ public sealed class HistoryRulesTests
         return new Stream(session);
     }
 
-    /// <summary>What a session is told, change by change.</summary>
+    /// <summary>A builder that adds joins and leaves to a session.</summary>
     private sealed class Stream(WatchSession session)
     {
         public Stream Joins(double at, string key, int number, int holder = 0)

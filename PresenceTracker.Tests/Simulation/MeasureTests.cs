@@ -3,13 +3,13 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>What `measure` prints and says, with the two measurements that take least.</summary>
+/// <summary>Tests the <c>measure</c> command with the fastest measurements.</summary>
 [Collection(SlowProcessCollection.Name)]
 public sealed class MeasureTests
 {
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task A_measurement_prints_each_figure_beside_its_bar_and_its_anchor_and_says_that_all_are_met()
+    public async Task Measure_prints_each_figure_with_its_target_and_reference()
     {
         await using var measure = new SimulatorProcess("measure", "clocks");
         var printed = await measure.OutputAsync();
@@ -39,7 +39,7 @@ public sealed class MeasureTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public void Measurements_that_run_beside_each_other_report_what_each_reports_alone_in_the_order_asked_for()
+    public void Parallel_measurements_return_the_same_reports_in_the_requested_order()
     {
         Measurement[] asked = [new ClockMeasurement(), new PauseMeasurement(), new ClockMeasurement()];
         var lines = new List<string>();

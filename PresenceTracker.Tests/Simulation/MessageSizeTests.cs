@@ -4,12 +4,12 @@ using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>The simulator does not know the wire; the bytes that it counts are bounds of what stands there.</summary>
+/// <summary>The simulator's size estimates must be upper bounds of the real encoding.</summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class MessageSizeTests
 {
     [Fact]
-    public void No_message_takes_more_bytes_on_the_wire_than_are_counted()
+    public void Encoded_messages_never_exceed_their_estimated_size()
     {
         WireGen.Gossip.ForAll(
             envelope => Check(GossipCodec.Encode(envelope), MessageSize.Of(envelope.From, envelope.Message)),

@@ -3,7 +3,7 @@ using PresenceTracker.Simulator.Mutants;
 namespace PresenceTracker.Tests.Simulation;
 
 /// <summary>
-/// Planted bugs stay planted: what they edit is still there, and the hunt for them works. `mutants` hunts for all of them.
+/// Checks that the planted bugs (mutants) still apply, and that one is detected. The <c>mutants</c> command runs all of them.
 /// </summary>
 public sealed class MutantTests
 {
@@ -18,11 +18,11 @@ public sealed class MutantTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void What_a_mutant_edits_stands_exactly_once_in_the_sources(string name) =>
+    public void Mutant_patch_matches_the_source_exactly_once(string name) =>
         Assert.All(Named(name).Edits, edit => Assert.Equal(1, edit.CountIn(Sources.Read(edit.File))));
 
     [Fact]
-    public void Each_mutant_has_a_name_of_its_own_and_none_is_overlooked()
+    public void All_mutants_are_parsed_and_have_unique_names()
     {
         Assert.Distinct(All.Select(mutant => mutant.Name));
         Assert.Equal(Sources.Read("PresenceTracker.Simulator/Mutants/Mutants.md").Split("\n## ").Length - 1, All.Length);
@@ -30,7 +30,7 @@ public sealed class MutantTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public void Without_a_mutant_nothing_is_found_and_with_one_a_checker_finds_it()
+    public void Unmodified_code_passes_and_a_mutant_is_detected()
     {
         var hunt = new MutantHunt(Sources, typeof(PresenceTracker.Simulator.Simulation));
 

@@ -2,13 +2,13 @@ using PresenceTracker.Simulator.Histories;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>A node that nothing was done to serves its clients.</summary>
+/// <summary>A node may reject clients only if an injected fault explains it.</summary>
 public sealed class RefusalRuleTests
 {
     private readonly History _history = new();
 
     [Fact]
-    public void A_stream_that_ends_and_a_write_that_is_refused_in_the_calm_are_breaches()
+    public void Ended_stream_and_rejected_write_without_a_fault_are_violations()
     {
         Refuse(isOfStream: true);
         Refuse(isOfStream: false);
@@ -23,12 +23,7 @@ public sealed class RefusalRuleTests
     [InlineData(DisturbanceKind.CutOff, 1, null, false)]
     [InlineData(DisturbanceKind.CutByReset, 1, 2, false)]
     [InlineData(DisturbanceKind.KillAndRestart, 2, null, false)]
-    public void A_stream_may_end_only_because_of_what_was_done_to_its_node_itself(
-        DisturbanceKind kind,
-        int node,
-        int? other,
-        bool isExcused
-    )
+    public void Stream_may_end_only_if_its_own_node_is_stopped_or_paused(DisturbanceKind kind, int node, int? other, bool isExcused)
     {
         Refuse(isOfStream: true);
         Disturb(kind, node, other, from: 45, to: 48);
@@ -39,7 +34,7 @@ public sealed class RefusalRuleTests
     [Theory]
     [InlineData(DisturbanceKind.CutOff, 2, 36, 48)]
     [InlineData(DisturbanceKind.KillAndRestart, 2, 36, 38)]
-    public void A_write_may_be_refused_while_another_node_is_disturbed_or_not_yet_known_to_be_dead(
+    public void Write_may_be_rejected_while_another_node_is_isolated_or_its_crash_is_undetected(
         DisturbanceKind kind,
         int node,
         double from,

@@ -2,7 +2,7 @@ using PresenceTracker.Simulator.Reports;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>A seed is all that it takes to see a run again.</summary>
+/// <summary>Tests the simulator's command line, and that a seed reproduces its run.</summary>
 [Collection(SlowProcessCollection.Name)]
 public sealed class ReplayTests
 {
@@ -10,7 +10,7 @@ public sealed class ReplayTests
     [InlineData(3)]
     [InlineData(18)]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task A_seed_leaves_the_same_trace_each_time_and_in_another_process(ulong seed)
+    public async Task Same_seed_produces_the_same_trace_in_any_process(ulong seed)
     {
         var first = PresenceTracker.Simulator.Simulation.Run(seed, isTraced: true);
         var second = PresenceTracker.Simulator.Simulation.Run(seed, isTraced: true);
@@ -24,7 +24,7 @@ public sealed class ReplayTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public void Other_seeds_leave_other_traces()
+    public void Different_seeds_produce_different_traces()
     {
         var hashes = Enumerable.Range(1, 5).Select(seed => PresenceTracker.Simulator.Simulation.Run((ulong)seed, isTraced: true).TraceHash);
 
@@ -33,7 +33,7 @@ public sealed class ReplayTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task A_swarm_shows_its_progress_and_ends_with_what_it_found()
+    public async Task Swarm_prints_progress_and_a_summary()
     {
         await using var swarm = new SimulatorProcess("swarm", "--seeds", "4", "--from", "100");
         var printed = await swarm.OutputAsync();
@@ -45,7 +45,7 @@ public sealed class ReplayTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task Who_asks_for_what_there_is_not_is_told_so()
+    public async Task Invalid_argument_exits_with_code_1()
     {
         await using var swarm = new SimulatorProcess("swarm", "--seeds", "many");
 
@@ -53,7 +53,7 @@ public sealed class ReplayTests
     }
 
     [Fact]
-    public void A_failure_names_the_line_that_replays_it()
+    public void Failure_report_includes_the_replay_command()
     {
         var report = new RunReport(
             PresenceTracker.Simulator.SwarmOptions.Draw(7),

@@ -2,20 +2,20 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>What dead processes leave on the heap of those that live: nothing.</summary>
+/// <summary>Restarts of a peer must not leak memory on the surviving node.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class RestartHeapTests(ITestOutputHelper output)
 {
-    // As measured in a process of its own. Other tests leave a hundred times as much in this one, a hundredth of which would hide any leak.
+    // The heap size when this test runs alone. Other tests can make the real heap so large that 1% of it would hide a leak.
     private const long HeapAlone = 26_000_000;
 
     [Fact]
-    public void After_a_thousand_restarts_of_a_peer_the_heap_is_within_a_hundredth_of_what_it_was()
+    public void Heap_grows_less_than_1_percent_over_1000_restarts_of_a_peer()
     {
         var cluster = MetadataMeasurement.Create();
 
-        // Until then all code is compiled, and every buffer has its size.
+        // The first round warms up the JIT compiler and grows all buffers.
         var before = HeapAfterRestarts(cluster);
         var after = HeapAfterRestarts(cluster);
 
@@ -27,7 +27,7 @@ public sealed class RestartHeapTests(ITestOutputHelper output)
     {
         MetadataMeasurement.RestartPeer(cluster);
 
-        // What the dead processes had planned is over by then.
+        // Let the dead processes' timers expire, because they keep those processes in memory.
         cluster.Pass(TimeSpan.FromMinutes(1));
         return GC.GetTotalMemory(forceFullCollection: true);
     }

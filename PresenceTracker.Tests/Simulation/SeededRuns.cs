@@ -2,16 +2,16 @@ using System.Globalization;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>Random runs one after the other, each from its seed; one that fails prints the line that replays it.</summary>
+/// <summary>Runs a random test for consecutive seeds, and prints the replay command if one fails.</summary>
 internal static class SeededRuns
 {
     /// <param name="variables">
-    /// Their environment variables begin so: NAME_SEED is the seed of the first run (default 1), NAME_RUNS how many there are.
+    /// The prefix of two environment variables: PREFIX_SEED sets the first seed (default 1), and PREFIX_RUNS the number of runs.
     /// </param>
-    /// <param name="wanted">What at least half of all runs must have come to, unless a seed was given.</param>
-    /// <param name="run">Tells what the run of a seed has come to.</param>
-    /// <param name="runsByDefault">How many there are if neither variable says so.</param>
-    /// <returns>How many runs came to what, and how many there were; null if a seed was given.</returns>
+    /// <param name="wanted">Situations that at least half of the runs must cover, unless a seed is set.</param>
+    /// <param name="run">Runs one seed, and returns the situations that it covered.</param>
+    /// <param name="runsByDefault">The number of runs if neither variable is set.</param>
+    /// <returns>The number of runs per situation and in total, or null if a seed is set.</returns>
     public static (IReadOnlyDictionary<string, int> Coverage, int Runs)? Play(
         ITestOutputHelper output,
         string variables,

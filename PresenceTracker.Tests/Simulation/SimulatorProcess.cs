@@ -2,7 +2,7 @@ using PresenceTracker.Simulator;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>The simulator's command line, as a process of its own.</summary>
+/// <summary>Runs the simulator as a child process.</summary>
 internal sealed class SimulatorProcess(params string[] arguments)
     : ChildProcess("simulator", typeof(SwarmOptions).Assembly.Location, arguments)
 {

@@ -3,16 +3,16 @@ using PresenceTracker.Simulator.Reports;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>Whole clusters of the cores under faults: the first seeds of what `swarm` runs by the thousand.</summary>
+/// <summary>Runs seeds of the simulator's <c>swarm</c> command, which injects random faults into whole clusters.</summary>
 public sealed class SwarmTests(ITestOutputHelper output)
 {
-    internal const int SeedsDefault = 300;
+    private const int SeedsDefault = 300;
 
     private const int HighSeeds = 50;
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public void The_first_seeds_show_nothing_wrong_and_converge_and_hit_every_kind_of_fault()
+    public void First_seeds_pass_every_checker_converge_and_cover_every_fault()
     {
         var seeds = Environment.GetEnvironmentVariable("PRESENCE_SIMULATED_SEEDS") is { } wanted
             ? int.Parse(wanted, CultureInfo.InvariantCulture)
@@ -22,7 +22,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
 
         Figures.Print(output, $"{seeds} simulated seeds in {watch.Elapsed.TotalSeconds:f1} s");
         Assert.Equal([], summary.Missed);
-        Assert.True(summary.IsSoonEqual, "one run in a hundred took longer after the last fault than it may until all listed the same");
+        Assert.True(summary.IsSoonEqual, "More than 1% of the runs converged too slowly.");
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     private static SwarmSummary Run(ulong from, int seeds) =>
         Run(SwarmSummary.OfSimulations(), seed => PresenceTracker.Simulator.Simulation.Run(seed), from, seeds);
 
-    /// <summary>One that fails prints the line that replays it.</summary>
+    /// <summary>Runs the seeds, and fails with the replay command of each failed seed.</summary>
     internal static SwarmSummary Run(SwarmSummary summary, Func<ulong, RunReport> run, ulong from, int seeds)
     {
         var failures = new List<string>();

@@ -3,7 +3,7 @@ using PresenceTracker.Simulator.Histories;
 
 namespace PresenceTracker.Tests.Simulation;
 
-/// <summary>What a client of an event stream records of it.</summary>
+/// <summary>Tests how an event stream is recorded in a history.</summary>
 public sealed class WatchSessionTests
 {
     private static readonly TimeSpan Begin = TimeSpan.Zero;
@@ -11,7 +11,7 @@ public sealed class WatchSessionTests
     private static readonly TimeSpan End = TimeSpan.FromSeconds(2);
 
     [Fact]
-    public void A_state_that_is_told_anew_stands_in_the_place_of_all_before()
+    public void New_state_replaces_the_previous_list()
     {
         var session = new WatchSession(0, "room");
         session.State(Shown(Begin, "ref1", "ref2"), Begin);
@@ -33,7 +33,7 @@ public sealed class WatchSessionTests
     }
 
     [Fact]
-    public void Who_joins_and_is_there_or_leaves_and_is_not_is_a_breach()
+    public void Duplicate_join_or_unmatched_leave_is_a_violation()
     {
         var session = new WatchSession(0, "room");
         session.State(Shown(Begin, "ref1"), Begin);

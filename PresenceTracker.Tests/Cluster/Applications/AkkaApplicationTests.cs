@@ -1,8 +1,6 @@
 namespace PresenceTracker.Tests.Cluster.Applications;
 
-/// <summary>
-/// What becomes of applications of others in which a node stands still: what Akka does without a tracker, it does with one.
-/// </summary>
+/// <summary>A tracker must not change how an Akka.NET application reacts when one of its nodes is paused.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class AkkaApplicationTests
 {
@@ -12,7 +10,7 @@ public sealed class AkkaApplicationTests
     [InlineData(AkkaProgramKind.Hocon, 12)]
     [InlineData(AkkaProgramKind.Remoting, 8)]
     [InlineData(AkkaProgramKind.Remoting, 30)]
-    public async Task A_pause_costs_an_application_with_a_tracker_no_more_than_one_without(AkkaProgramKind kind, int seconds)
+    public async Task Pause_has_the_same_outcome_with_and_without_a_tracker(AkkaProgramKind kind, int seconds)
     {
         var (alone, beside) = await PauseAsync(kind, seconds);
 
@@ -25,7 +23,7 @@ public sealed class AkkaApplicationTests
     }
 
     [Fact]
-    public async Task Nor_does_it_with_the_settings_that_the_tracker_advises()
+    public async Task Pause_has_the_same_outcome_with_the_recommended_remoting_settings()
     {
         var advised = string.Join(
             '\n',
@@ -45,11 +43,10 @@ public sealed class AkkaApplicationTests
     }
 
     /// <summary>
-    /// With remoting alone, 12 s are as long as the death-watch of Akka.Remote waits: either side gives the other up in one run and not in
-    /// the next. Each is what it does without a tracker.
+    /// 12 s equals the timeout of Akka.Remote's death watch, so some runs end in a quarantine, with or without a tracker.
     /// </summary>
     [Fact]
-    public async Task After_a_pause_that_Akka_survives_or_not_nobody_but_its_death_watch_has_given_a_node_up()
+    public async Task Borderline_pause_causes_a_quarantine_only_through_Akka_death_watch()
     {
         var (alone, beside) = await PauseAsync(AkkaProgramKind.Remoting, 12);
 
@@ -60,7 +57,7 @@ public sealed class AkkaApplicationTests
                 outcome.Log
             );
 
-            // Of one that is given up all workers have ended, in the eyes of the other.
+            // After a quarantine, each side sees all workers of the other as terminated.
             Assert.Equal(outcome.IsConnected ? ["paused-1"] : WorkersOf("paused"), outcome.Witness.Terminated);
             Assert.Equal(outcome.IsConnected ? ["witness-0", "witness-1"] : WorkersOf("witness"), outcome.Paused.Terminated);
         }
@@ -84,7 +81,7 @@ public sealed class AkkaApplicationTests
         return (outcomes[0], outcomes[1]);
     }
 
-    /// <summary>With a tracker, neither side tells of a quarantine of which it does not tell without one.</summary>
+    /// <summary>A node may report a quarantine with a tracker only if it also reports one without.</summary>
     private static void AssertNoMoreQuarantines(AkkaOutcome alone, AkkaOutcome beside)
     {
         Assert.True(beside.Witness.Quarantined.IsEmpty || !alone.Witness.Quarantined.IsEmpty, beside.Log);
@@ -101,13 +98,12 @@ public sealed class AkkaApplicationTests
     private static IEnumerable<string> WorkersOf(string name) =>
         Enumerable.Range(0, AkkaProgram.Workers).Select(worker => $"{name}-{worker}");
 
-    // Who is given up by Akka.Cluster learns of it in its own time, so that the paused one has no members to compare.
-    // A quarantine by either side parts the two.
+    // The paused node's member list is omitted, because a downed node learns of its removal at an unpredictable time.
     private static string Described(AkkaOutcome seen) =>
         $"""
             members: {string.Join(", ", seen.Witness.Members)}
-            ended, in the eyes of the witness: {string.Join(", ", seen.Witness.Terminated)}
-            ended, in the eyes of the paused: {string.Join(", ", seen.Paused.Terminated)}
+            terminations seen by the witness: {string.Join(", ", seen.Witness.Terminated)}
+            terminations seen by the paused node: {string.Join(", ", seen.Paused.Terminated)}
             still connected by Akka: {seen.IsConnected}
             """;
 }

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster.Applications;
 
-/// <summary>An <see cref="AkkaProgram"/> as a test holds it. Disposing it kills the process.</summary>
+/// <summary>Controls an <see cref="AkkaProgram"/> in a child process. Disposing it kills the process.</summary>
 internal sealed class AkkaProcess(AkkaProgramOptions options)
     : ConsoleProcess(typeof(AkkaProcess).Assembly.Location, AkkaProgram.Name, JsonSerializer.Serialize(options))
 {
@@ -16,7 +16,7 @@ internal sealed class AkkaProcess(AkkaProgramOptions options)
         return JsonSerializer.Deserialize<AkkaProgramView>(await NextLineAsync())!;
     }
 
-    /// <summary>Waits until its tracker lists so many.</summary>
+    /// <summary>Waits until the program's tracker lists the given number of presences.</summary>
     public Task ListsAsync(int count) => Eventually.HoldsAsync($"{count} listed at {Port}", TimeSpan.FromSeconds(30), async () =>
         {
             var listed = (await AskAsync("see")).Listed;
@@ -24,9 +24,7 @@ internal sealed class AkkaProcess(AkkaProgramOptions options)
         });
 }
 
-/// <summary>
-/// What two applications have seen after a pause of one, with <c>witness</c> and <c>paused</c> in the place of their ports.
-/// </summary>
+/// <summary>The state of two applications after one was paused. Their ports are replaced with <c>witness</c> and <c>paused</c>.</summary>
 internal sealed record AkkaOutcome(AkkaProgramView Witness, AkkaProgramView Paused, string Log)
 {
     /// <summary>Whether Akka still connects the two.</summary>
@@ -36,15 +34,14 @@ internal sealed record AkkaOutcome(AkkaProgramView Witness, AkkaProgramView Paus
 /// <summary>Two applications in one cluster that watch each other's workers. Disposing it kills both.</summary>
 internal sealed class AkkaPair : IAsyncDisposable
 {
-    // Akka's death-watch sends a heartbeat each second, and learns from the first answer which process it watches. Before that it cannot
-    // quarantine one: it would only hang up.
+    // Death watch learns the remote UID from its first heartbeat response. Until then, it can only disconnect and not quarantine.
     private static readonly TimeSpan Acquaintance = TimeSpan.FromSeconds(4);
 
-    // By then Akka has made up its mind about the other side, with the times that it has by default.
+    // Long enough for Akka.NET's default failure detection to reach a decision.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
 
-    // Whom the other side alone has given up, learns of it by its silence. A pause among few heartbeats makes Akka's failure detectors wait
-    // for minutes before they believe in the next one.
+    // A quarantined node notices that only through missing heartbeats. After a pause has skewed the failure detector's short history, that
+    // can take minutes.
     private static readonly TimeSpan Learning = TimeSpan.FromMinutes(4);
 
     private readonly AkkaProcess _witness;
@@ -52,14 +49,14 @@ internal sealed class AkkaPair : IAsyncDisposable
 
     private AkkaPair(AkkaProcess witness, AkkaProcess paused) => (_witness, _paused) = (witness, paused);
 
-    /// <summary>Starts both, and returns when each lists both, if they have trackers, and watches the workers of the other.</summary>
+    /// <summary>Starts both applications, and waits until their trackers have converged and they watch each other's workers.</summary>
     public static async Task<AkkaPair> StartAsync(AkkaProgramKind kind, bool hasTracker, string hocon = "")
     {
         // Where two sides are as large as each other, Akka.Cluster keeps the one with the lowest address.
         var port = FreePorts.TakeRow(2);
         var seeds = hasTracker && kind == AkkaProgramKind.Remoting ? $"\npresence.seeds = [\"127.0.0.1:{port}\"]" : "";
 
-        // The seed listens first: Akka refuses each message to an address for 5 s after one attempt that nobody answered.
+        // Start the seed first, because Akka.Remote gates an address for 5 s after a failed connection attempt.
         var witness = await new AkkaProcess(new AkkaProgramOptions(kind, port, port, hasTracker, hocon + seeds)).StartedAsync(first =>
             first.StartedAsync()
         );
@@ -74,7 +71,7 @@ internal sealed class AkkaPair : IAsyncDisposable
         });
     }
 
-    /// <summary>Pauses one of the two. Workers of the other end meanwhile, and some of both afterwards.</summary>
+    /// <summary>Pauses one application. A worker of the other stops during the pause, and one worker of each stops afterwards.</summary>
     public async Task<AkkaOutcome> PauseAsync(TimeSpan pause)
     {
         await PassAsync(Acquaintance);
@@ -87,7 +84,7 @@ internal sealed class AkkaPair : IAsyncDisposable
         var (witness, paused) = (await _witness.AskAsync("see"), await _paused.AskAsync("see"));
         if (!witness.Quarantined.IsEmpty || !paused.Quarantined.IsEmpty)
         {
-            await Eventually.HoldsAsync("the end of all workers is told to both", Learning, async () =>
+            await Eventually.HoldsAsync("both nodes see all workers terminate", Learning, async () =>
             {
                 (witness, paused) = (await _witness.AskAsync("see"), await _paused.AskAsync("see"));
                 return witness.Terminated.Length == AkkaProgram.Workers && paused.Terminated.Length == AkkaProgram.Workers
@@ -107,7 +104,7 @@ internal sealed class AkkaPair : IAsyncDisposable
 
     private string Log() => $"{_witness.Log}\n{_paused.Log}";
 
-    // What is measured is what Akka does within a time.
+    // A fixed wait, because the test observes what Akka.NET does within a given time.
     private static async Task PassAsync(TimeSpan time)
     {
         using var timer = new PeriodicTimer(time);

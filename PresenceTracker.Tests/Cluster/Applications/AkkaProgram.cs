@@ -7,8 +7,8 @@ using Akka.Remote.Hosting;
 namespace PresenceTracker.Tests.Cluster.Applications;
 
 /// <summary>
-/// The application of a team that uses Akka.NET itself, with workers that are watched from other nodes, and with or without a tracker in
-/// its actor system. Reads commands as lines, and answers each with one. Ends when its input ends.
+/// A typical Akka.NET application, with or without a tracker, whose workers are watched from other nodes. It responds to each line of its
+/// standard input with one line, and exits when the input ends.
 /// </summary>
 internal sealed class AkkaProgram(ActorSystem system, Tracker? tracker)
 {
@@ -27,7 +27,7 @@ internal sealed class AkkaProgram(ActorSystem system, Tracker? tracker)
     {
         var output = Console.Out;
 
-        // What is logged goes the other way, where the tests count it.
+        // Standard output carries the responses, so redirect the log to standard error.
         Console.SetOut(Console.Error);
         var (system, stop) = await StartAsync(options);
         await using (stop)
@@ -75,7 +75,7 @@ internal sealed class AkkaProgram(ActorSystem system, Tracker? tracker)
 
     private async Task ServeAsync(AkkaProgramOptions options, TextWriter output)
     {
-        // A name that a tracker must leave to the application.
+        // The tracker must not occupy the actor name /user/presence.
         var workers = system.ActorOf(Props.Create(() => new Parent()), "presence");
         var watcher = system.ActorOf(dsl =>
         {

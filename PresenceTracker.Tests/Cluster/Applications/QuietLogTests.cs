@@ -1,18 +1,18 @@
 namespace PresenceTracker.Tests.Cluster.Applications;
 
-/// <summary>What survivors log at level Information for five minutes after one of three nodes was killed.</summary>
+/// <summary>Counts the log entries, at Information level and above, in the five minutes after one of three nodes is killed.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class QuietLogTests(ITestOutputHelper output)
 {
     private const int EntriesMax = 5;
 
-    // As the Host and as Akka's own logger write them.
+    // The level prefixes of the Host's logger and of Akka.NET's.
     private static readonly string[] Levels = ["info:", "warn:", "fail:", "[INFO]", "[WARNING]", "[ERROR]"];
 
     private static readonly TimeSpan Minutes = TimeSpan.FromMinutes(5);
 
     [Fact]
-    public async Task A_node_that_is_killed_is_worth_a_few_lines_and_no_more()
+    public async Task Survivors_log_only_a_few_entries_after_a_node_is_killed()
     {
         await using var hosts = await HostCluster.StartAsync(3);
         var port = FreePorts.TakeRow(3);
@@ -47,14 +47,14 @@ public sealed class QuietLogTests(ITestOutputHelper output)
             Figures.Print(
                 output,
                 $"{survivor.Name} has logged {entries.Length} entries in {Minutes.TotalMinutes} minutes after a node was killed "
-                    + $"(bar: {EntriesMax})"
+                    + $"(limit: {EntriesMax})"
             );
             Assert.True(entries.Length is >= 1 and <= EntriesMax, $"{survivor.Name}:\n{string.Join('\n', entries)}");
         }
     }
 
-    // The lines of a stack trace belong to the entry above them. Where a connection ends, Akka.Remote writes an entry for each tick of its
-    // own timer that comes too late, with and without a tracker: the busier the machine, the more. These count as one.
+    // Stack trace lines are not entries. After a disconnect, Akka.Remote logs each late tick of one of its timers, even without a tracker.
+    // Their number depends on the machine's load, so they count as one.
     private static string[] EntriesOf(string log)
     {
         var entries = log.Split('\n')

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace PresenceTracker.Tests.Cluster.Network;
 
-/// <summary>The first frame of a connection of Akka.Remote, in which the node that dials says at which address it listens itself.</summary>
+/// <summary>Parses the first frame of an Akka.Remote connection, which contains the connecting node's address.</summary>
 internal static class AssociateFrame
 {
     private const int LengthBytes = sizeof(uint);
@@ -12,8 +12,8 @@ internal static class AssociateFrame
     // AkkaProtocolMessage.instruction, AkkaControlMessage.handshakeInfo, AkkaHandshakeInfo.origin, AddressData.port.
     private static readonly int[] PathToPort = [2, 2, 1, 3];
 
-    /// <returns>The port that the dialling node advertises; null while the frame is not complete.</returns>
-    /// <exception cref="InvalidDataException">It is no such frame.</exception>
+    /// <returns>The port that the connecting node advertises, or null if the frame is incomplete.</returns>
+    /// <exception cref="InvalidDataException">The data is not a handshake frame.</exception>
     public static int? OriginPort(ReadOnlySpan<byte> received)
     {
         if (received.Length < LengthBytes)

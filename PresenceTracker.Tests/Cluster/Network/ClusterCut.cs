@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.Cluster.Network;
 
-/// <summary>Three processes of which the first is cut off.</summary>
-/// <param name="Lives">Of each process, before the cut.</param>
+/// <summary>A cluster of three processes, of which the first is isolated.</summary>
+/// <param name="Lives">The identity of each process before the partition.</param>
 internal sealed record ClusterCut(
     string Name,
     CutLength Length,
@@ -11,17 +11,17 @@ internal sealed record ClusterCut(
     (int ProcessId, string Incarnation)[] Lives
 )
 {
-    /// <summary>In which its sides have to agree after its end.</summary>
+    /// <summary>The time within which the nodes must converge after the partition heals.</summary>
     public TimeSpan HealingTime => Manner == CutManner.Reset ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(5);
 }
 
-/// <summary>How long a cut lasts: until this has come about on both sides.</summary>
+/// <summary>The condition that both sides must reach before a partition heals.</summary>
 public enum CutLength
 {
-    /// <summary>More was changed on each side than its operation logs hold; nobody needs to have noticed the cut.</summary>
+    /// <summary>Each side has made more changes than its operation logs hold. The partition may still be undetected.</summary>
     UntilChanged,
 
-    /// <summary>Each side also holds the other for down.</summary>
+    /// <summary>Each side has also marked the other down.</summary>
     UntilDown,
 
     /// <summary>Each side has also purged the other.</summary>

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Cluster.Network;
 
 /// <summary>
-/// The network between node processes, as a TCP proxy in front of each of them: a node listens at one port and advertises the proxy's. So
-/// the links between chosen pairs can be cut while the others live. Thread-safe.
+/// Partitions real nodes by putting a TCP proxy in front of each. A node advertises its proxy's port, so the link between any two nodes can
+/// be blocked. Thread-safe.
 /// </summary>
 internal sealed class CutNetwork : IAsyncDisposable
 {
@@ -35,7 +35,7 @@ internal sealed class CutNetwork : IAsyncDisposable
         return $"akka.remote.dot-netty.tcp {{ port = {port}, public-port = {publicPort}, public-hostname = 127.0.0.1 }}";
     }
 
-    /// <summary>Takes connections for a node at the port that it advertises.</summary>
+    /// <summary>Accepts connections on a node's advertised port, and forwards them to its listening port.</summary>
     public void Serve(int publicPort, int listenPort)
     {
         var listener = new TcpListener(IPAddress.Loopback, publicPort);
@@ -44,7 +44,7 @@ internal sealed class CutNetwork : IAsyncDisposable
         _accepting.Add(AcceptAsync(listener, publicPort, listenPort));
     }
 
-    /// <summary>Cuts one node off from others, in both directions.</summary>
+    /// <summary>Blocks the links between one node and the others, in both directions.</summary>
     public void Cut(int publicPort, IEnumerable<int> others, CutManner manner)
     {
         var links = others.Select(other => Link.Between(publicPort, other)).ToHashSet();
@@ -62,7 +62,7 @@ internal sealed class CutNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the cut between two nodes. Connections that were swallowed stay dead; new ones pass.</summary>
+    /// <summary>Heals the link between two nodes. Blackholed connections stay dead, but new ones work.</summary>
     public void Heal(int publicPort, int other)
     {
         lock (_lock)
@@ -71,7 +71,7 @@ internal sealed class CutNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends all cuts.</summary>
+    /// <summary>Heals all links.</summary>
     public void Heal()
     {
         lock (_lock)
@@ -120,8 +120,7 @@ internal sealed class CutNetwork : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The network is disposed. Its listeners are stopped after this, for to accept at a stopped one is a fault of another kind than
-            // to wait.
+            // The network is being disposed. The listeners stop only after this loop, because accepting on a stopped one throws.
         }
     }
 
@@ -177,13 +176,14 @@ public enum CutManner
     Reset,
 
     /// <summary>
-    /// Bytes vanish, in both directions; new connections are accepted, and what they carry vanishes too. Nobody is told. A connection that
-    /// was swallowed stays so when the cut is over.
+    /// Data is silently dropped in both directions, also on new connections. Affected connections stay dead after the partition heals.
     /// </summary>
     Swallow,
 }
 
-/// <summary>Two nodes, by the ports that they advertise; in no order, because Akka.Remote speaks both ways over one connection.</summary>
+/// <summary>
+/// Two nodes, identified by their advertised ports. The pair is unordered, because Akka.Remote uses one connection for both directions.
+/// </summary>
 internal readonly record struct Link(int Lower, int Higher)
 {
     public static Link Between(int one, int other) => new(Math.Min(one, other), Math.Max(one, other));

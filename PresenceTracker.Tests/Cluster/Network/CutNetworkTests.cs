@@ -2,14 +2,14 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Tests.Cluster.Network;
 
-/// <summary>The network that tests cut can end whenever they do.</summary>
+/// <summary>Tests the proxy that the partition tests use.</summary>
 public sealed class CutNetworkTests
 {
     private const int Networks = 200;
     private const int Diallers = 4;
 
     [Fact]
-    public async Task It_ends_in_good_order_while_nodes_go_on_to_connect()
+    public async Task Dispose_succeeds_while_clients_keep_connecting()
     {
         for (var number = 0; number < Networks; number++)
         {
@@ -38,7 +38,7 @@ public sealed class CutNetworkTests
         }
         catch (SocketException)
         {
-            // Nobody listens there any more.
+            // The proxy has stopped listening.
         }
     }
 }

@@ -15,8 +15,8 @@ internal sealed class ProxiedConnection(Socket dialler) : IDisposable
 
     private bool IsSwallowed => Volatile.Read(ref _isSwallowed) != 0;
 
-    /// <summary>Reads until the dialling node has said who it is.</summary>
-    /// <returns>The port that it advertises, and everything read so far; null if it closed the connection before.</returns>
+    /// <summary>Reads the connecting node's handshake.</summary>
+    /// <returns>Its advertised port and the bytes read, or null if it closed the connection first.</returns>
     public async Task<(int Port, ReadOnlyMemory<byte> Read)?> ReadOriginAsync()
     {
         dialler.NoDelay = true;
@@ -52,7 +52,7 @@ internal sealed class ProxiedConnection(Socket dialler) : IDisposable
         await Task.WhenAll(PumpAsync(dialler, _listener), PumpAsync(_listener, dialler));
     }
 
-    /// <summary>From now on nothing comes through any more, for good.</summary>
+    /// <summary>Silently drops all further data on this connection.</summary>
     public void Swallow() => Volatile.Write(ref _isSwallowed, 1);
 
     public void Reset()
@@ -83,10 +83,10 @@ internal sealed class ProxiedConnection(Socket dialler) : IDisposable
         }
         catch (Exception ended) when (ended is SocketException or ObjectDisposedException)
         {
-            // The same as an orderly end: below.
+            // Treat a broken connection like a closed one.
         }
 
-        // That a side has gone does not get through a black hole either.
+        // A blackholed connection does not forward the close either.
         if (!IsSwallowed)
         {
             Reset(to);
@@ -98,7 +98,7 @@ internal sealed class ProxiedConnection(Socket dialler) : IDisposable
         var buffer = new byte[BufferBytes];
         while (await from.ReceiveAsync(buffer) > 0)
         {
-            // Nothing: that is the point.
+            // Discard the data.
         }
     }
 

@@ -3,8 +3,7 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// A program as a process that a test can pause, ask to end and kill, with the latest lines that it has written. Thread-safe. Disposing
-/// it kills the process.
+/// A child process that a test can pause, terminate and kill. It keeps the latest log lines. Thread-safe. Disposing it kills the process.
 /// </summary>
 internal class ChildProcess : IAsyncDisposable
 {
@@ -18,8 +17,8 @@ internal class ChildProcess : IAsyncDisposable
 
     private readonly ConcurrentQueue<string> _log = new();
 
-    /// <param name="name">Stands before each line of <see cref="Log"/>.</param>
-    /// <param name="program">If it is an assembly, it runs under the same runtime as the tests.</param>
+    /// <param name="name">The prefix of each line in <see cref="Log"/>.</param>
+    /// <param name="program">An executable, or a DLL to run on the same runtime as the tests.</param>
     public ChildProcess(
         string name,
         string program,
@@ -42,7 +41,7 @@ internal class ChildProcess : IAsyncDisposable
         start.Environment["DOTNET_TieredPGO"] = "0";
         if (heapBytesMax is { } limit)
             start.Environment["DOTNET_GCHeapHardLimit"] = $"0x{limit:x}";
-        // PRESENCE_LAW_CASES and its like are for the tests. A Host takes them for misspelt options of its own, and warns.
+        // Variables such as PRESENCE_LAW_CASES configure the tests. A Host would warn about them as unknown options.
         foreach (var variable in start.Environment.Keys.Where(key => key.StartsWith("PRESENCE_", StringComparison.Ordinal)).ToArray())
         {
             start.Environment.Remove(variable);
@@ -66,35 +65,35 @@ internal class ChildProcess : IAsyncDisposable
 
     public bool HasExited => Process.HasExited;
 
-    /// <summary>The latest of what the process has written to its error stream, and of what was kept by <see cref="Keep"/>.</summary>
+    /// <summary>The latest lines from standard error and from <see cref="Keep"/>.</summary>
     public string Log => string.Join(Environment.NewLine, _log.Select(line => $"  {Name} | {line}"));
 
     protected IEnumerable<string> Lines => _log;
 
     protected Process Process { get; }
 
-    /// <summary>As by <c>kill -9</c>: the process has no chance to say anything.</summary>
+    /// <summary>Sends SIGKILL, and waits for the process to exit.</summary>
     public async Task KillAsync()
     {
         Process.Kill();
         await Process.WaitForExitAsync();
     }
 
-    /// <summary>Stops it from running, as a debugger or a paused virtual machine does.</summary>
+    /// <summary>Sends SIGSTOP.</summary>
     public void Pause() => Signal(SignalStop);
 
     public void Resume() => Signal(SignalContinue);
 
-    /// <summary>As an orchestrator asks a process to end.</summary>
+    /// <summary>Sends SIGTERM.</summary>
     public void Terminate() => Signal(SignalTerminate);
 
-    /// <summary>As Ctrl-C in its terminal does.</summary>
+    /// <summary>Sends SIGINT.</summary>
     public void Interrupt() => Signal(SignalInterrupt);
 
-    /// <summary>As Ctrl-C in its terminal does, to it and all that it has started. It must lead a group of its own.</summary>
+    /// <summary>Sends SIGINT to the process group, as Ctrl+C does. The process must be the group's leader.</summary>
     public void InterruptGroup() => Signal(-Process.Id, SignalInterrupt);
 
-    /// <summary>Whether anything of what it has started still runs.</summary>
+    /// <summary>Whether any process of the group is still running.</summary>
     public bool HasGroup() => Kill(-Process.Id, 0) == 0;
 
     /// <returns>The exit code.</returns>
@@ -104,7 +103,7 @@ internal class ChildProcess : IAsyncDisposable
         return Process.ExitCode;
     }
 
-    /// <summary>Waits for the end of the process. If it ends with a fault, the test fails with what it has written.</summary>
+    /// <summary>Waits for the process to exit, and fails the test with its log if the exit code is not 0.</summary>
     public async Task EndsWellAsync()
     {
         var exitCode = await ExitedAsync();
@@ -118,7 +117,7 @@ internal class ChildProcess : IAsyncDisposable
         return Process.WorkingSet64;
     }
 
-    /// <summary>How long it has kept processors busy.</summary>
+    /// <summary>The total CPU time of the process.</summary>
     public TimeSpan ProcessorTime()
     {
         Process.Refresh();
@@ -162,7 +161,7 @@ internal class ChildProcess : IAsyncDisposable
         }
     }
 
-    // Wherever it is installed.
+    // Finds the dotnet executable of the runtime that runs the tests.
     private static string DotnetPath() =>
         Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "..", "..", "..", "dotnet"));
 

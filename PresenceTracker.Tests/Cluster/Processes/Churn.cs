@@ -1,6 +1,8 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>Makes changes at a steady rate: mostly updates, the rest tracks and untracks, so that what is live keeps its size.</summary>
+/// <summary>
+/// Makes changes at a steady rate. Most are updates, and tracks balance untracks, so the number of presences stays constant.
+/// </summary>
 internal sealed class Churn : IAsyncDisposable
 {
     public const int Keys = 2_000;
@@ -32,7 +34,7 @@ internal sealed class Churn : IAsyncDisposable
         var changes = 0;
         while (!_stop.IsCancellationRequested && await beats.WaitForNextTickAsync(CancellationToken.None))
         {
-            // What is due by the clock, so that a late beat makes up for it.
+            // Derive the count from the elapsed time, so that a late tick catches up.
             var due = (int)(Stopwatch.GetElapsedTime(began).TotalSeconds * changesPerSecond);
             List<Task> pending = [];
             for (; changes < due; changes++)
@@ -53,7 +55,7 @@ internal sealed class Churn : IAsyncDisposable
         var topic = topics[number % topics.Length];
         var key = $"{keyPrefix}-{number}";
 
-        // Every key is tracked, updated three times and untracked, but not all in step.
+        // Each key is tracked, updated three times and untracked. The keys are at different stages of that cycle.
         return ((round + number) % 5) switch
         {
             4 => tracker.UntrackAsync(topic, key, NodeCommands.Owner),

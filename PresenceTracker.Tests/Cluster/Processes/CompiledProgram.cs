@@ -3,23 +3,21 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>
-/// A console program of a few lines, built without a warning, to be run as a process of its own with the assemblies of these tests.
-/// </summary>
+/// <summary>Compiles a small console program, failing on warnings, and runs it as a child process with the tests' dependencies.</summary>
 internal sealed class CompiledProgram : IDisposable
 {
-    // What the SDK gives a console project.
+    // The implicit usings of a console project.
     private const string ImplicitUsings =
         "global using System; global using System.Collections.Generic; global using System.Linq; global using System.Threading; "
         + "global using System.Threading.Tasks;";
 
-    // That a library was built against an older assembly, which the SDK does not warn of either.
+    // Warnings about references to older assembly versions. The SDK suppresses them too.
     private static readonly string[] Unifications = ["CS1701", "CS1702"];
 
-    // Beside the assemblies that it needs.
+    // In the tests' output folder, so that the program finds its dependencies.
     private readonly string _built = Path.Combine(AppContext.BaseDirectory, $"program-{Guid.NewGuid():N}.dll");
 
-    /// <param name="usings">What its project gives it.</param>
+    /// <param name="usings">The program's global using directives.</param>
     public CompiledProgram(string source, string usings = ImplicitUsings)
     {
         var result = CSharpCompilation
@@ -37,7 +35,7 @@ internal sealed class CompiledProgram : IDisposable
         Assert.Equal([], result.Diagnostics.Where(fault => fault.Severity >= DiagnosticSeverity.Warning).Select(fault => $"{fault}"));
     }
 
-    /// <summary>All assemblies that these tests have, each read once.</summary>
+    /// <summary>References to all assemblies that the tests can load.</summary>
     public static IReadOnlyList<MetadataReference> References { get; } =
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
@@ -45,7 +43,7 @@ internal sealed class CompiledProgram : IDisposable
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];
 
-    /// <summary>The first program of a page, as it stands there.</summary>
+    /// <summary>Returns the first C# code block of a Markdown page.</summary>
     public static string SourceIn(params string[] page) =>
         Repository.Read(page).ReplaceLineEndings("\n").Split("```csharp\n")[1].Split("```")[0];
 

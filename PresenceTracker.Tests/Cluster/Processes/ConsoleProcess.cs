@@ -2,16 +2,15 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>A program as somebody who types its command sees it: the test reads what it prints.</summary>
+/// <summary>A child process whose standard output the test reads.</summary>
 internal class ConsoleProcess(string program, params IEnumerable<string> arguments)
     : ChildProcess(Path.GetFileNameWithoutExtension(program), program, arguments)
 {
-    /// <summary>Runs a command to its end, and fails with what it has printed if the command does.</summary>
-    /// <returns>What it has printed.</returns>
+    /// <summary>Runs a command and returns its output. Fails the test with that output if the exit code is not 0.</summary>
     public static Task<string> ExecuteAsync(string program, params IEnumerable<string> arguments) =>
         ExecuteAsync(TimeSpan.FromMinutes(5), program, arguments);
 
-    /// <param name="timeout">After that it is ended.</param>
+    /// <param name="timeout">The time after which the process is killed.</param>
     public static async Task<string> ExecuteAsync(TimeSpan timeout, string program, params IEnumerable<string> arguments)
     {
         await using var process = new ConsoleProcess(program, arguments);
@@ -40,7 +39,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
         }
         catch (OperationCanceledException)
         {
-            // Told below, with what was printed.
+            // The timeout is reported below, with the output so far.
         }
 
         throw new TimeoutException(
@@ -49,7 +48,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
         );
     }
 
-    /// <summary>Reads lines until each of these has been matched by one, in whatever order.</summary>
+    /// <summary>Reads lines until each pattern has matched one, in any order.</summary>
     public async Task PrintsAllAsync(IEnumerable<string> patterns)
     {
         var awaited = patterns.ToList();
@@ -62,7 +61,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
 
     public Task WriteLineAsync(string line) => Process.StandardInput.WriteLineAsync(line);
 
-    /// <summary>What it has printed and nobody has read, on both ways out, once it has ended.</summary>
+    /// <summary>Waits for the process to exit, and returns its unread standard output followed by its standard error.</summary>
     public async Task<string> RestAsync(TimeSpan? timeout = null)
     {
         var printed = await Process.StandardOutput.ReadToEndAsync().WaitAsync(timeout ?? Expect.WaitTimeout);

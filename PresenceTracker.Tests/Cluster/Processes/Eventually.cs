@@ -2,15 +2,15 @@ using Xunit.Sdk;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>Waits for what other processes or actor systems bring about in their own time.</summary>
+/// <summary>Polls for a condition in other processes or actor systems.</summary>
 internal static class Eventually
 {
-    // Nobody tells a test that two processes agree; it asks them again and again.
+    // Polling is needed because no event signals that several processes agree.
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Waits until there is no difference from what is expected.</summary>
-    /// <param name="difference">What is seen instead; null when it holds.</param>
-    /// <returns>How long it took.</returns>
+    /// <summary>Waits until a condition holds.</summary>
+    /// <param name="difference">Returns null if the condition holds, or else a description of the actual state.</param>
+    /// <returns>The elapsed time.</returns>
     public static async Task<TimeSpan> HoldsAsync(string expected, TimeSpan timeout, Func<Task<string?>> difference)
     {
         var began = Stopwatch.GetTimestamp();

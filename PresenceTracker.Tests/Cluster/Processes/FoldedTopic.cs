@@ -2,7 +2,9 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>A subscription that is read to its end, its fold, and what it has told. Thread-safe.</summary>
+/// <summary>
+/// Reads a subscription in the background, records its events, and checks its diffs with a <see cref="TopicFold"/>. Thread-safe.
+/// </summary>
 internal sealed class FoldedTopic : IAsyncDisposable
 {
     private const int EventsKept = 100_000;
@@ -57,8 +59,8 @@ internal sealed class FoldedTopic : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until the fold is the list, but not for ever; a fold that lags behind a list that moves has no fault yet.</summary>
-    /// <returns>Each step at which it was not the list, and whether it is not at the end.</returns>
+    /// <summary>Waits until the list built from the diffs has caught up with the tracker's list, or the timeout expires.</summary>
+    /// <returns>The errors found in the diffs, and any remaining difference.</returns>
     public async Task<string[]> FaultsAsync(TimeSpan timeout)
     {
         using var deadline = new CancellationTokenSource(timeout);

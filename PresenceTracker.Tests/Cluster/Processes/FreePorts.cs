@@ -3,8 +3,8 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// Ports for nodes that must be known before they start, or be taken again after a restart. Below the range from which the system takes
-/// ports for connections that go out, so that none of those takes one in between.
+/// Allocates ports that must be known before a node starts, or be reused after a restart. They are below the ephemeral range, so outgoing
+/// connections cannot take them in the meantime.
 /// </summary>
 internal static class FreePorts
 {
@@ -27,7 +27,7 @@ internal static class FreePorts
         throw new InvalidOperationException($"no port from {First} to {Last} is free");
     }
 
-    /// <returns>The first of so many ports, one after the other.</returns>
+    /// <returns>The first of the given number of consecutive ports.</returns>
     public static int TakeRow(int count)
     {
         var row = new List<int>();
@@ -47,8 +47,8 @@ internal static class FreePorts
 
     private static bool IsFree(int port)
     {
-        // It does not listen: a process that another test starts has this socket too for a moment, and whoever listens at the port next
-        // would be refused.
+        // Bind without listening. A child process of another test can briefly inherit this socket, and a listening one would block the
+        // port.
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {

@@ -3,7 +3,7 @@ using PresenceTracker.AkkaCluster;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>Keeps what it hears of a topic through Akka's publish and subscribe.</summary>
+/// <summary>Records the changes of a topic that arrive through Akka.NET's DistributedPubSub.</summary>
 internal sealed class NewsListener : ReceiveActor
 {
     public NewsListener(string topic, ConcurrentQueue<NodeReply.SeenEvent> heard)

@@ -1,9 +1,11 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>The node of a process, and what a test can have it do by <c>NodeProcess.AskAsync</c>.</summary>
+/// <summary>
+/// The commands that a test can run in a node's process with <c>NodeProcess.AskAsync</c>. Times are Stopwatch timestamps.
+/// </summary>
 internal sealed class NodeCommands : IAsyncDisposable
 {
-    /// <summary>Of all presences: lives as long as its node, and has no leave grace.</summary>
+    /// <summary>The owner of all presences. It outlasts the test, and has no leave grace.</summary>
     public static readonly Owner Owner = Owner.Lease(TimeSpan.FromHours(24), "test");
 
     private static readonly TimeSpan FoldTimeout = TimeSpan.FromSeconds(5);
@@ -28,8 +30,7 @@ internal sealed class NodeCommands : IAsyncDisposable
         return options;
     }
 
-    /// <summary>Starts the node; a process has one.</summary>
-    /// <returns>Its address.</returns>
+    /// <summary>Starts the process's only node, and returns its address.</summary>
     public string Start(NodeProcessOptions from)
     {
         var options = new PresenceTrackerOptions
@@ -49,7 +50,7 @@ internal sealed class NodeCommands : IAsyncDisposable
         return Tracker.Self.Address;
     }
 
-    /// <returns>When it was.</returns>
+    /// <returns>When the node became ready.</returns>
     public Task<long> AwaitReady() => WhenDone(Tracker.Ready);
 
     /// <returns>Why the tracker has stopped by itself.</returns>
@@ -70,7 +71,7 @@ internal sealed class NodeCommands : IAsyncDisposable
 
     public Task<NodeReply.Written> Untrack(string topic, string key) => WriteAsync(() => Tracker.UntrackAsync(topic, key, Owner));
 
-    /// <summary>Tracks the keys prefix-0, prefix-1 and so on, in the topics in turn.</summary>
+    /// <summary>Tracks the keys prefix-0, prefix-1 and so on, distributed round-robin over the topics.</summary>
     public Task<long> TrackMany(string[] topics, string keyPrefix, int count) =>
         WhenDone(
             Tracker.TrackManyAsync([
@@ -82,7 +83,7 @@ internal sealed class NodeCommands : IAsyncDisposable
     public Task<long> UntrackMany(string[] topics, string keyPrefix, int count) =>
         WhenDone(Tracker.UntrackManyAsync([.. Many(topics, keyPrefix, count).Select(many => (many.Topic, many.Key, Owner))]));
 
-    /// <summary>Makes changes steadily (tracks, updates and untracks), until told to stop.</summary>
+    /// <summary>Starts tracking, updating and untracking presences at a steady rate.</summary>
     public bool StartChurn(string[] topics, string keyPrefix, int changesPerSecond)
     {
         _churn = new Churn(Tracker, topics, keyPrefix, changesPerSecond);
@@ -91,7 +92,7 @@ internal sealed class NodeCommands : IAsyncDisposable
 
     public Task<NodeReply.Churned> StopChurn() => _churn!.StopAsync();
 
-    /// <summary>Subscribes to the topics, folds their diffs, and records what they say.</summary>
+    /// <summary>Subscribes to the topics, checks their diffs, and records their events.</summary>
     public async Task<bool> Subscribe(params string[] topics)
     {
         foreach (var topic in topics)
@@ -102,19 +103,19 @@ internal sealed class NodeCommands : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Answered once a subscribed topic has told of such an event, also if it did so before.</summary>
+    /// <summary>Waits for a matching event in a subscribed topic. An earlier event counts too.</summary>
     public Task<NodeReply.SeenEvent> AwaitEvent(string topic, string kind, string key) => _folds[topic].AwaitEventAsync(kind, key);
 
-    /// <summary>Everything that the subscribed topics have told, oldest first.</summary>
+    /// <summary>Returns the events of all subscribed topics, oldest first.</summary>
     public NodeReply.SeenEvent[] Events() => [.. _folds.Values.SelectMany(fold => fold.Events).OrderBy(seen => seen.At)];
 
-    /// <returns>Every fault of the folded diffs; once they have caught up with the lists, or after a while.</returns>
+    /// <summary>Waits for the subscriptions to catch up, and returns the errors found in their diffs.</summary>
     public async Task<string[]> FaultsOfFolds() =>
         [.. (await Task.WhenAll(_folds.Values.Select(fold => fold.FaultsAsync(FoldTimeout)))).SelectMany(faults => faults)];
 
     public ListDigest Digest(string[] topics) => ListDigest.Of(Tracker, topics);
 
-    /// <summary>Answered with what is listed in the moment in which the node becomes ready.</summary>
+    /// <summary>Returns a digest of the lists at the moment when the node becomes ready.</summary>
     public async Task<NodeReply.ReadyWith> DigestOnceReady(string[] topics)
     {
         var at = await AwaitReady();
@@ -144,11 +145,7 @@ internal sealed class NodeCommands : IAsyncDisposable
             )),
         ];
 
-    /// <summary>
-    /// Lists a topic a thousand times a second and measures each, from when the node knows that many nodes, itself included, until told to
-    /// stop.
-    /// </summary>
-    /// <returns>When it began.</returns>
+    /// <summary>Starts <see cref="TimedReads"/>, and returns the current time.</summary>
     public long StartReading(string topic, int fromNodes)
     {
         _reads = new TimedReads(Tracker, topic, fromNodes);
@@ -157,17 +154,17 @@ internal sealed class NodeCommands : IAsyncDisposable
 
     public NodeReply.ReadTimes StopReading() => _reads!.Stop();
 
-    /// <summary>Has Akka.Cluster give up a member, as an operator does.</summary>
+    /// <summary>Downs an Akka.Cluster member.</summary>
     public bool Down(string address)
     {
         Akka.Cluster.Cluster.Get(_node!.System).Down(Address.Parse($"akka.tcp://{_node.System.Name}@{address}"));
         return true;
     }
 
-    /// <summary>Has an actor of the node subscribe to what is published of a topic in Akka.Cluster.</summary>
+    /// <summary>Starts an actor that subscribes to the topic's <see cref="PresenceNews"/>.</summary>
     public bool HearNews(string topic) => !_node!.System.ActorOf(Props.Create(() => new NewsListener(topic, _news))).IsNobody();
 
-    /// <summary>Everything that it has heard.</summary>
+    /// <summary>Returns the changes that the actor from <see cref="HearNews"/> has received.</summary>
     public NodeReply.SeenEvent[] News() => [.. _news];
 
     public async ValueTask DisposeAsync()

@@ -2,10 +2,10 @@ using System.Linq.Expressions;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>One line to a node process: a method of <see cref="NodeCommands"/>.</summary>
+/// <summary>A request to a node process to call a method of <see cref="NodeCommands"/>.</summary>
 internal sealed record RequestLine(long Number, string Method, object?[] Arguments);
 
-/// <summary>One line of a node process: the answer to the request of that number, or why there is none.</summary>
+/// <summary>The result or error of the request with the same number.</summary>
 internal sealed record ReplyLine(long Number, JsonElement? Reply, string? Error, string? ErrorType);
 
 /// <summary>A node process answered a request with an exception.</summary>
@@ -17,7 +17,7 @@ internal sealed class NodeErrorException(string type, string message) : Exceptio
     public string Error { get; } = message;
 }
 
-/// <summary>A node process as a test holds it. Thread-safe. Disposing it kills the process.</summary>
+/// <summary>Controls a node in a child process. Thread-safe. Disposing it kills the process.</summary>
 internal sealed class NodeProcess : ChildProcess
 {
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(60);
@@ -38,13 +38,13 @@ internal sealed class NodeProcess : ChildProcess
 
     public string Address => Options.Address;
 
-    /// <summary>Starts a process, not yet its node.</summary>
+    /// <summary>Starts the process. Call <see cref="StartNodeAsync"/> to start its node.</summary>
     public static NodeProcess Launch(NodeProcessOptions options) => new(options);
 
     public Task StartNodeAsync() => AskAsync(node => node.Start(Options));
 
-    /// <summary>Has the process call a method of its <see cref="NodeCommands"/>, with what the arguments are here.</summary>
-    /// <exception cref="NodeErrorException">The node refused it.</exception>
+    /// <summary>Calls a method of <see cref="NodeCommands"/> in the child process. The arguments are evaluated in this process.</summary>
+    /// <exception cref="NodeErrorException">The method threw an exception.</exception>
     public Task<T> AskAsync<T>(Expression<Func<NodeCommands, Task<T>>> call, TimeSpan? timeout = null) =>
         AskAsync<T>((MethodCallExpression)call.Body, timeout);
 
@@ -123,9 +123,9 @@ internal sealed class NodeProcess : ChildProcess
     }
 }
 
-/// <summary>How a node process starts its node.</summary>
-/// <param name="PublicPort">What it advertises, if that is not the port it listens on.</param>
-/// <param name="Host">Where it listens; it always advertises <see cref="PublicHost"/>.</param>
+/// <summary>The options of a node in a child process.</summary>
+/// <param name="PublicPort">The advertised port, if it differs from the listening port.</param>
+/// <param name="Host">The listening address. The node always advertises <see cref="PublicHost"/>.</param>
 internal sealed record NodeProcessOptions(
     int Port,
     string[] Seeds,

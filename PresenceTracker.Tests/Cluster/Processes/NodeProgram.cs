@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// One node as a process of its own: reads requests as lines of JSON from its standard input, carries them out side by side, and answers
-/// on its standard output. Ends when its input ends, so that no process outlives the tests.
+/// The entry point of a node process. It reads JSON requests from standard input, runs them concurrently, and writes the replies to
+/// standard output. It exits when the input ends, so that it cannot outlive the tests.
 /// </summary>
 internal static class NodeProgram
 {
@@ -14,11 +14,11 @@ internal static class NodeProgram
         await using var output = new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true };
         var replies = TextWriter.Synchronized(output);
 
-        // What is logged goes the other way, where the tests keep it for their failure messages.
+        // Standard output carries the replies, so redirect the log to standard error. Tests include it in their failure messages.
         Console.SetOut(Console.Error);
         await using var commands = new NodeCommands();
 
-        // Akka.NET runs its coordinated shutdown when it is asked to end, and takes the signal: ending the process is left to the program.
+        // Akka.NET handles SIGTERM with a coordinated shutdown, but does not exit the process.
         using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
         {
             signal.Cancel = true;
@@ -31,7 +31,7 @@ internal static class NodeProgram
             _ = Task.Run(async () => replies.WriteLine(JsonSerializer.Serialize(await AnswerAsync(commands, request))));
         }
 
-        // Whatever is still waited for, nobody reads the answer.
+        // The test has gone, so do not wait for pending requests.
         Environment.Exit(0);
         return 0;
     }

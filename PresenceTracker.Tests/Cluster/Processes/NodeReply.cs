@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>What a node process answers. Its moments are ticks of a clock that all processes of a machine share.</summary>
+/// <summary>The replies of a node process. Times are Stopwatch timestamps, which are comparable between processes on one machine.</summary>
 internal static class NodeReply
 {
     /// <param name="At">When the call was made.</param>
@@ -8,7 +8,7 @@ internal static class NodeReply
 
     public sealed record Churned(int Changes, TimeSpan Took);
 
-    /// <param name="At">When the subscriber was told.</param>
+    /// <param name="At">When the subscriber received the event.</param>
     public sealed record SeenEvent(string Topic, string Kind, string Key, string Ref, string Reason, long At);
 
     public sealed record ReadyWith(ListDigest Digest, long At);
@@ -23,7 +23,7 @@ internal static class NodeReply
     public sealed record ReadTimes(int Count, TimeSpan Median, TimeSpan Percentile99, TimeSpan Worst);
 }
 
-/// <summary>What some topics list, in a form that is cheap to compare between processes: equal lists have equal digests.</summary>
+/// <summary>A count and a hash of presences, for comparing lists between processes.</summary>
 internal sealed record ListDigest(int Presences, ulong Hash)
 {
     public static ListDigest Of(Tracker tracker, IEnumerable<string> topics) => Of(topics.SelectMany(topic => tracker.List(topic)));

@@ -2,11 +2,10 @@ using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>Several node processes that find each other. Disposing it ends them all.</summary>
+/// <summary>A cluster of node processes. Disposing it kills them.</summary>
 internal sealed class ProcessCluster : IAsyncDisposable
 {
-    // Akka.Cluster in a hurry. That it calls a member unreachable too early does no harm, because nobody gives it up for that. Nor that
-    // Akka.Remote gives up connections that carry nothing after seconds, because no actors watch others.
+    // Short timeouts speed up the tests. They are safe here, because there is no downing provider and no remote death watch.
     private const string AkkaCluster = """
         akka {
           actor.provider = cluster
@@ -32,8 +31,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     public IReadOnlyList<NodeProcess> Nodes => _nodes;
 
-    /// <summary>Starts nodes that all have the first as their seed, and waits until they are ready and know each other.</summary>
-    /// <param name="network">Between the nodes, if it is to be cut.</param>
+    /// <summary>Starts nodes with the first as their seed, and waits until they are ready and know each other.</summary>
+    /// <param name="network">The proxies between the nodes, if the test needs partitions.</param>
     public static Task<ProcessCluster> StartAsync(int nodes, string hocon = "", CutNetwork? network = null) =>
         StartAsync(nodes, network, seed => ([seed], hocon));
 
@@ -41,7 +40,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
     public static Task<ProcessCluster> StartInAkkaClusterAsync(int nodes, string hocon = "", CutNetwork? network = null) =>
         StartAsync(nodes, network, seed => ([], $"{AkkaCluster}\nakka.cluster.seed-nodes = [\"akka.tcp://presence@{seed}\"]\n{hocon}"));
 
-    /// <summary>Starts one more process, not yet its node.</summary>
+    /// <summary>Starts another process, without starting its node.</summary>
     public NodeProcess Launch(NodeProcessOptions options)
     {
         if (options.PublicPort is { } advertised)
@@ -54,7 +53,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Kills a node if it still runs and starts another life at its address. Ready or not when this returns.</summary>
+    /// <summary>Kills the node if it is running, and starts a new one at its address. Does not wait until it is ready.</summary>
     public async Task<NodeProcess> RestartAsync(NodeProcess node)
     {
         await node.DisposeAsync();
@@ -65,7 +64,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         return next;
     }
 
-    /// <summary>Waits until each node is ready and holds all others for up.</summary>
+    /// <summary>Waits until each node is ready and sees all others as up.</summary>
     public async Task ReadyAsync()
     {
         await Task.WhenAll(_nodes.Select(node => node.AskAsync(it => it.AwaitReady())));
@@ -77,8 +76,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
         });
     }
 
-    /// <summary>Waits until all nodes list the same in these topics.</summary>
-    /// <returns>How long it took.</returns>
+    /// <summary>Waits until all nodes have the same presences in these topics.</summary>
+    /// <returns>The elapsed time.</returns>
     public async Task<TimeSpan> EqualAsync(string[] topics, TimeSpan timeout) =>
         await Eventually.HoldsAsync("all lists equal", timeout, async () =>
         {
@@ -92,8 +91,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
             return $"{string.Join("; ", lists)}\n{Describe(await ViewsAsync())}";
         });
 
-    /// <summary>Tracks a key on one node, where all have subscribed to the topic.</summary>
-    /// <returns>From the call until the last of the others' subscribers was told.</returns>
+    /// <summary>Tracks a key on one node. All other nodes must have subscribed to the topic.</summary>
+    /// <returns>The time from the call until the last subscriber received the join.</returns>
     public async Task<TimeSpan> TimeAsync(string topic, string key, int writer)
     {
         var written = await _nodes[writer].AskAsync(it => it.Track(topic, key, "{}"));
@@ -103,7 +102,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         return RunningTime.Between(written.At, seen.Max(told => told.At));
     }
 
-    /// <summary>On these nodes the folded diffs of each subscribed topic are its list, at each step and now.</summary>
+    /// <summary>Asserts that applying the diffs of each subscribed topic has always produced its list.</summary>
     public static async Task FoldsHoldAsync(IEnumerable<NodeProcess> nodes) =>
         Assert.All(await Task.WhenAll(nodes.Select(node => node.AskAsync(it => it.FaultsOfFolds()))), Assert.Empty);
 

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// Measures what the product promises by the time in which the machine ran. A shared machine stands still for a second or two at times, and
-/// serves nobody then. Thread-safe.
+/// Measures elapsed time without the stalls of the machine. A shared machine can freeze for a second or two, which must not count against
+/// the product. Thread-safe.
 /// </summary>
 internal static class RunningTime
 {
     private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(10);
 
-    // A thread that sleeps that much too long was not kept waiting by others: the system wakes sleepers first.
+    // A longer delay indicates a stall and not CPU contention, because the scheduler favors threads that wake from sleep.
     private static readonly TimeSpan LateMax = TimeSpan.FromMilliseconds(50);
 
     private static readonly Lock Gate = new();
@@ -18,10 +18,7 @@ internal static class RunningTime
 
     static RunningTime() => new Thread(LookAgainAndAgain) { IsBackground = true }.Start();
 
-    /// <summary>
-    /// As <see cref="Stopwatch.GetTimestamp"/>, which other processes may have asked for too. From the first call on the machine is
-    /// watched.
-    /// </summary>
+    /// <summary>The current Stopwatch timestamp. Stall detection starts at the first call.</summary>
     public static long Now
     {
         get
@@ -31,15 +28,15 @@ internal static class RunningTime
         }
     }
 
-    /// <summary>As <see cref="Stopwatch.GetElapsedTime(long, long)"/>, without the time in which the machine stood still.</summary>
-    /// <param name="to">Null for now.</param>
+    /// <summary>Returns the time between two Stopwatch timestamps, minus the stalls.</summary>
+    /// <param name="to">Null for the current time.</param>
     public static TimeSpan Between(long from, long? to = null)
     {
         var end = to ?? Stopwatch.GetTimestamp();
         return StandstillsBetween(from, end).Aggregate(Stopwatch.GetElapsedTime(from, end), (ran, still) => ran - still);
     }
 
-    /// <summary>The longest time for which the machine stood still at once; zero if it never did.</summary>
+    /// <summary>Returns the longest stall since the timestamp, or zero if there was none.</summary>
     public static TimeSpan LongestStandstill(long from) => StandstillsBetween(from, Now).DefaultIfEmpty().Max();
 
     private static List<TimeSpan> StandstillsBetween(long from, long to)
@@ -71,7 +68,7 @@ internal static class RunningTime
         {
             var now = Stopwatch.GetTimestamp();
 
-            // The collector stops this process alone.
+            // A GC pause affects only this process, so it is not a stall of the machine.
             var collected = GC.GetTotalPauseDuration();
             if (Stopwatch.GetElapsedTime(_lookedAt, now) - (collected - _collected) > Beat + LateMax)
                 Standstills.Add((_lookedAt, now));

@@ -2,7 +2,7 @@ namespace PresenceTracker.Tests.Cluster.Processes;
 
 internal static class Starting
 {
-    /// <summary>Does what is left of a start, and ends what has begun if that fails.</summary>
+    /// <summary>Finishes starting a resource, and disposes it if that fails.</summary>
     public static async Task<T> StartedAsync<T>(this T begun, Func<T, Task> finishAsync)
         where T : IAsyncDisposable
     {

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// Lists one topic again and again on a thread of its own, and measures what each call takes inside the process, from when the node knows
-/// as many nodes as it is told to wait for.
+/// Lists a topic every millisecond on a dedicated thread. It records the duration of each call once the node knows a minimum number of
+/// nodes, including itself.
 /// </summary>
 internal sealed class TimedReads : IDisposable
 {

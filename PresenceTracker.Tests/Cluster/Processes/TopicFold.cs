@@ -3,12 +3,10 @@ using PresenceTracker.Simulator.Nodes;
 
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-/// <summary>
-/// Folds the diffs of one topic as a reader would, from nothing but the events, and compares the outcome with the list at each step.
-/// </summary>
+/// <summary>Builds a topic's list from its diffs alone, as a subscriber would, and records any difference from the real list.</summary>
 internal sealed class TopicFold
 {
-    // A whole comparison costs the size of the topic; the counts are compared at every step.
+    // A full comparison is slow for a large topic, so most steps compare only the counts.
     private const int StepsBetweenComparisons = 64;
     private const int SmallTopic = 64;
     private const int FaultsMax = 20;
@@ -54,7 +52,7 @@ internal sealed class TopicFold
         }
     }
 
-    /// <returns>Null if the fold is what the view lists.</returns>
+    /// <returns>A description of the difference, or null if the list built from the diffs matches the view.</returns>
     public string? DifferenceFrom(TopicView view)
     {
         var listed = view.Select(presence => presence.Ref).ToHashSet(StringComparer.Ordinal);
@@ -62,8 +60,8 @@ internal sealed class TopicFold
         var surplus = _reader.Folded.Where(presence => !listed.Contains(presence.Ref)).ToList();
         return missing.Count + surplus.Count == 0 && listed.Count == view.MetaCount
             ? null
-            : $"{_reader.Topic}: of {view.MetaCount} listed, {listed.Count} by their refs, {missing.Count} are not folded, and "
-                + $"{surplus.Count} are only folded: {string.Join("; ", missing.Concat(surplus).Take(5))}";
+            : $"{_reader.Topic}: of {view.MetaCount} listed, {listed.Count} by their refs, {missing.Count} are missing from the diffs, and "
+                + $"{surplus.Count} are only in the diffs: {string.Join("; ", missing.Concat(surplus).Take(5))}";
     }
 
     private void Apply(PresenceEvent change)
@@ -74,7 +72,7 @@ internal sealed class TopicFold
             Fault($"{change.Kind} of {before}, which is not there");
             if (_reader.Folded.All(folded => folded.Ref != before.Ref))
             {
-                // The fold goes on as if it had been there, so that one fault does not look like many.
+                // Continue as if the presence had been listed, so that one error does not cause more.
                 if (change.Kind == PresenceEventKind.Left)
                     return;
                 change = PresenceEvent.Joined(change.Presence);
