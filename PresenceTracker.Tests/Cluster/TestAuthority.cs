@@ -69,15 +69,22 @@ internal sealed class TestAuthority : IDisposable
     /// <returns>The paths of the two files.</returns>
     public (string Certificate, string Key) Write(string name, DateTimeOffset until)
     {
-        using var certificate = Sign(until);
+        using var certificate = Issue(until);
         using var key = certificate.GetECDsaPrivateKey()!;
         File.WriteAllText(PathOf(name + ".crt"), $"{certificate.ExportCertificatePem()}\n{_intermediate}");
         File.WriteAllText(PathOf(name + ".key"), key.ExportPkcs8PrivateKeyPem());
         return (PathOf(name + ".crt"), PathOf(name + ".key"));
     }
 
-    /// <summary>A certificate with its private key.</summary>
+    /// <summary>Issues a certificate with its private key, for use in a TLS handshake.</summary>
     public X509Certificate2 Sign(DateTimeOffset until)
+    {
+        // TLS on Windows cannot use a key that exists only in memory. Loading it from PKCS #12 puts it into a key store.
+        using var certificate = Issue(until);
+        return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+    }
+
+    private X509Certificate2 Issue(DateTimeOffset until)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256);
@@ -98,12 +105,12 @@ internal sealed class TestAuthority : IDisposable
     }
 
     /// <summary>A new folder with a certificate and its key, in one PKCS #12 file without a password.</summary>
-    public DirectoryInfo Pkcs12Folder()
+    public string Pkcs12Folder()
     {
-        using var certificate = Sign(Yesterday.AddDays(8));
+        using var certificate = Issue(Yesterday.AddDays(8));
         var folder = _folder.CreateSubdirectory(Path.GetRandomFileName());
         File.WriteAllBytes(Path.Combine(folder.FullName, "node.pfx"), certificate.Export(X509ContentType.Pkcs12));
-        return folder;
+        return PathOf(folder.Name);
     }
 
     /// <summary>Writes the CA's private key next to its certificate, where config/make-certificates expects it.</summary>
@@ -113,7 +120,8 @@ internal sealed class TestAuthority : IDisposable
         File.WriteAllText(PathOf("ca.key"), key.ExportPkcs8PrivateKeyPem());
     }
 
-    public string PathOf(string file) => Path.Combine(_folder.FullName, file);
+    /// <summary>Uses forward slashes on Windows too, because a backslash starts an escape sequence in HOCON.</summary>
+    public string PathOf(string file) => Path.Combine(_folder.FullName, file).Replace('\\', '/');
 
     public void Dispose()
     {

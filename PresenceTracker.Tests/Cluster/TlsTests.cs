@@ -212,12 +212,14 @@ public sealed class TlsTests : IAsyncLifetime
     {
         File.WriteAllText(_authority.PathOf("text"), "no certificate");
         var text = _authority.PathOf("text");
+        var missing = _authority.PathOf("no/such.crt");
+        var notFound = Assert.Throws<DirectoryNotFoundException>(() => File.ReadAllText(missing));
         Assert.Equal(
             [
-                "presence.tls.certificate = /no/such.crt (Could not find a part of the path '/no/such.crt'.): expected a readable file",
+                $"presence.tls.certificate = {missing} ({notFound.Message}): expected a readable file",
                 $"presence.tls.authority = {text}: expected a PEM file with certificate authority certificates",
             ],
-            FaultsOf($"presence.tls {{ certificate = /no/such.crt, key = \"{text}\", authority = \"{text}\" }}")
+            FaultsOf($"presence.tls {{ certificate = \"{missing}\", key = \"{text}\", authority = \"{text}\" }}")
         );
         Assert.StartsWith(
             $"presence.tls.certificate = {text} with {text} (",
@@ -231,7 +233,7 @@ public sealed class TlsTests : IAsyncLifetime
                 "presence.tls.key = : expected an absolute file path, because presence.tls.certificate is set",
                 "presence.tls.authority = : expected an absolute file path, because presence.tls.certificate is set",
             ],
-            FaultsOf("presence.tls.certificate = /no/such.crt")
+            FaultsOf($"presence.tls.certificate = \"{missing}\"")
         );
     }
 

@@ -16,27 +16,31 @@ public sealed class CutNetworkTests
             var network = new CutNetwork();
             var port = FreePorts.Take();
             network.Serve(port, FreePorts.Take());
+            using var stop = new CancellationTokenSource();
             var accepted = new TaskCompletionSource();
-            var diallers = Enumerable.Range(0, Diallers).Select(_ => DialUntilRefusedAsync(port, accepted)).ToArray();
+            var diallers = Enumerable.Range(0, Diallers).Select(_ => DialUntilRefusedAsync(port, accepted, stop.Token)).ToArray();
 
             await accepted.Task;
             await network.DisposeAsync();
+
+            // Windows takes about two seconds to report a refused connection, so do not wait for that.
+            await stop.CancelAsync();
             await Task.WhenAll(diallers);
         }
     }
 
-    private static async Task DialUntilRefusedAsync(int port, TaskCompletionSource accepted)
+    private static async Task DialUntilRefusedAsync(int port, TaskCompletionSource accepted, CancellationToken stop)
     {
         try
         {
             while (true)
             {
                 using var dialler = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-                await dialler.ConnectAsync(IPAddress.Loopback, port);
+                await dialler.ConnectAsync(IPAddress.Loopback, port, stop);
                 accepted.TrySetResult();
             }
         }
-        catch (SocketException)
+        catch (Exception ended) when (ended is SocketException or OperationCanceledException)
         {
             // The proxy has stopped listening.
         }
