@@ -8,14 +8,14 @@ namespace PresenceTracker.Simulator;
 internal sealed class ClientSimulation
 {
     private const int Nodes = 5;
-    private const int BreachesShown = 20;
+    private const int ViolationsShown = 20;
 
     // An arbitrary number that separates this random sequence from the cluster's, which uses the plain seed.
     private const ulong Salt = 0x636c69656e7473;
 
-    private static readonly TimeSpan FaultyTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan FaultPhaseDuration = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LongestFault = TimeSpan.FromSeconds(12);
-    private static readonly TimeSpan Beginning = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ConvergesWithin = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -31,7 +31,15 @@ internal sealed class ClientSimulation
     {
         var prng = new Prng(seed ^ Salt);
         _clients = new SimulatedClients(_history, prng.Fork());
-        _cluster = new SimulatedCluster(SwarmOptions.Default(seed, Nodes) with { FaultyTime = FaultyTime }, [_clients], isTraced, trace);
+        _cluster = new SimulatedCluster(
+            SwarmOptions.Default(seed, Nodes) with
+            {
+                FaultPhaseDuration = FaultPhaseDuration,
+            },
+            [_clients],
+            isTraced,
+            trace
+        );
         _cluster.Workload.Stop();
         _player = new DisturbancePlayer(_cluster, _history);
         _schedule = new DisturbanceSchedule(prng, Nodes, LongestFault);
@@ -45,9 +53,9 @@ internal sealed class ClientSimulation
     {
         var failure = RunFailure.Of(() =>
         {
-            Play();
+            RunFaultPhase();
             Converge();
-        }) ?? Judge();
+        }) ?? CheckHistory();
         if (failure is not null)
         {
             foreach (var line in _history.Describe(_cluster.Events.Elapsed))
@@ -55,12 +63,12 @@ internal sealed class ClientSimulation
                 _cluster.Trace.Write(line);
             }
 
-            _cluster.Trace.Write(failure.What);
+            _cluster.Trace.Write(failure.Message);
         }
 
         return new RunReport(
             _cluster.Options,
-            failure?.What,
+            failure?.Message,
             failure?.FoundBy,
             _convergedAfter,
             _cluster.Events.Elapsed * Nodes,
@@ -74,17 +82,19 @@ internal sealed class ClientSimulation
     }
 
     /// <summary>Alternates faults and quiet periods, ending with a quiet period.</summary>
-    private void Play()
+    private void RunFaultPhase()
     {
         for (var slot = 0; slot < Nodes; slot++)
         {
             _cluster.StartNode(slot);
         }
 
-        PassUntil("all nodes are ready", () => _cluster.Running.All(node => node.IsReady) && Convergence.Suspected(_cluster) is null);
+        AdvanceUntil("all nodes are ready", () =>
+            _cluster.Running.All(node => node.IsReady) && Convergence.FalseSuspicion(_cluster) is null
+        );
         _clients.Start(_cluster);
-        var end = _cluster.Events.Now + FaultyTime;
-        Pass(Beginning);
+        var end = _cluster.Events.Now + FaultPhaseDuration;
+        Advance(WarmUp);
         do
         {
             foreach (var fault in _schedule.Next())
@@ -92,21 +102,21 @@ internal sealed class ClientSimulation
                 _player.Begin(fault);
             }
 
-            PassUntil("the faults are over", () => !_player.IsBusy);
-            Pass(_schedule.NextCalm());
+            AdvanceUntil("the faults are over", () => !_player.IsBusy);
+            Advance(_schedule.NextCalm());
         } while (_cluster.Events.Now < end);
         _clients.Stop();
     }
 
     private void Converge()
     {
-        PassUntil("all backend requests have completed", () => !_clients.AreBusy);
-        _clients.Settle();
+        AdvanceUntil("all backend requests have completed", () => !_clients.AreBusy);
+        _clients.Reconcile();
         var lastFault = _history.Disturbances.Max(disturbance => disturbance.Span.To);
         var missing = "backend requests are still pending";
         while (_cluster.Events.Elapsed - lastFault < ConvergesWithin)
         {
-            Pass(PollInterval);
+            Advance(PollInterval);
             missing = _clients.AreBusy ? missing : _clients.Difference(_cluster);
             if (missing is null)
             {
@@ -118,37 +128,34 @@ internal sealed class ClientSimulation
         throw new CheckFailedException(nameof(Convergence), "all nodes converge on the backends' presences", missing);
     }
 
-    private RunFailure? Judge()
+    private RunFailure? CheckHistory()
     {
-        var judgement = Judgement.Of(_history, _cluster.Events.Elapsed);
-        Note("writes", _history.Writes.Count);
-        Note("writes acknowledged", _history.Writes.Count(write => write.IsAcknowledged));
-        Note("joins shown", _history.Sessions.Sum(session => session.Shown.Count));
-        Note("lists read", _history.Lists.Count);
-        Note("seconds for which a node had to list a key", judgement.Lost.Required.TotalSeconds);
-        Note("seconds for which a node had to list a key, judged", judgement.Lost.Judged.TotalSeconds);
-        Note("seconds for which a node must not list an ended presence", judgement.Ghosts.Required.TotalSeconds);
-        Note("seconds for which a node must not list an ended presence, judged", judgement.Ghosts.Judged.TotalSeconds);
-        return judgement.Breaches is [var first, ..]
-            ? new RunFailure(
-                $"{judgement.Breaches.Count} breaches:\n{string.Join('\n', judgement.Breaches.Take(BreachesShown))}",
-                first.Rule
-            )
+        var result = Judgement.Of(_history, _cluster.Events.Elapsed);
+        Record("writes", _history.Writes.Count);
+        Record("writes acknowledged", _history.Writes.Count(write => write.IsAcknowledged));
+        Record("joins shown", _history.Sessions.Sum(session => session.Shown.Count));
+        Record("lists read", _history.Lists.Count);
+        Record("seconds for which a node had to list a key", result.Lost.Required.TotalSeconds);
+        Record("seconds for which a node had to list a key, judged", result.Lost.Checked.TotalSeconds);
+        Record("seconds for which a node must not list an ended presence", result.Ghosts.Required.TotalSeconds);
+        Record("seconds for which a node must not list an ended presence, judged", result.Ghosts.Checked.TotalSeconds);
+        return result.Breaches is [var first, ..]
+            ? new RunFailure($"{result.Breaches.Count} breaches:\n{string.Join('\n', result.Breaches.Take(ViolationsShown))}", first.Rule)
             : null;
 
-        void Note(string what, double count) => _cluster.Marks.Add(what, (long)count);
+        void Record(string what, double count) => _cluster.Marks.Add(what, (long)count);
     }
 
-    private void Pass(TimeSpan span) => _cluster.Events.Pass(span);
+    private void Advance(TimeSpan span) => _cluster.Events.Pass(span);
 
-    private void PassUntil(string what, Func<bool> condition)
+    private void AdvanceUntil(string what, Func<bool> condition)
     {
         var begin = _cluster.Events.Now;
         while (!condition())
         {
             if (_cluster.Events.Now - begin > WaitTimeout)
                 throw new CheckFailedException(nameof(ClientSimulation), what, $"timed out after {WaitTimeout}");
-            Pass(PollInterval);
+            Advance(PollInterval);
         }
     }
 }

@@ -4,7 +4,7 @@ using PresenceTracker.Simulator.Commands;
 var root = new RootCommand("Simulates clusters on virtual time with injected faults. A seed determines each run.")
 {
     SwarmCommand.Create(),
-    SwarmCommand.CreateOfClients(),
+    SwarmCommand.CreateForClients(),
     ReplayCommand.Create(),
     MutantsCommand.Create(),
     MeasureCommand.Create(),

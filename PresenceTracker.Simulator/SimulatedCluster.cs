@@ -16,7 +16,7 @@ internal sealed class SimulatedCluster
 
     private readonly ImmutableArray<Checker> _checkers;
     private readonly List<SimulatedNode>[] _running;
-    private readonly int[] _lives;
+    private readonly int[] _startCounts;
     private readonly TimeSpan[] _wallClockOffsets;
     private readonly bool[] _haveSteppedClocks;
     private readonly Prng _processes;
@@ -31,7 +31,7 @@ internal sealed class SimulatedCluster
         _processes = prng.Fork();
         _localDelays = prng.Fork();
         _running = [.. Enumerable.Range(0, options.Nodes).Select(_ => new List<SimulatedNode>())];
-        _lives = new int[options.Nodes];
+        _startCounts = new int[options.Nodes];
         _wallClockOffsets = new TimeSpan[options.Nodes];
         _haveSteppedClocks = new bool[options.Nodes];
         _driftMax = options.Faults.Contains(FaultKind.ClockDrift) ? 0.02 : 0;
@@ -39,7 +39,7 @@ internal sealed class SimulatedCluster
         SeedAddresses = [.. Enumerable.Range(0, options.SeedNodes).Select(AddressOf)];
         Network = new SimulatedNetwork(this, prng.Fork());
         BanModerator = new BanModerator(this);
-        Silences = new Silences(options.Nodes);
+        Silences = new LinkDisruptions(options.Nodes);
         Workload = new Workload(this, prng.Fork());
         Faults = new FaultSchedule(this, prng.Fork());
         Receiver = new SimulatedReceiver(this);
@@ -64,11 +64,11 @@ internal sealed class SimulatedCluster
     /// <summary>The true time in Unix milliseconds. Reports use it, because receivers require that the nodes' clocks agree.</summary>
     public long UnixMilliseconds => (long)(WallClockStart + Events.Elapsed).TotalMilliseconds;
 
-    public Silences Silences { get; }
+    public LinkDisruptions Silences { get; }
 
     public Truth Truth { get; } = new();
 
-    public Marks Marks { get; } = new();
+    public CoverageCounters Marks { get; } = new();
 
     public TraceWriter Trace { get; }
 
@@ -103,7 +103,7 @@ internal sealed class SimulatedCluster
         }
 
         var clock = new SimulatedClock(Events, ClockBeginningMax * _processes.NextDouble(), drift);
-        var node = new SimulatedNode(this, slot, _lives[slot]++, self, clock, _processes.Fork());
+        var node = new SimulatedNode(this, slot, _startCounts[slot]++, self, clock, _processes.Fork());
         _running[slot].Add(node);
         Trace.Write(node, $"starts as {self}");
         Check(checker => checker.Started(node));
@@ -145,7 +145,7 @@ internal sealed class SimulatedCluster
 
         var lateness = node.Slowness * _localDelays.NextDouble();
         Marks.Add(FaultKind.SlowNode);
-        Silences.Note(node.Slot, Events.Now + lateness);
+        Silences.Record(node.Slot, Events.Now + lateness);
         return lateness;
     }
 

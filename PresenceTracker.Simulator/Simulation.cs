@@ -13,13 +13,13 @@ internal sealed class Simulation
     // Covers the 3 s leave grace of a down node's presences, the retry of a lost seed, and catching up.
     private static readonly TimeSpan CatchesUpWithin = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan RestFor = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan IdleDuration = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan PushedWithin = TimeSpan.FromSeconds(2);
 
-    private const int TrialsPerOrigin = 5;
+    private const int TestBroadcastsPerOrigin = 5;
 
     private readonly SimulatedCluster _cluster;
-    private MonotonicTime _calmSince;
+    private MonotonicTime _faultsEndedAt;
     private TimeSpan? _convergedAfter;
     private TimeSpan _nodeTime;
 
@@ -41,11 +41,11 @@ internal sealed class Simulation
     }
 
     // Digest rounds stop some time after the last change. The extra seconds let the last round finish.
-    private TimeSpan RestsAfter =>
+    private TimeSpan IdleAfter =>
         (_cluster.Options.Gossip.IdleAfter * (_cluster.Options.IsOverlay ? DigestRounds.LinkedFactor : 1)) + (2 * Second);
 
     // A broadcast may need a repair on several hops in sequence, and each node may have to try several neighbours.
-    private static TimeSpan TrialTime => 5 * BroadcastOptions.GraftTimeoutMax;
+    private static TimeSpan TestBroadcastTime => 5 * BroadcastOptions.GraftTimeoutMax;
 
     /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
     public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null)
@@ -67,7 +67,7 @@ internal sealed class Simulation
                 new MemoryChecker(),
                 new MembershipChecker(),
                 new LeaseChecker(),
-                new RestChecker(),
+                new IdleChecker(),
                 new OverlayChecker(),
                 new AnswerChecker(),
                 new ReadyChecker(),
@@ -86,20 +86,20 @@ internal sealed class Simulation
     {
         var failure = RunFailure.Of(() =>
         {
-            Misbehave();
+            RunFaultPhase();
             Converge();
-            Rest();
+            RunIdlePhase();
         });
         if (failure is not null)
         {
-            var calm = _calmSince > default(MonotonicTime) ? $", no faults since {_calmSince}" : "";
-            failure = failure with { What = $"at {_cluster.Events.Now}{calm}: {failure.What}" };
-            _cluster.Trace.Write(failure.What);
+            var faultsEnded = _faultsEndedAt > default(MonotonicTime) ? $", no faults since {_faultsEndedAt}" : "";
+            failure = failure with { Message = $"at {_cluster.Events.Now}{faultsEnded}: {failure.Message}" };
+            _cluster.Trace.Write(failure.Message);
         }
 
         return new RunReport(
             _cluster.Options,
-            failure?.What,
+            failure?.Message,
             failure?.FoundBy,
             _convergedAfter,
             _nodeTime,
@@ -109,7 +109,7 @@ internal sealed class Simulation
         );
     }
 
-    private void Misbehave()
+    private void RunFaultPhase()
     {
         _cluster.Trace.Write(_cluster.Options.ToString());
         for (var slot = 0; slot < _cluster.Options.Nodes; slot++)
@@ -122,26 +122,26 @@ internal sealed class Simulation
         _cluster.Workload.Start();
         _cluster.BanModerator.Start();
         _cluster.Receiver.StartFaults();
-        Pass(StartsWithin + _cluster.Options.FaultyTime, Second);
+        Advance(StartsWithin + _cluster.Options.FaultPhaseDuration, Second);
         _cluster.Workload.Stop();
-        _cluster.Faults.Calm();
+        _cluster.Faults.StopFaults();
         _cluster.Receiver.Calm();
-        _calmSince = _cluster.Events.Now;
+        _faultsEndedAt = _cluster.Events.Now;
     }
 
     private void Converge()
     {
         // Let a node that was asked to leave during a pause finish leaving.
-        Pass(PollInterval, PollInterval);
+        Advance(PollInterval, PollInterval);
         var missing = "not checked";
-        while (_cluster.Events.Now - _calmSince < DownWithin + CatchesUpWithin)
+        while (_cluster.Events.Now - _faultsEndedAt < DownWithin + CatchesUpWithin)
         {
             _cluster.Faults.StartMissing();
-            Pass(PollInterval, PollInterval);
+            Advance(PollInterval, PollInterval);
             missing = Convergence.Missing(_cluster);
             if (missing is null)
             {
-                _convergedAfter = _cluster.Events.Now - _calmSince;
+                _convergedAfter = _cluster.Events.Now - _faultsEndedAt;
                 _cluster.Trace.Write("converged");
                 return;
             }
@@ -150,13 +150,13 @@ internal sealed class Simulation
         throw new CheckFailedException(nameof(Convergence), "all nodes converge", missing!);
     }
 
-    private void Rest()
+    private void RunIdlePhase()
     {
         // The time until the last down node is purged and its replicas are gone from the digests.
-        var purged = _cluster.Options.Membership.RemovedAfter + (2 * Second) + RestsAfter;
+        var purgeTime = _cluster.Options.Membership.RemovedAfter + (2 * Second) + IdleAfter;
         var settled = _cluster.Events.Now;
         var idle = settled;
-        while (_cluster.Events.Now - settled < purged || _cluster.Events.Now - idle < RestsAfter + Second)
+        while (_cluster.Events.Now - settled < purgeTime || _cluster.Events.Now - idle < IdleAfter + Second)
         {
             if (_cluster.Running.Any(node => node.Reporter is { IsIdle: false }))
                 idle = _cluster.Events.Now;
@@ -164,98 +164,97 @@ internal sealed class Simulation
             // Restart the wait while membership is still changing. Delayed messages can introduce a node that has since stopped, and slow
             // nodes learn of refutations late. Suspects are asked for a digest every second, so such a cluster is not idle.
             if (
-                IsUnsettled(_cluster.Events.Now - _calmSince, purged) || _cluster.Running.Any(node => node.Reporter is { IsSettled: false })
+                IsUnsettled(_cluster.Events.Now - _faultsEndedAt, purgeTime)
+                || _cluster.Running.Any(node => node.Reporter is { IsSettled: false })
             )
             {
                 settled = _cluster.Events.Now;
             }
 
-            Pass(Second, Second);
+            Advance(Second, Second);
         }
 
         _cluster.Check(checker => checker.RestBegan(_cluster));
-        Pass(RestFor, Second);
+        Advance(IdleDuration, Second);
         _cluster.Check(checker => checker.AtRest(_cluster));
-        TryTree();
+        CheckBroadcastTree();
         if (Convergence.Missing(_cluster) is { } missing)
         {
             throw new CheckFailedException(nameof(Convergence), "the cluster stays converged", missing);
         }
 
-        TryPush();
-        TryMessages();
+        CheckPush();
+        CheckMessages();
     }
 
     /// <summary>
     /// Whether a node has not yet detected a failure, cleared a false suspicion or learned of a new epoch. Throws if that is overdue.
     /// </summary>
-    private bool IsUnsettled(TimeSpan calmFor, TimeSpan purged)
+    private bool IsUnsettled(TimeSpan sinceLastFault, TimeSpan purgeTime)
     {
-        var undead = Convergence.Undead(_cluster);
-        if (undead is not null && calmFor > DownWithin + CatchesUpWithin)
+        var undetected = Convergence.UndetectedFailure(_cluster);
+        if (undetected is not null && sinceLastFault > DownWithin + CatchesUpWithin)
         {
-            throw new CheckFailedException(nameof(Convergence), "failed nodes are marked down in time", undead);
+            throw new CheckFailedException(nameof(Convergence), "failed nodes are marked down in time", undetected);
         }
 
-        var suspected = Convergence.Suspected(_cluster);
-        if (suspected is not null && calmFor > purged + DownWithin + CatchesUpWithin)
+        var suspected = Convergence.FalseSuspicion(_cluster);
+        if (suspected is not null && sinceLastFault > purgeTime + DownWithin + CatchesUpWithin)
         {
             throw new CheckFailedException(nameof(Convergence), "running nodes are marked up in time", suspected);
         }
 
-        var unheard = Convergence.Unheard(_cluster);
-        if (unheard is not null && calmFor > purged + DownWithin + CatchesUpWithin)
+        var unknownReplica = Convergence.UnknownReplica(_cluster);
+        if (unknownReplica is not null && sinceLastFault > purgeTime + DownWithin + CatchesUpWithin)
         {
-            throw new CheckFailedException(nameof(Convergence), "every shard is known in time", unheard);
+            throw new CheckFailedException(nameof(Convergence), "every shard is known in time", unknownReplica);
         }
 
-        return undead is not null || suspected is not null || unheard is not null;
+        return undetected is not null || suspected is not null || unknownReplica is not null;
     }
 
     /// <summary>If all nodes use the overlay, sends empty broadcasts from two of them to test the broadcast tree.</summary>
-    private void TryTree()
+    private void CheckBroadcastTree()
     {
         var nodes = _cluster.Running.ToList();
-        if (nodes.Count < 2 || !nodes.TrueForAll(node => node.Overlay is { IsPartial: true }))
+        if (nodes.Count < 2 || !nodes.TrueForAll(node => node.Overlay is { IsActive: true }))
             return;
 
         foreach (var origin in new[] { nodes[0], nodes[^1] })
         {
-            for (var trial = 0; trial < TrialsPerOrigin; trial++)
+            for (var trial = 0; trial < TestBroadcastsPerOrigin; trial++)
             {
-                _cluster.Check(checker => checker.TrialBegan(origin));
-                var nothing = new MembershipMessage.Announcement(origin.Monitor.Self, []);
-                origin.Tell(Part.Overlay, new MembershipEffect.Broadcast(nothing));
-                Pass(TrialTime, Second);
-                _cluster.Check(checker => checker.TrialEnded(origin));
+                _cluster.Check(checker => checker.TestBroadcastBegan(origin));
+                var empty = new MembershipMessage.Announcement(origin.Monitor.Self, []);
+                origin.Tell(Part.Overlay, new MembershipEffect.Broadcast(empty));
+                Advance(TestBroadcastTime, Second);
+                _cluster.Check(checker => checker.TestBroadcastEnded(origin));
             }
         }
 
-        _cluster.Check(checker => checker.TrialsEnded());
+        _cluster.Check(checker => checker.AllTestBroadcastsEnded());
     }
 
     /// <summary>
     /// Checks that a new presence replicates without waiting for digests, from one full-mesh node and one overlay node if they exist. Nodes
     /// in a disconnected part of the overlay are exempt.
     /// </summary>
-    private void TryPush()
+    private void CheckPush()
     {
         if (!_cluster.Options.Gossip.PushEnabled)
             return;
 
-        if (_cluster.Running.DistinctBy(node => node.Overlay!.IsPartial).Count() > 1)
+        if (_cluster.Running.DistinctBy(node => node.Overlay!.IsActive).Count() > 1)
             _cluster.Marks.Add("pushed while only some nodes use the overlay");
-        foreach (
-            var origin in _cluster.Running.DistinctBy(node => node.Overlay!.IsPartial).OrderBy(node => node.Overlay!.IsPartial).ToList()
-        )
+        foreach (var origin in _cluster.Running.DistinctBy(node => node.Overlay!.IsActive).OrderBy(node => node.Overlay!.IsActive).ToList())
         {
             _cluster.Workload.Join(origin);
-            Pass(PushedWithin, PushedWithin);
+            Advance(PushedWithin, PushedWithin);
             var linked = OverlayChecker.LinkedTo(origin);
-            var told = _cluster.Running.Where(node =>
-                !origin.Overlay!.IsPartial || node.Overlay!.ActiveView.Count == 0 || linked.Contains(node.ProcessId)
+            var recipients = _cluster.Running.Where(node =>
+                !origin.Overlay!.IsActive || node.Overlay!.ActiveView.Count == 0 || linked.Contains(node.ProcessId)
             );
-            if (Convergence.Missing(_cluster, told) is { } missing)
+            if (Convergence.Missing(_cluster, recipients) is { } missing)
             {
                 throw new CheckFailedException(nameof(Convergence), $"a change at {origin} reaches all nodes immediately", missing);
             }
@@ -263,13 +262,13 @@ internal sealed class Simulation
     }
 
     /// <summary>Checks that an application message from each node reaches all subscribers.</summary>
-    private void TryMessages()
+    private void CheckMessages()
     {
         var nodes = _cluster.Running.ToList();
         for (var group = 0UL; group < (ulong)_cluster.Options.Topics; group++)
         {
             nodes.ForEach(node => node.Delivery.Send(group, bytes: 10));
-            Pass(PushedWithin, PushedWithin);
+            Advance(PushedWithin, PushedWithin);
             foreach (
                 var (node, sender) in nodes.SelectMany(node =>
                     nodes.Where(other => other != node && node.Delivery.IsIn(group)).Select(other => (node, other))
@@ -289,7 +288,7 @@ internal sealed class Simulation
         }
     }
 
-    private void Pass(TimeSpan span, TimeSpan step)
+    private void Advance(TimeSpan span, TimeSpan step)
     {
         var end = _cluster.Events.Now + span;
         while (_cluster.Events.Now < end)

@@ -12,7 +12,7 @@ internal static class Swarm
     {
         var gate = new Lock();
         var seeds = Partitioner.Create(
-            Enumerable.Range(0, count).Select(place => from + (ulong)place),
+            Enumerable.Range(0, count).Select(index => from + (ulong)index),
             EnumerablePartitionerOptions.NoBuffering
         );
         Parallel.ForEach(seeds, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed =>

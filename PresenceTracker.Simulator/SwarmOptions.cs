@@ -27,7 +27,7 @@ internal sealed record SwarmOptions
     public required ImmutableArray<FaultKind> Faults { get; init; }
 
     /// <summary>How long faults are injected before the cluster must converge.</summary>
-    public required TimeSpan FaultyTime { get; init; }
+    public required TimeSpan FaultPhaseDuration { get; init; }
 
     /// <summary>The mean time between two faults of the same kind.</summary>
     public required TimeSpan FaultGap { get; init; }
@@ -68,10 +68,10 @@ internal sealed record SwarmOptions
     public bool IsOverlay => Nodes > Topology.FullMeshLimit;
 
     /// <summary>Whether nodes run only the membership protocol, which makes large clusters faster to simulate.</summary>
-    public bool IsMembershipAlone { get; init; }
+    public bool IsMembershipOnly { get; init; }
 
     /// <summary>Whether the membership protocol is disabled. The caller then sends membership changes to the coordinators.</summary>
-    public bool IsMembershipGiven { get; init; }
+    public bool IsMembershipInjected { get; init; }
 
     /// <summary>Whether the nodes replicate their tables. Measurements of other parts leave them out.</summary>
     public bool HasTables { get; init; }
@@ -94,7 +94,7 @@ internal sealed record SwarmOptions
             Nodes = nodes,
             SeedNodes = nodes,
             Faults = [],
-            FaultyTime = TimeSpan.Zero,
+            FaultPhaseDuration = TimeSpan.Zero,
             FaultGap = TimeSpan.Zero,
             Loss = 0,
             Duplication = 0,
@@ -139,7 +139,7 @@ internal sealed record SwarmOptions
             HasTables = true,
             SeedNodes = prng.Between(1, nodes),
             Faults = faults,
-            FaultyTime = prng.Between(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(45)),
+            FaultPhaseDuration = prng.Between(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(45)),
             FaultGap = prng.Between(TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(12)),
             Loss = faults.Contains(FaultKind.Loss) ? prng.Between(0, 0.3) : 0,
             Duplication = faults.Contains(FaultKind.Duplication) ? prng.Between(0, 0.5) : 0,
@@ -186,7 +186,7 @@ internal sealed record SwarmOptions
         string.Create(
             CultureInfo.InvariantCulture,
             $"seed {Seed}: {Nodes} nodes ({SeedNodes} seeds), full mesh up to {Topology.FullMeshLimit}, "
-                + $"{Topology.Overlay.ActiveMax} neighbours, {Shards} shards, {FaultyTime.TotalSeconds:f0} s of faults every "
+                + $"{Topology.Overlay.ActiveMax} neighbours, {Shards} shards, {FaultPhaseDuration.TotalSeconds:f0} s of faults every "
                 + $"{FaultGap.TotalSeconds:f0} s, "
                 + $"loss {Loss:p0}, duplication {Duplication:p0}, delay {DelayMin.TotalMilliseconds:f1} + "
                 + $"{DelayMean.TotalMilliseconds:f1} ms, "
@@ -219,7 +219,7 @@ internal sealed record SwarmOptions
         {
             Faults = prng.Pick(faults),
             HasTables = true,
-            FaultyTime = TimeSpan.FromSeconds(45),
+            FaultPhaseDuration = TimeSpan.FromSeconds(45),
             FaultGap = TimeSpan.FromSeconds(15),
             OperationsPerSecond = prng.Between(0.5, 4),
             Topics = 4,

@@ -135,9 +135,9 @@ internal static class ScenariosCommand
             await File.WriteAllTextAsync(json.FullName, JsonSerializer.Serialize(results.SelectMany(result => result.Lines), Indented));
         }
 
-        var bars = results.SelectMany(result => result.Lines).SelectMany(line => line.Bars).ToList();
-        var missed = bars.Count(bar => !bar.IsMet);
-        output.WriteLine(missed == 0 ? $"All {bars.Count} targets are met." : $"{missed} of {bars.Count} targets are not met.");
+        var targets = results.SelectMany(result => result.Lines).SelectMany(line => line.Targets).ToList();
+        var missed = targets.Count(target => !target.IsMet);
+        output.WriteLine(missed == 0 ? $"All {targets.Count} targets are met." : $"{missed} of {targets.Count} targets are not met.");
         return missed == 0 ? 0 : 1;
     }
 }

@@ -20,12 +20,12 @@ public class HotPaths
     private const int Topics = 10;
     private const int Replicas = 1_000;
 
-    private static readonly ReplicaId Here = new(new NodeId("127.0.0.1:1", new Incarnation(1, 1)), 0, 0);
-    private static readonly ReplicaId There = new(new NodeId("127.0.0.1:2", new Incarnation(1, 2)), 0, 0);
+    private static readonly ReplicaId ReaderReplica = new(new NodeId("127.0.0.1:1", new Incarnation(1, 1)), 0, 0);
+    private static readonly ReplicaId WriterReplica = new(new NodeId("127.0.0.1:2", new Incarnation(1, 2)), 0, 0);
     private static readonly PresenceSetOptions Options = new() { ShardCount = 1 };
 
-    private readonly PresenceSet _writer = new(There, Options);
-    private readonly RefSource _refs = new(There.Node.Incarnation.ProcessId);
+    private readonly PresenceSet _writer = new(WriterReplica, Options);
+    private readonly RefSource _refs = new(WriterReplica.Node.Incarnation.ProcessId);
     private readonly ShardView _view = new();
     private readonly ContextTable _contexts = new(shardCount: 1);
     private readonly BucketGrid _grid = BucketGrid.For(shardCount: 1, Replicas);
@@ -34,7 +34,7 @@ public class HotPaths
     private Turn _batch = null!;
 
     [GlobalSetup]
-    public void Write()
+    public void Setup()
     {
         foreach (var presence in Presences.Make(Changes, Topics))
         {
@@ -56,8 +56,8 @@ public class HotPaths
     [Benchmark]
     public Turn Merge()
     {
-        var reader = new PresenceSet(Here, Options);
-        reader.NodeUp(new NodeRecord(There.Node, 0, []));
+        var reader = new PresenceSet(ReaderReplica, Options);
+        reader.NodeUp(new NodeRecord(WriterReplica.Node, 0, []));
         reader.Apply(_delta);
         return reader.CompleteTurn();
     }
@@ -70,7 +70,7 @@ public class HotPaths
     public ByteString Encode() => DotsCodec.Encode(_delta with { }, isBrief: true);
 
     [Benchmark]
-    public Dots Decode() => DotsCodec.Decode(_bytes.Span, There);
+    public Dots Decode() => DotsCodec.Decode(_bytes.Span, WriterReplica);
 
     /// <summary>The hashes of all buckets of 1,000 replicas.</summary>
     [Benchmark]

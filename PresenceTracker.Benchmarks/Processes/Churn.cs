@@ -31,34 +31,34 @@ internal sealed class Churn
 
     private async Task<double> RunAsync(int perSecond)
     {
-        using var places = new SemaphoreSlim(InFlightMax);
+        using var permits = new SemaphoreSlim(InFlightMax);
         var clock = Stopwatch.StartNew();
-        var made = 0;
+        var changes = 0;
         while (!_stop.IsCancellationRequested)
         {
-            if (made >= clock.Elapsed.TotalSeconds * perSecond)
+            if (changes >= clock.Elapsed.TotalSeconds * perSecond)
             {
                 await Task.Delay(TimeSpan.FromMilliseconds(1), CancellationToken.None);
                 continue;
             }
 
-            await places.WaitAsync(CancellationToken.None);
-            _ = ChangeAsync(made++, places);
+            await permits.WaitAsync(CancellationToken.None);
+            _ = ChangeAsync(changes++, permits);
         }
 
-        var rate = made / clock.Elapsed.TotalSeconds;
+        var rate = changes / clock.Elapsed.TotalSeconds;
         for (var i = 0; i < InFlightMax; i++)
         {
-            await places.WaitAsync(CancellationToken.None);
+            await permits.WaitAsync(CancellationToken.None);
         }
 
         return rate;
     }
 
-    private async Task ChangeAsync(int number, SemaphoreSlim places)
+    private async Task ChangeAsync(int number, SemaphoreSlim permits)
     {
         var presence = _presences[number / 2 % _presences.Length];
         await (number % 2 == 0 ? _store.TrackAsync(presence) : _store.UntrackAsync(presence));
-        places.Release();
+        permits.Release();
     }
 }

@@ -19,7 +19,7 @@ internal static class EdgeProgram
         builder.Logging.ClearProviders();
         await using var app = builder.Build();
         app.UseWebSockets();
-        app.Map(Path, new EdgeFloor().ServeAsync);
+        app.Map(Path, new BaselineSocketServer().ServeAsync);
         await app.StartAsync();
         await Console.Out.WriteLineAsync($"{app.Urls.Single()}{Path} ");
         await Console.In.ReadLineAsync();

@@ -14,7 +14,7 @@ internal sealed class GroupClients : IAsyncDisposable
     private readonly List<HubConnection> _clients = [];
     private readonly int _servers;
     private ConcurrentQueue<double> _times = [];
-    private long _heard;
+    private long _received;
 
     private GroupClients(int servers) => _servers = servers;
 
@@ -25,7 +25,7 @@ internal sealed class GroupClients : IAsyncDisposable
         {
             var connection = new HubConnectionBuilder().WithUrl(servers[clients.ServerOf(i)]).Build();
             var self = i;
-            connection.On<int, long, string>("said", (sender, sentAt, _) => clients.Heard(self, sender, sentAt));
+            connection.On<int, long, string>("said", (sender, sentAt, _) => clients.OnMessage(self, sender, sentAt));
             await connection.StartAsync();
             await connection.InvokeAsync("Join", GroupOf(i));
             clients._clients.Add(connection);
@@ -36,46 +36,46 @@ internal sealed class GroupClients : IAsyncDisposable
 
     /// <summary>Sends messages at a fixed rate, rotating through the groups.</summary>
     /// <returns>The latencies to members on other servers, or to all members if there is only one server.</returns>
-    public async Task<Times> SayAsync(int perSecond, TimeSpan duration)
+    public async Task<Times> SendAtRateAsync(int perSecond, TimeSpan duration)
     {
         _times = [];
-        var since = Stopwatch.StartNew();
-        var (said, all) = (0, (int)(perSecond * duration.TotalSeconds));
-        while (said < all)
+        var clock = Stopwatch.StartNew();
+        var (sent, total) = (0, (int)(perSecond * duration.TotalSeconds));
+        while (sent < total)
         {
-            for (var due = Math.Min(all, (int)(since.Elapsed.TotalSeconds * perSecond)); said < due; said++)
+            for (var due = Math.Min(total, (int)(clock.Elapsed.TotalSeconds * perSecond)); sent < due; sent++)
             {
-                var sender = said % Groups;
+                var sender = sent % Groups;
                 await _clients[sender].SendAsync("Say", GroupOf(sender), sender, Stopwatch.GetTimestamp(), Text);
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(1));
         }
 
-        await QuietAsync();
+        await DrainAsync();
         return new Times(_times);
     }
 
     /// <summary>One member of each group sends messages back to back.</summary>
     /// <returns>The number of messages per second that reached all members.</returns>
-    public async Task<double> RushAsync(TimeSpan duration)
+    public async Task<double> SaturateAsync(TimeSpan duration)
     {
-        await QuietAsync();
-        var before = Interlocked.Read(ref _heard);
-        var since = Stopwatch.StartNew();
+        await DrainAsync();
+        var before = Interlocked.Read(ref _received);
+        var clock = Stopwatch.StartNew();
         await Task.WhenAll(
             Enumerable
                 .Range(0, Groups)
                 .Select(async sender =>
                 {
-                    while (since.Elapsed < duration)
+                    while (clock.Elapsed < duration)
                     {
                         await _clients[sender].InvokeAsync("Say", GroupOf(sender), sender, Stopwatch.GetTimestamp(), Text);
                     }
                 })
         );
-        await QuietAsync();
-        return (Interlocked.Read(ref _heard) - before) / (double)(Count / Groups) / since.Elapsed.TotalSeconds;
+        await DrainAsync();
+        return (Interlocked.Read(ref _received) - before) / (double)(Count / Groups) / clock.Elapsed.TotalSeconds;
     }
 
     public async ValueTask DisposeAsync()
@@ -90,19 +90,19 @@ internal sealed class GroupClients : IAsyncDisposable
 
     private int ServerOf(int client) => client / Groups % _servers;
 
-    private void Heard(int client, int sender, long sentAt)
+    private void OnMessage(int client, int sender, long sentAt)
     {
-        Interlocked.Increment(ref _heard);
+        Interlocked.Increment(ref _received);
         if (_servers == 1 || ServerOf(client) != ServerOf(sender))
             _times.Enqueue(Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds);
     }
 
     // Waits until no more messages arrive.
-    private async Task QuietAsync()
+    private async Task DrainAsync()
     {
-        for (var before = -1L; before != Interlocked.Read(ref _heard); )
+        for (var before = -1L; before != Interlocked.Read(ref _received); )
         {
-            before = Interlocked.Read(ref _heard);
+            before = Interlocked.Read(ref _received);
             await Task.Delay(TimeSpan.FromMilliseconds(100));
         }
     }

@@ -42,13 +42,13 @@ internal sealed class NodeProcess : IAsyncDisposable
     }
 
     /// <summary>Tracks the presences from <see cref="Scenarios.Presences.Make"/>, and then forces a garbage collection.</summary>
-    public Task HoldAsync(int count, int topics) => AskAsync($"preload {count} {topics}");
+    public Task PreloadAsync(int count, int topics) => AskAsync($"preload {count} {topics}");
 
-    /// <summary>Like <see cref="HoldAsync"/>, for a range of the presences, and without a forced garbage collection afterwards.</summary>
+    /// <summary>Like <see cref="PreloadAsync"/>, for a range of the presences, and without a forced garbage collection.</summary>
     public Task TrackAsync(int first, int count, int topics) => AskAsync($"track {first} {count} {topics}");
 
     /// <summary>Completes when the node lists exactly this many presences.</summary>
-    public Task ListsAsync(int count) => AskAsync($"lists {count}");
+    public Task WaitForCountAsync(int count) => AskAsync($"lists {count}");
 
     /// <summary>Subscribes to the messages of a range of topics.</summary>
     public Task SubscribeAsync(int first, int count) => AskAsync($"subscribe {first} {count}");
@@ -78,7 +78,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     }
 
     /// <summary>Tracks timestamped presences, one at a time.</summary>
-    public Task BeatAsync(int count, TimeSpan pause) => AskAsync($"track-timestamped {count} {pause.Ticks}");
+    public Task TrackTimestampedAsync(int count, TimeSpan pause) => AskAsync($"track-timestamped {count} {pause.Ticks}");
 
     /// <summary>Sends timestamped messages to an actor over plain Akka.Remote.</summary>
     public Task SendAsync(int count, TimeSpan pause, string path) => AskAsync($"send {count} {pause.Ticks} {path}");
@@ -101,7 +101,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     public async Task<double> FloodAsync(TimeSpan duration) => Number(await AskAsync($"flood {duration.Ticks}"));
 
     /// <summary>Publishes numbered messages during a flood of large ones.</summary>
-    public Task TickAsync(int count, TimeSpan pause) => AskAsync($"publish-numbered {count} {pause.Ticks}");
+    public Task PublishNumberedAsync(int count, TimeSpan pause) => AskAsync($"publish-numbered {count} {pause.Ticks}");
 
     /// <summary>Subscribes to the numbered messages and to the flood.</summary>
     public Task ListenAsync() => AskAsync($"listen");

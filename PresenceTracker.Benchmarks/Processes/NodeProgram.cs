@@ -42,7 +42,7 @@ internal static class NodeProgram
 
                     break;
                 case ["lists", var count]:
-                    await store.HoldsAsync(Number(count));
+                    await store.WaitForCountAsync(Number(count));
                     break;
                 case ["subscribe", var first, var count]:
                     await Parallel.ForAsync(
@@ -60,22 +60,22 @@ internal static class NodeProgram
                     stalls = new StallWatch(store.Tracker);
                     break;
                 case ["track-timestamped", var count, var pause]:
-                    await Beats.TrackAsync(store.Tracker, Number(count), PauseOf(pause));
+                    await TimestampedPresences.TrackAsync(store.Tracker, Number(count), ParseDuration(pause));
                     break;
                 case ["send", var count, var pause, var path]:
-                    await RawRemoting.SendAsync(path, Number(count), PauseOf(pause));
+                    await RawRemoting.SendAsync(path, Number(count), ParseDuration(pause));
                     break;
                 case ["flood", var duration]:
-                    answer = (await Flood.PublishAsync(store.Tracker, PauseOf(duration))).ToString(CultureInfo.InvariantCulture);
+                    answer = (await Flood.PublishAsync(store.Tracker, ParseDuration(duration))).ToString(CultureInfo.InvariantCulture);
                     break;
                 case ["publish-numbered", var count, var pause]:
-                    var flood = Flood.PublishAsync(store.Tracker, PauseOf(pause) * Number(count));
-                    await Ticks.PublishAsync(store.Tracker, Number(count), PauseOf(pause));
+                    var flood = Flood.PublishAsync(store.Tracker, ParseDuration(pause) * Number(count));
+                    await NumberedMessages.PublishAsync(store.Tracker, Number(count), ParseDuration(pause));
                     await flood;
                     break;
                 case ["listen"]:
                     await store.Tracker.SubscribeMessagesAsync(Flood.Topic);
-                    ticks = Ticks.ReadAsync(await store.Tracker.SubscribeMessagesAsync(Ticks.Topic), listening.Token);
+                    ticks = NumberedMessages.ReadAsync(await store.Tracker.SubscribeMessagesAsync(NumberedMessages.Topic), listening.Token);
                     break;
                 case ["end-listen"]:
                     await listening.CancelAsync();
@@ -106,5 +106,5 @@ internal static class NodeProgram
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static TimeSpan PauseOf(string ticks) => TimeSpan.FromTicks(long.Parse(ticks, CultureInfo.InvariantCulture));
+    private static TimeSpan ParseDuration(string ticks) => TimeSpan.FromTicks(long.Parse(ticks, CultureInfo.InvariantCulture));
 }

@@ -47,7 +47,7 @@ internal static class RawRemoting
         public ReceiverActor(int warmUp, int count, TaskCompletionSource<Times> all) =>
             Receive<string>(sentAt =>
             {
-                _times.Add(Beats.Milliseconds(sentAt.Trim(), Stopwatch.GetTimestamp()));
+                _times.Add(TimestampedPresences.Milliseconds(sentAt.Trim(), Stopwatch.GetTimestamp()));
                 if (_times.Count == warmUp + count)
                 {
                     all.SetResult(new Times(_times.Skip(warmUp)));

@@ -7,11 +7,11 @@ internal sealed class Times(IEnumerable<double> times)
 
     public IReadOnlyList<double> All => _sorted;
 
-    public double Median => At(0.5);
+    public double Median => Quantile(0.5);
 
-    public double Percentile99 => At(0.99);
+    public double Percentile99 => Quantile(0.99);
 
     public double Longest => _sorted[^1];
 
-    private double At(double share) => _sorted[(int)(_sorted.Length * share)];
+    private double Quantile(double share) => _sorted[(int)(_sorted.Length * share)];
 }

@@ -2,11 +2,11 @@ namespace PresenceTracker.Benchmarks.Results;
 
 /// <summary>A limit that a measured value must meet.</summary>
 /// <param name="What">The text printed after the value, such as "of the baseline".</param>
-internal sealed record Bar(string What, double Measured, double Limit, bool IsLowest)
+internal sealed record Bar(string What, double Measured, double Limit, bool IsMinimum)
 {
-    public bool IsMet => IsLowest ? Measured >= Limit : Measured <= Limit;
+    public bool IsMet => IsMinimum ? Measured >= Limit : Measured <= Limit;
 
-    public static Bar AtLeast(string what, double measured, double limit) => new(what, measured, limit, IsLowest: true);
+    public static Bar AtLeast(string what, double measured, double limit) => new(what, measured, limit, IsMinimum: true);
 
-    public static Bar AtMost(string what, double measured, double limit) => new(what, measured, limit, IsLowest: false);
+    public static Bar AtMost(string what, double measured, double limit) => new(what, measured, limit, IsMinimum: false);
 }

@@ -10,11 +10,11 @@ internal static class LineText
         var values = line
             .Peers.Select(peer => $"{peer.Name} {Number(peer.Value)}{line.Unit} ({Number(line.Ours / peer.Value)} x)")
             .Prepend($"ours {Number(line.Ours)}{line.Unit}");
-        return $"{line.What}: {string.Join("; ", values)}{(line.Bars.IsEmpty ? "" : " | ")}{string.Join("; ", line.Bars.Select(Of))}";
+        return $"{line.What}: {string.Join("; ", values)}{(line.Targets.IsEmpty ? "" : " | ")}{string.Join("; ", line.Targets.Select(Of))}";
     }
 
-    public static string Of(Bar bar) =>
-        $"{Number(bar.Measured)} {bar.What} (target {(bar.IsLowest ? "≥" : "≤")} {Number(bar.Limit)}): {(bar.IsMet ? "met" : "missed")}";
+    public static string Of(Bar target) =>
+        $"{Number(target.Measured)} {target.What} (target {(target.IsMinimum ? "≥" : "≤")} {Number(target.Limit)}): {(target.IsMet ? "met" : "missed")}";
 
     public static string Number(double value) =>
         Math.Abs(value) switch

@@ -53,10 +53,10 @@ internal static class PerformancePage
     // The main measure is the first one that has a target.
     private static void AddSummary(StringBuilder page, Scenario scenario, IReadOnlyList<ScenarioLine> lines)
     {
-        var main = lines.FirstOrDefault(line => !line.Bars.IsEmpty) ?? lines[0];
-        var bars = lines.SelectMany(line => line.Bars).ToList();
+        var main = lines.FirstOrDefault(line => !line.Targets.IsEmpty) ?? lines[0];
+        var targets = lines.SelectMany(line => line.Targets).ToList();
         var link = $"[{scenario.Title}](#{scenario.Title.ToLowerInvariant().Replace(' ', '-')})";
-        var met = bars.Count == 0 ? "" : $"{bars.Count(bar => bar.IsMet)} of {bars.Count}";
+        var met = targets.Count == 0 ? "" : $"{targets.Count(target => target.IsMet)} of {targets.Count}";
         page.Append($"| {link} | {CellsOf(main)} | {met} |\n");
     }
 
@@ -66,8 +66,8 @@ internal static class PerformancePage
         page.Append("| Measure | Result | Compared with | Target |\n|---|---|---|---|\n");
         foreach (var line in lines)
         {
-            var bars = line.Bars.Select(bar => bar.IsMet ? TextOf(bar) : $"**{TextOf(bar)} missed**");
-            page.Append($"| {CellsOf(line)} | {string.Join("<br>", bars)} |\n");
+            var targets = line.Targets.Select(target => target.IsMet ? TextOf(target) : $"**{TextOf(target)} missed**");
+            page.Append($"| {CellsOf(line)} | {string.Join("<br>", targets)} |\n");
         }
 
         foreach (var plot in PerformancePlots.Of(scenario.Name, lines))
@@ -83,8 +83,8 @@ internal static class PerformancePage
         return $"{line.What} | {LineText.Number(line.Ours)}{line.Unit} | {string.Join("<br>", peers)}";
     }
 
-    private static string TextOf(Bar bar) =>
-        $"{LineText.Number(bar.Measured)} {bar.What} ({(bar.IsLowest ? '≥' : '≤')} {LineText.Number(bar.Limit)})";
+    private static string TextOf(Bar target) =>
+        $"{LineText.Number(target.Measured)} {target.What} ({(target.IsMinimum ? '≥' : '≤')} {LineText.Number(target.Limit)})";
 
     private static string FileOf(DirectoryInfo figures, Scenario scenario) => Path.Combine(figures.FullName, $"{scenario.Name}.json");
 

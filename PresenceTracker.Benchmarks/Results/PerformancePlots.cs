@@ -28,11 +28,11 @@ internal static class PerformancePlots
             new PlotAxis(first.Point.Axis, IsLogarithmic: true),
             new PlotAxis(unit, IsLogarithmic: true),
             [
-                new PlotLine("ours", 0, IsAnchor: false, [.. points.Select(point => (point.Point!.X, point.Ours))]),
+                new PlotLine("ours", 0, IsReference: false, [.. points.Select(point => (point.Point!.X, point.Ours))]),
                 .. peers.Select(peer => new PlotLine(
                     peer,
                     1 + families.IndexOf(FamilyOf(peer)),
-                    IsAnchor: true,
+                    IsReference: true,
                     [.. points.Select(point => (point.Point!.X, point.Peers.First(value => value.Name == peer).Value))]
                 )),
             ]

@@ -10,6 +10,6 @@ internal sealed record ScenarioLine(
     string Unit,
     double Ours,
     ImmutableArray<PeerValue> Peers,
-    ImmutableArray<Bar> Bars,
+    ImmutableArray<Bar> Targets,
     PlotPoint? Point = null
 );

@@ -38,7 +38,7 @@ internal sealed class ConnectionsScenario(int perHost, int seconds) : Scenario
         var ours = await MeasureHostsAsync();
         progress("baseline");
         await using var server = await HubProcess.StartFloorAsync();
-        var floor = await MeasureAsync(Math.Min(seconds, BaselineSecondsMax), server);
+        var baseline = await MeasureAsync(Math.Min(seconds, BaselineSecondsMax), server);
         return
         [
             new("connections per Host", "", perHost, [], []),
@@ -47,8 +47,8 @@ internal sealed class ConnectionsScenario(int perHost, int seconds) : Scenario
                 "memory per connection",
                 " KB",
                 ours.Kilobytes,
-                [new("baseline", floor.Kilobytes)],
-                [Bar.AtMost("of the baseline", ours.Kilobytes / floor.Kilobytes, 1.2)]
+                [new("baseline", baseline.Kilobytes)],
+                [Bar.AtMost("of the baseline", ours.Kilobytes / baseline.Kilobytes, 1.2)]
             ),
             new("until all have joined", " s", ours.Joins.TotalSeconds, [], []),
             new("updates delivered to all members", "/s", ours.PerSecond, [], [Bar.AtLeast("per second", ours.PerSecond, 990)]),

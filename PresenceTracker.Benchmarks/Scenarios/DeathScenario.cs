@@ -17,13 +17,13 @@ internal sealed class DeathScenario : Scenario
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        await using var here = await TrackerStore.StartAsync();
-        await using var third = await NodeProcess.StartAsync(here.Address);
-        await using var victim = await NodeProcess.StartAsync(here.Address);
+        await using var local = await TrackerStore.StartAsync();
+        await using var third = await NodeProcess.StartAsync(local.Address);
+        await using var victim = await NodeProcess.StartAsync(local.Address);
         progress("filling the cluster");
-        await victim.HoldAsync(Count, Topics);
-        await here.HoldsAsync(Count);
-        await using var subscription = await here.Tracker.SubscribeAsync(Presences.TopicOf(0));
+        await victim.PreloadAsync(Count, Topics);
+        await local.WaitForCountAsync(Count);
+        await using var subscription = await local.Tracker.SubscribeAsync(Presences.TopicOf(0));
         var largest = Task.Run(async () =>
         {
             var events = 0;
@@ -42,16 +42,16 @@ internal sealed class DeathScenario : Scenario
         await victim.KillAsync();
         List<double> tracks = [];
         List<double> lists = [];
-        for (var i = 0; here.Count > 0; i++)
+        for (var i = 0; local.Count > 0; i++)
         {
             var presence = Presences.Make(1, topics: 1, first: Count + i)[0] with { Topic = $"survivors:{i % 100}" };
             var before = Stopwatch.GetTimestamp();
-            await here.TrackAsync(presence);
+            await local.TrackAsync(presence);
             var between = Stopwatch.GetTimestamp();
-            here.Tracker.List(Presences.TopicOf(i % Topics));
+            local.Tracker.List(Presences.TopicOf(i % Topics));
             lists.Add(Stopwatch.GetElapsedTime(between).TotalMilliseconds);
             tracks.Add(Stopwatch.GetElapsedTime(before, between).TotalMilliseconds);
-            await here.UntrackAsync(presence);
+            await local.UntrackAsync(presence);
             await Task.Delay(TimeSpan.FromMilliseconds(1));
         }
 

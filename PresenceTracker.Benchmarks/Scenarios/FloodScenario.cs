@@ -21,31 +21,31 @@ internal sealed class FloodScenario : Scenario
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        await using var here = await TrackerStore.StartAsync();
-        await using var calm = await NodeProcess.StartAsync(here.Address);
-        await using var flooding = await NodeProcess.StartAsync(here.Address);
+        await using var local = await TrackerStore.StartAsync();
+        await using var tracking = await NodeProcess.StartAsync(local.Address);
+        await using var flooding = await NodeProcess.StartAsync(local.Address);
         var (before, heapBefore) = (flooding.MemoryBytes, await flooding.HeapBytesAsync());
-        await using var messages = await here.Tracker.SubscribeMessagesAsync(Flood.Topic);
+        await using var messages = await local.Tracker.SubscribeMessagesAsync(Flood.Topic);
         using var end = new CancellationTokenSource();
         var reading = CountAsync(messages, end.Token);
-        var watching = WatchAsync(here.Tracker, () => flooding.MemoryBytes, end.Token);
+        var watching = WatchAsync(local.Tracker, () => flooding.MemoryBytes, end.Token);
         progress("flood");
         var flood = flooding.FloodAsync(Duration);
-        var times = await Beats.ReceiveAsync(here.Tracker, (int)(Duration / Pause / 2), () =>
-            calm.BeatAsync((int)(Duration / Pause / 2), Pause)
+        var times = await TimestampedPresences.ReceiveAsync(local.Tracker, (int)(Duration / Pause / 2), () =>
+            tracking.TrackTimestampedAsync((int)(Duration / Pause / 2), Pause)
         );
         var published = await flood;
         await Task.Delay(TimeSpan.FromSeconds(5), CancellationToken.None);
         var heap = await flooding.HeapBytesAsync();
         await end.CancelAsync();
-        var (suspicions, most) = await watching;
+        var (suspicions, peak) = await watching;
         return
         [
             new("messages published", "/s", published, [new("read by a subscriber", await reading / Duration.TotalSeconds)], []),
             new("presence latency, median", " ms", times.Median, [], []),
             new("presence latency, p99", " ms", times.Percentile99, [], [Bar.AtMost("ms", times.Percentile99, 50)]),
             new("checks that found a suspect node", "", suspicions, [], [Bar.AtMost("checks", suspicions, 0)]),
-            new("peak memory", " MB", most / Megabyte, [new("before", before / Megabyte)], []),
+            new("peak memory", " MB", peak / Megabyte, [new("before", before / Megabyte)], []),
             new(
                 "heap 5 s after the flood",
                 " MB",
@@ -71,18 +71,18 @@ internal sealed class FloodScenario : Scenario
         return count;
     }
 
-    private static async Task<(int Suspicions, long MostBytes)> WatchAsync(Tracker tracker, Func<long> memory, CancellationToken end)
+    private static async Task<(int Suspicions, long PeakBytes)> WatchAsync(Tracker tracker, Func<long> memory, CancellationToken end)
     {
-        var (suspicions, most) = (0, 0L);
+        var (suspicions, peak) = (0, 0L);
         while (!end.IsCancellationRequested)
         {
             if (tracker.Nodes.Any(node => node.State != NodeState.Up))
                 suspicions++;
 
-            most = Math.Max(most, memory());
+            peak = Math.Max(peak, memory());
             await Task.Delay(TimeSpan.FromMilliseconds(50), CancellationToken.None);
         }
 
-        return (suspicions, most);
+        return (suspicions, peak);
     }
 }

@@ -19,32 +19,32 @@ internal sealed class JoinScenario : Scenario
     {
         // Start and stop a node first, to exclude the process's one-time startup cost.
         await (await TrackerStore.StartAsync()).DisposeAsync();
-        await using var there = await NodeProcess.StartAsync();
+        await using var source = await NodeProcess.StartAsync();
         progress("filling the cluster");
-        await there.HoldAsync(Count, Topics);
+        await source.PreloadAsync(Count, Topics);
         progress("joining");
-        await there.ProbeAsync();
+        await source.ProbeAsync();
         var clock = Stopwatch.StartNew();
-        await using var here = TrackerStore.Start(there.Address);
-        var probe = ShardProbe.Start(here.Tracker);
-        await here.Tracker.Ready;
+        await using var joining = TrackerStore.Start(source.Address);
+        var probe = ShardProbe.Start(joining.Tracker);
+        await joining.Tracker.Ready;
         var ready = clock.Elapsed.TotalSeconds;
-        while (here.Count < Count)
+        while (joining.Count < Count)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(5));
         }
 
         var complete = clock.Elapsed.TotalSeconds;
-        var longestHere = (await probe.StopAsync()).TotalMilliseconds;
-        var longestThere = await there.EndProbeAsync();
-        var bytes = here.Tracker.Nodes.Sum(node => node.Received.Bytes) / (double)Count;
+        var joiningStall = (await probe.StopAsync()).TotalMilliseconds;
+        var sourceStall = await source.EndProbeAsync();
+        var bytes = joining.Tracker.Nodes.Sum(node => node.Received.Bytes) / (double)Count;
         return
         [
             new ScenarioLine("until all are listed", " s", complete, [], [Bar.AtMost("s", complete, 4)]),
             new ScenarioLine("until the node is ready", " s", ready, [], []),
             new ScenarioLine("bytes received per presence", " B", bytes, [], [Bar.AtMost("B", bytes, 190)]),
-            new ScenarioLine("longest shard stall on the new node", " ms", longestHere, [], []),
-            new ScenarioLine("longest shard stall on the source node", " ms", longestThere, [], []),
+            new ScenarioLine("longest shard stall on the new node", " ms", joiningStall, [], []),
+            new ScenarioLine("longest shard stall on the source node", " ms", sourceStall, [], []),
         ];
     }
 }

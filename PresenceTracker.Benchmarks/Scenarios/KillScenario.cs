@@ -22,14 +22,14 @@ internal sealed class KillScenario(int kills) : Scenario
         {
             progress($"kill {kill} of {kills}");
             await using var victim = await NodeProcess.StartAsync(here.Address);
-            await victim.HoldAsync(Count, topics: 1);
-            await here.HoldsAsync(Count);
+            await victim.PreloadAsync(Count, topics: 1);
+            await here.WaitForCountAsync(Count);
 
             // Spread the kills evenly over the one-second probe period.
             await Task.Delay(TimeSpan.FromSeconds(kill / (double)kills));
             var clock = Stopwatch.StartNew();
             await victim.KillAsync();
-            await here.HoldsAsync(0);
+            await here.WaitForCountAsync(0);
             times.Add(clock.Elapsed.TotalSeconds);
         }
 

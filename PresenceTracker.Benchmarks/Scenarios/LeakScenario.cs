@@ -23,12 +23,12 @@ internal sealed class LeakScenario : Scenario
         await using var two = await TrackerStore.StartAsync(one.Address);
         await one.TrackManyAsync(Presences.Make(Live, topics: 100));
         progress("filling the logs");
-        var comeAndGo = Presences.Make(Live, topics: 100, first: Live);
+        var transient = Presences.Make(Live, topics: 100, first: Live);
         await ChangeAsync();
         progress("changes");
         var before = await ChangeAsync();
         var after = await ChangeAsync();
-        GC.KeepAlive(comeAndGo);
+        GC.KeepAlive(transient);
         return
         [
             new ScenarioLine(
@@ -45,9 +45,9 @@ internal sealed class LeakScenario : Scenario
             List<long> heaps = [];
             for (var made = 0; made < Changes; made += 2 * Live)
             {
-                await Scenarios.Callers.RunAsync(Callers, comeAndGo, one.TrackAsync);
-                await Scenarios.Callers.RunAsync(Callers, comeAndGo, one.UntrackAsync);
-                await two.HoldsAsync(Live);
+                await Scenarios.Callers.RunAsync(Callers, transient, one.TrackAsync);
+                await Scenarios.Callers.RunAsync(Callers, transient, one.UntrackAsync);
+                await two.WaitForCountAsync(Live);
                 heaps.Add(Heap.Bytes());
             }
 

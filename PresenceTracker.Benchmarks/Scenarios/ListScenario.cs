@@ -27,12 +27,12 @@ internal sealed class ListScenario : Scenario
             var presences = Presences.Make(size + WritesPerSecond, topics: 1);
             var topic = presences[0].Topic;
             await using var tracker = await TrackerStore.StartAsync();
-            await using var floor = new FloorStore();
+            await using var baseline = new BaselineStore();
             await Callers.RunAsync(64, presences[..size], tracker.TrackAsync);
-            await Callers.RunAsync(64, presences[..size], floor.TrackAsync);
+            await Callers.RunAsync(64, presences[..size], baseline.TrackAsync);
             progress($"lists of {size:n0}");
-            var ours = await ReadAsync(1, () => ReadThrough(tracker.Tracker.List(topic)));
-            var theirs = await ReadAsync(1, () => ReadThrough(floor.List(topic)));
+            var ours = await ReadAsync(1, () => Enumerate(tracker.Tracker.List(topic)));
+            var theirs = await ReadAsync(1, () => Enumerate(baseline.List(topic)));
             lines.Add(
                 new ScenarioLine(
                     $"list of {size:n0}, 1 caller",
@@ -45,25 +45,27 @@ internal sealed class ListScenario : Scenario
             );
 
             progress($"lists of {size:n0} under writes");
-            var (oursUnder, written) = await UnderWritesAsync(tracker, presences[size..], () => ReadThrough(tracker.Tracker.List(topic)));
-            var (theirsUnder, _) = await UnderWritesAsync(floor, presences[size..], () => ReadThrough(floor.List(topic)));
+            var (oursWithWrites, written) = await UnderWritesAsync(tracker, presences[size..], () =>
+                Enumerate(tracker.Tracker.List(topic))
+            );
+            var (theirsWithWrites, _) = await UnderWritesAsync(baseline, presences[size..], () => Enumerate(baseline.List(topic)));
             lines.Add(
                 new ScenarioLine(
                     $"list of {size:n0}, 2 callers, {WritesPerSecond:n0} writes/s",
                     "/s",
-                    oursUnder.Rate,
-                    [new PeerValue("baseline", theirsUnder.Rate)],
+                    oursWithWrites.Rate,
+                    [new PeerValue("baseline", theirsWithWrites.Rate)],
                     [Bar.AtLeast("of the requested write rate", written / WritesPerSecond, 0.99)]
                 )
             );
-            var two = await ReadAsync(2, () => ReadThrough(tracker.Tracker.List(topic)));
+            var withoutWrites = await ReadAsync(2, () => Enumerate(tracker.Tracker.List(topic)));
             lines.Add(
                 new ScenarioLine(
                     $"list of {size:n0}, 2 callers, p99",
                     " µs",
-                    oursUnder.Percentile99,
-                    [new PeerValue("without writes", two.Percentile99)],
-                    [Bar.AtMost("times the p99 without writes", oursUnder.Percentile99 / two.Percentile99, 2)]
+                    oursWithWrites.Percentile99,
+                    [new PeerValue("without writes", withoutWrites.Percentile99)],
+                    [Bar.AtMost("times the p99 without writes", oursWithWrites.Percentile99 / withoutWrites.Percentile99, 2)]
                 )
             );
         }
@@ -71,7 +73,7 @@ internal sealed class ListScenario : Scenario
         return lines;
     }
 
-    private static int ReadThrough(TopicView view)
+    private static int Enumerate(TopicView view)
     {
         var characters = 0;
         foreach (var presence in view)
@@ -82,7 +84,7 @@ internal sealed class ListScenario : Scenario
         return characters;
     }
 
-    private static int ReadThrough(KeyValuePair<(string Key, string Owner), byte[]>[] copy)
+    private static int Enumerate(KeyValuePair<(string Key, string Owner), byte[]>[] copy)
     {
         var characters = 0;
         foreach (var (id, _) in copy)

@@ -22,12 +22,12 @@ internal sealed class LookUpScenario : Scenario
         {
             var presences = Presences.Make(size, topics: 1);
             await using var store = await TrackerStore.StartAsync();
-            await using var floor = new FloorStore();
+            await using var baseline = new BaselineStore();
             await Callers.RunAsync(64, presences, store.TrackAsync);
-            await Callers.RunAsync(64, presences, floor.TrackAsync);
+            await Callers.RunAsync(64, presences, baseline.TrackAsync);
             progress($"look-ups in {size:n0}");
             var tracker = store.Tracker;
-            var lookUp = Measure(presences, presence => floor.Find(presence.Topic, presence.Key, presence.Owner)!.Length);
+            var lookUp = Measure(presences, presence => baseline.Find(presence.Topic, presence.Key, presence.Owner)!.Length);
             foreach (
                 var (what, rate) in new (string, double)[]
                 {
@@ -37,14 +37,14 @@ internal sealed class LookUpScenario : Scenario
                 }
             )
             {
-                List<Bar> bars = [];
+                List<Bar> targets = [];
                 if (before.TryGetValue(what, out var small))
                 {
-                    bars.Add(Bar.AtLeast($"of the rate with {Sizes[0]}", rate / small, 0.5));
+                    targets.Add(Bar.AtLeast($"of the rate with {Sizes[0]}", rate / small, 0.5));
                 }
 
                 before[what] = rate;
-                lines.Add(new ScenarioLine($"{what}, topic of {size:n0}", "/s", rate, [new PeerValue("baseline", lookUp)], [.. bars]));
+                lines.Add(new ScenarioLine($"{what}, topic of {size:n0}", "/s", rate, [new PeerValue("baseline", lookUp)], [.. targets]));
             }
         }
 

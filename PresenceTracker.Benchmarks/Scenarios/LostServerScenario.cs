@@ -6,9 +6,9 @@ internal sealed class LostServerScenario : Scenario
     private const int PerSecond = 100;
 
     // The longest time until one of three nodes is suspected: two periods to probe it, one to time out, and one to spread the update.
-    private const double SuspicionMax = 4_000;
-    private static readonly TimeSpan Paused = TimeSpan.FromSeconds(12);
-    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(4);
+    private const double SuspicionMsMax = 4_000;
+    private static readonly TimeSpan PauseDuration = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan PhaseDuration = TimeSpan.FromSeconds(4);
 
     public override string Name => "delivery";
 
@@ -16,34 +16,34 @@ internal sealed class LostServerScenario : Scenario
 
     public override string Method =>
         $"One process publishes {PerSecond} numbered messages per second, plus large messages that fill the queues, and a second "
-        + $"process reads them. A third subscriber is paused for {Paused.TotalSeconds} s, resumed, killed and restarted.";
+        + $"process reads them. A third subscriber is paused for {PauseDuration.TotalSeconds} s, resumed, killed and restarted.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        await using var here = await TrackerStore.StartAsync();
-        await using var sender = await NodeProcess.StartAsync(here.Address);
-        await using var messages = await here.Tracker.SubscribeMessagesAsync(Ticks.Topic);
-        await using var floods = await here.Tracker.SubscribeMessagesAsync(Flood.Topic);
+        await using var local = await TrackerStore.StartAsync();
+        await using var sender = await NodeProcess.StartAsync(local.Address);
+        await using var messages = await local.Tracker.SubscribeMessagesAsync(NumberedMessages.Topic);
+        await using var floods = await local.Tracker.SubscribeMessagesAsync(Flood.Topic);
         using var end = new CancellationTokenSource();
-        var reading = Ticks.ReadAsync(messages, end.Token);
-        var all = Paused + (4 * Calm);
+        var reading = NumberedMessages.ReadAsync(messages, end.Token);
+        var all = PauseDuration + (4 * PhaseDuration);
         var count = (int)(all.TotalSeconds * PerSecond);
-        var lost = await NodeProcess.StartAsync(here.Address);
+        var lost = await NodeProcess.StartAsync(local.Address);
         await lost.ListenAsync();
-        var sent = sender.TickAsync(count, TimeSpan.FromSeconds(1.0 / PerSecond));
-        await Task.Delay(Calm);
+        var sent = sender.PublishNumberedAsync(count, TimeSpan.FromSeconds(1.0 / PerSecond));
+        await Task.Delay(PhaseDuration);
         progress("paused");
         lost.Signal("STOP");
-        await Task.Delay(Paused);
+        await Task.Delay(PauseDuration);
         lost.Signal("CONT");
-        await Task.Delay(Calm);
+        await Task.Delay(PhaseDuration);
         var outOfOrderThere = await lost.EndListeningAsync();
         progress("killed");
         await lost.DisposeAsync();
-        await Task.Delay(Calm);
+        await Task.Delay(PhaseDuration);
         progress("started again");
-        await using var again = await NodeProcess.StartAsync(here.Address);
-        await again.ListenAsync();
+        await using var restarted = await NodeProcess.StartAsync(local.Address);
+        await restarted.ListenAsync();
         await sent;
         await Task.Delay(TimeSpan.FromSeconds(1));
         await end.CancelAsync();
@@ -63,7 +63,7 @@ internal sealed class LostServerScenario : Scenario
                 " ms",
                 longest.TotalMilliseconds,
                 [],
-                [Bar.AtMost("ms", longest.TotalMilliseconds, SuspicionMax)]
+                [Bar.AtMost("ms", longest.TotalMilliseconds, SuspicionMsMax)]
             ),
         ];
     }

@@ -18,7 +18,7 @@ internal sealed class MemoryScenario : Scenario
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         progress("baseline");
-        var floor = await MeasureAsync(new FloorStore(), async (store, batch) =>
+        var baseline = await MeasureAsync(new BaselineStore(), async (store, batch) =>
         {
             foreach (var presence in batch)
             {
@@ -31,13 +31,13 @@ internal sealed class MemoryScenario : Scenario
         progress("replica");
         var before = Heap.Bytes();
         await using var replica = await TrackerStore.StartAsync(owner.Address);
-        await replica.HoldsAsync(Count);
+        await replica.WaitForCountAsync(Count);
 
         var replicated = (Heap.Bytes() - before) / (double)Count;
         return
         [
-            new ScenarioLine("on the owner", " B", ours, [new PeerValue("baseline", floor)], []),
-            new ScenarioLine("on a replica", " B", replicated, [new PeerValue("baseline", floor)], []),
+            new ScenarioLine("on the owner", " B", ours, [new PeerValue("baseline", baseline)], []),
+            new ScenarioLine("on a replica", " B", replicated, [new PeerValue("baseline", baseline)], []),
         ];
     }
 

@@ -19,17 +19,17 @@ internal sealed class PropagationScenario : Scenario
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        await using var here = await TrackerStore.StartAsync();
-        await using var there = await NodeProcess.StartAsync(here.Address);
+        await using var local = await TrackerStore.StartAsync();
+        await using var remote = await NodeProcess.StartAsync(local.Address);
         progress("raw Akka.Remote");
-        var raw = await RawRemoting.ReceiveAsync(WarmUp, Changes, path => there.SendAsync(WarmUp + Changes, Pause, path));
+        var raw = await RawRemoting.ReceiveAsync(WarmUp, Changes, path => remote.SendAsync(WarmUp + Changes, Pause, path));
         progress("idle");
-        await Beats.ReceiveAsync(here.Tracker, WarmUp, () => there.BeatAsync(WarmUp, Pause));
-        var idle = await Beats.ReceiveAsync(here.Tracker, Changes, () => there.BeatAsync(Changes, Pause));
+        await TimestampedPresences.ReceiveAsync(local.Tracker, WarmUp, () => remote.TrackTimestampedAsync(WarmUp, Pause));
+        var idle = await TimestampedPresences.ReceiveAsync(local.Tracker, Changes, () => remote.TrackTimestampedAsync(Changes, Pause));
         progress("busy");
-        await there.ChurnAsync(BusyPerSecond);
-        var busy = await Beats.ReceiveAsync(here.Tracker, Changes, () => there.BeatAsync(Changes, Pause));
-        var reached = await there.EndChurnAsync();
+        await remote.ChurnAsync(BusyPerSecond);
+        var busy = await TimestampedPresences.ReceiveAsync(local.Tracker, Changes, () => remote.TrackTimestampedAsync(Changes, Pause));
+        var reached = await remote.EndChurnAsync();
         return
         [
             new ScenarioLine("idle, median", " ms", idle.Median, [new PeerValue("raw Akka.Remote", raw.Median)], []),

@@ -4,31 +4,31 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 internal sealed class ReconnectScenario : Scenario
 {
     private const int Users = 5_000;
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(5);
 
     public override string Name => "reconnect";
 
     public override string Title => "Idle connections and mass reconnect";
 
     public override string Method =>
-        $"5,000 clients are in rooms of ten. Memory is the growth of the server process per client, {Rest.TotalSeconds:n0} s after the "
+        $"5,000 clients are in rooms of ten. Memory is the growth of the server process per client, {IdleTime.TotalSeconds:n0} s after the "
         + "last join. Then all connections drop at once and reconnect, until every client lists its whole room.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         progress("baseline");
-        var floor = await MeasureAsync(HubProcess.StartFloorAsync);
+        var baseline = await MeasureAsync(HubProcess.StartFloorAsync);
         progress("ours");
         var ours = await MeasureAsync(HubProcess.StartHostAsync);
         return
         [
-            new("memory per idle connection", " KB", ours.Kilobytes, [new("baseline", floor.Kilobytes)], []),
+            new("memory per idle connection", " KB", ours.Kilobytes, [new("baseline", baseline.Kilobytes)], []),
             new(
                 "until all have reconnected",
                 " s",
-                ours.Back.TotalSeconds,
-                [new("baseline", floor.Back.TotalSeconds)],
-                [Bar.AtMost("s", ours.Back.TotalSeconds, 5)]
+                ours.ReconnectTime.TotalSeconds,
+                [new("baseline", baseline.ReconnectTime.TotalSeconds)],
+                [Bar.AtMost("s", ours.ReconnectTime.TotalSeconds, 5)]
             ),
             new("users missing from a list in the meantime", "", ours.Gone, [], [Bar.AtMost("times", ours.Gone, 0)]),
         ];
@@ -40,12 +40,12 @@ internal sealed class ReconnectScenario : Scenario
         var before = server.MemoryBytes;
         using var clients = new EdgeClients(server.Url, Users, roomSize: 10);
         await clients.JoinAsync();
-        await Task.Delay(Rest);
+        await Task.Delay(IdleTime);
         var kilobytes = (server.MemoryBytes - before) / 1e3 / Users;
         var gone = clients.Gone;
         clients.Cut();
         return new Figures(kilobytes, await clients.JoinAsync(), clients.Gone - gone);
     }
 
-    private sealed record Figures(double Kilobytes, TimeSpan Back, long Gone);
+    private sealed record Figures(double Kilobytes, TimeSpan ReconnectTime, long Gone);
 }

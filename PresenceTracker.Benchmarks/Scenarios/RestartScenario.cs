@@ -39,7 +39,7 @@ internal sealed class RestartScenario(int presences) : Scenario
             Line("suspicions during the initial load", "", run => run.LoadSuspicions),
             Line("suspicions of a running node after the kill", "", run => run.RestartSuspicions) with
             {
-                Bars = [Bar.AtMost("in both runs", small.RestartSuspicions + large.RestartSuspicions, 0)],
+                Targets = [Bar.AtMost("in both runs", small.RestartSuspicions + large.RestartSuspicions, 0)],
             },
         ];
 
@@ -65,7 +65,7 @@ internal sealed class RestartScenario(int presences) : Scenario
         var clock = Stopwatch.StartNew();
         NodeProcess[] before = [first, second, victim];
         await Task.WhenAll(before.Select(TrackShareAsync));
-        await Task.WhenAll(before.Select(node => node.ListsAsync(presences)));
+        await Task.WhenAll(before.Select(node => node.WaitForCountAsync(presences)));
         var load = clock.Elapsed.TotalSeconds;
         var loadStalls = await Task.WhenAll(before.Select(node => node.TakeStallsAsync()));
         var killed = await victim.ProcessIdAsync();
@@ -79,9 +79,9 @@ internal sealed class RestartScenario(int presences) : Scenario
         // The killed process's presences must be gone first, or they would count in place of the new ones.
         progress($"ready after {ready:f1} s");
         NodeProcess[] after = [first, second, restarted];
-        await Task.WhenAll(after.Select(node => node.ListsAsync(2 * share)));
+        await Task.WhenAll(after.Select(node => node.WaitForCountAsync(2 * share)));
         await TrackShareAsync(restarted, Nodes - 1);
-        await Task.WhenAll(after.Select(node => node.ListsAsync(presences)));
+        await Task.WhenAll(after.Select(node => node.WaitForCountAsync(presences)));
         var recovery = clock.Elapsed.TotalSeconds;
         var restartStalls = await Task.WhenAll(after.Select(node => node.TakeStallsAsync()));
         var loadSuspicions = loadStalls.Sum(node => node.Suspected.Length);

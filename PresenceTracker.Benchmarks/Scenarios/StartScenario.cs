@@ -31,25 +31,25 @@ internal sealed class StartScenario : Scenario
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         await using Server ours = new(() => HubProcess.StartHostAsync(ServerCore));
-        await using Server floor = new(() => HubProcess.StartUntunedFloorAsync(ServerCore));
+        await using Server baseline = new(() => HubProcess.StartUntunedFloorAsync(ServerCore));
         for (var start = 1; start <= Starts; start++)
         {
             progress($"start {start} of {Starts}");
             await ours.RestartAsync();
-            await floor.RestartAsync();
+            await baseline.RestartAsync();
         }
 
         progress("warming up");
-        await Task.WhenAll(ours.Load.RunAsync(WarmUpSeconds), floor.Load.RunAsync(WarmUpSeconds));
+        await Task.WhenAll(ours.Load.RunAsync(WarmUpSeconds), baseline.Load.RunAsync(WarmUpSeconds));
         progress("measuring the warm servers");
-        var warm = await UpdateLoad.AlternateAsync(WarmSeconds, ours.Load, floor.Load);
+        var warm = await UpdateLoad.AlternateAsync(WarmSeconds, ours.Load, baseline.Load);
         return
         [
             Line(
                 "until all have joined",
                 " s",
                 ours.Median(start => start.Joins.TotalSeconds),
-                floor.Median(start => start.Joins.TotalSeconds)
+                baseline.Median(start => start.Joins.TotalSeconds)
             ),
             Cold("CPU time per delivered change", " µs", cost => cost.CpuMicroseconds, limit: 1.2),
             Cold("latency to all members, p99", " ms", cost => cost.Times.Percentile99, limit: 3),
@@ -60,14 +60,26 @@ internal sealed class StartScenario : Scenario
         ];
 
         ScenarioLine Cold(string what, string unit, Func<UpdateCost, double> value, double? limit = null) =>
-            Line($"after startup, {what}", unit, ours.Median(start => value(start.Cost)), floor.Median(start => value(start.Cost)), limit);
+            Line(
+                $"after startup, {what}",
+                unit,
+                ours.Median(start => value(start.Cost)),
+                baseline.Median(start => value(start.Cost)),
+                limit
+            );
 
         ScenarioLine Warm(string what, string unit, Func<UpdateCost, double> value, double? limit = null) =>
             Line($"warm, {what}", unit, value(warm[0]), value(warm[1]), limit);
     }
 
-    private static ScenarioLine Line(string what, string unit, double ours, double floor, double? limit = null) =>
-        new(what, unit, ours, [new("baseline", floor)], limit is null ? [] : [Bar.AtMost("of the baseline", ours / floor, limit.Value)]);
+    private static ScenarioLine Line(string what, string unit, double ours, double baseline, double? limit = null) =>
+        new(
+            what,
+            unit,
+            ours,
+            [new("baseline", baseline)],
+            limit is null ? [] : [Bar.AtMost("of the baseline", ours / baseline, limit.Value)]
+        );
 
     private sealed record Start(TimeSpan Joins, UpdateCost Cost);
 

@@ -3,9 +3,9 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 /// <summary>Measures the rate of changes that a node can replicate without falling behind.</summary>
 internal sealed class SustainedScenario : Scenario
 {
-    private const int Beat = 500;
+    private const int Samples = 500;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
-    private static readonly int[] Paces = [10_000, 25_000, 50_000];
+    private static readonly int[] Rates = [10_000, 25_000, 50_000];
 
     public override string Name => "sustained";
 
@@ -17,26 +17,26 @@ internal sealed class SustainedScenario : Scenario
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        await using var here = await TrackerStore.StartAsync();
-        await using var there = await NodeProcess.StartAsync(here.Address);
+        await using var local = await TrackerStore.StartAsync();
+        await using var remote = await NodeProcess.StartAsync(local.Address);
         List<ScenarioLine> lines = [];
-        foreach (var pace in Paces)
+        foreach (var rate in Rates)
         {
-            progress($"{pace:n0}/s");
-            await there.ChurnAsync(pace);
-            await Beats.ReceiveAsync(here.Tracker, Beat / 5, () => there.BeatAsync(Beat / 5, Pause));
-            var lag = await Beats.ReceiveAsync(here.Tracker, Beat, () => there.BeatAsync(Beat, Pause));
-            var reached = await there.EndChurnAsync();
-            var isLast = pace == Paces[^1];
+            progress($"{rate:n0}/s");
+            await remote.ChurnAsync(rate);
+            await TimestampedPresences.ReceiveAsync(local.Tracker, Samples / 5, () => remote.TrackTimestampedAsync(Samples / 5, Pause));
+            var lag = await TimestampedPresences.ReceiveAsync(local.Tracker, Samples, () => remote.TrackTimestampedAsync(Samples, Pause));
+            var reached = await remote.EndChurnAsync();
+            var isLast = rate == Rates[^1];
 
             // The target is 99%, because some changes are still pending when the clock is read.
             lines.Add(
                 new ScenarioLine(
-                    $"of {pace:n0} changes/s requested",
+                    $"of {rate:n0} changes/s requested",
                     "/s",
                     reached,
                     [],
-                    isLast ? [Bar.AtLeast("of the requested rate", reached / pace, 0.99)] : []
+                    isLast ? [Bar.AtLeast("of the requested rate", reached / rate, 0.99)] : []
                 )
             );
             lines.Add(

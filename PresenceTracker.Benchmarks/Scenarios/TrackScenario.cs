@@ -12,7 +12,7 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
     private static readonly Func<Task<IPresenceStore?>>[] Stores =
     [
         async () => await TrackerStore.StartAsync(),
-        () => Task.FromResult<IPresenceStore?>(new FloorStore()),
+        () => Task.FromResult<IPresenceStore?>(new BaselineStore()),
         async () => await DistributedDataStore.StartAsync(isSet: false),
         async () => await DistributedDataStore.StartAsync(isSet: true),
         async () => await RedisStore.StartAsync(),
@@ -50,8 +50,8 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
                 continue;
             }
 
-            progress($"{probe.Name}: {Shape(topics, callers)}");
-            var presences = Presences.Make(Math.Max(callers, Operations / probe.TimeLimitFactor), topics);
+            progress($"{probe.Name}: {Describe(topics, callers)}");
+            var presences = Presences.Make(Math.Max(callers, Operations / probe.WorkloadDivisor), topics);
             List<double> untrackRates = [];
             tracked.Add(new PeerValue(probe.Name, await Callers.MedianAsync(Runs, async () =>
                     {
@@ -69,11 +69,11 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
         var point = topics == 1 ? new PlotPoint("Presences tracked per second in one topic", "callers", callers) : null;
         return
         [
-            Line($"track, {Shape(topics, callers)}", tracked, callers == ManyCallers ? 10 : null) with
+            Line($"track, {Describe(topics, callers)}", tracked, callers == ManyCallers ? 10 : null) with
             {
                 Point = point,
             },
-            Line($"untrack, {Shape(topics, callers)}", untracked),
+            Line($"untrack, {Describe(topics, callers)}", untracked),
         ];
     }
 
@@ -89,27 +89,27 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
                     store.TrackManyAsync(batch)
                 ));
         });
-        var floor = await Callers.MedianAsync(Runs, async () =>
-            await Callers.RunAsync(ManyCallers, presences, new FloorStore().TrackAsync)
+        var baseline = await Callers.MedianAsync(Runs, async () =>
+            await Callers.RunAsync(ManyCallers, presences, new BaselineStore().TrackAsync)
         );
         return Line(
-            $"track in batches of {BatchSize}, {Shape(ManyTopics, ManyCallers)}",
-            [new PeerValue("ours", ours), new PeerValue("baseline", floor)]
+            $"track in batches of {BatchSize}, {Describe(ManyTopics, ManyCallers)}",
+            [new PeerValue("ours", ours), new PeerValue("baseline", baseline)]
         );
     }
 
-    private static ScenarioLine Line(string what, List<PeerValue> values, double? ofDistributedData = null)
+    private static ScenarioLine Line(string what, List<PeerValue> values, double? speedupTarget = null)
     {
         var ours = values[0].Value;
-        List<Bar> bars = [];
-        if (ofDistributedData is { } times && values.Count > 2)
+        List<Bar> targets = [];
+        if (speedupTarget is { } times && values.Count > 2)
         {
-            bars.Add(Bar.AtLeast("times DistributedData's best", ours / values.Skip(2).Take(2).Max(peer => peer.Value), times));
+            targets.Add(Bar.AtLeast("times DistributedData's best", ours / values.Skip(2).Take(2).Max(peer => peer.Value), times));
         }
 
-        return new ScenarioLine(what, "/s", ours, [.. values.Skip(1)], [.. bars]);
+        return new ScenarioLine(what, "/s", ours, [.. values.Skip(1)], [.. targets]);
     }
 
-    private static string Shape(int topics, int callers) =>
+    private static string Describe(int topics, int callers) =>
         $"{topics:n0} {(topics == 1 ? "topic" : "topics")}, {callers} {(callers == 1 ? "caller" : "callers")}";
 }

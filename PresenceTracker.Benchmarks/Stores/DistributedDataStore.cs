@@ -27,7 +27,7 @@ internal sealed class DistributedDataStore : IPresenceStore
     public string Name => _isSet ? "DistributedData, ORSet" : "DistributedData, LWW";
 
     // The cost of a dictionary update grows with the size of the topic.
-    public int TimeLimitFactor => _isSet ? 4 : 40;
+    public int WorkloadDivisor => _isSet ? 4 : 40;
 
     public static async Task<DistributedDataStore> StartAsync(bool isSet)
     {

@@ -6,7 +6,7 @@ internal interface IPresenceStore : IAsyncDisposable
     string Name { get; }
 
     /// <summary>The number of operations is divided by this, so that slow stores finish in a reasonable time.</summary>
-    int TimeLimitFactor { get; }
+    int WorkloadDivisor { get; }
 
     /// <summary>Completes once the presence is listed here.</summary>
     ValueTask TrackAsync(PresenceKey presence);

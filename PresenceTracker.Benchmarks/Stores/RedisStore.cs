@@ -24,7 +24,7 @@ internal sealed class RedisStore : IPresenceStore
 
     public string Name => "Redis";
 
-    public int TimeLimitFactor => 4;
+    public int WorkloadDivisor => 4;
 
     /// <returns>Null if there is no <c>redis-server</c> on the PATH.</returns>
     public static async Task<RedisStore?> StartAsync()

@@ -5,7 +5,7 @@ namespace PresenceTracker.Benchmarks.Stores;
 /// <summary>A tracker node with default options. Like the alternatives, it uses no leave grace.</summary>
 internal sealed class TrackerStore : IPresenceStore
 {
-    private static readonly TimeSpan ChangeMax = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     private readonly PresenceNode _node;
 
@@ -13,7 +13,7 @@ internal sealed class TrackerStore : IPresenceStore
 
     public string Name => "ours";
 
-    public int TimeLimitFactor => 1;
+    public int WorkloadDivisor => 1;
 
     public Tracker Tracker => _node.Tracker;
 
@@ -67,14 +67,14 @@ internal sealed class TrackerStore : IPresenceStore
         ]);
 
     /// <summary>Waits until this node lists exactly the given number of presences.</summary>
-    public async Task HoldsAsync(long count)
+    public async Task WaitForCountAsync(long count)
     {
         var clock = Stopwatch.StartNew();
         while (Count != count)
         {
-            if (clock.Elapsed > ChangeMax)
+            if (clock.Elapsed > WaitTimeout)
             {
-                throw new TimeoutException($"Expected {count:n0} presences within {ChangeMax}, but {Count:n0} are listed.");
+                throw new TimeoutException($"Expected {count:n0} presences within {WaitTimeout}, but {Count:n0} are listed.");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(5));

@@ -7,16 +7,16 @@ namespace PresenceTracker.Simulator.Checkers;
 /// </summary>
 internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
 {
-    private int _sentBeforeRest;
+    private int _sentBeforeIdle;
 
     public override string Rule => "every node has the moderator's latest decision";
 
-    public override void RestBegan(SimulatedCluster cluster) => _sentBeforeRest = cluster.Running.Sum(node => node.Bans.SentCount);
+    public override void RestBegan(SimulatedCluster cluster) => _sentBeforeIdle = cluster.Running.Sum(node => node.Bans.SentCount);
 
     public override void AtRest(SimulatedCluster cluster)
     {
         var nodes = cluster.Running.ToList();
-        if (nodes.Sum(node => node.Bans.SentCount) != _sentBeforeRest)
+        if (nodes.Sum(node => node.Bans.SentCount) != _sentBeforeIdle)
             throw Breach("nodes exchange bans although nothing changes");
 
         RequireLatestDecisions(cluster);
@@ -56,8 +56,8 @@ internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
     private void RequireListing(SimulatedNode node, BanKey key, BanValue value)
     {
         var leases = BanLease.Of(key, node.Bans.Listed(key)).ToList();
-        var isLasting = value.Until > SimulatedTable.UtcNowOf(node) + (BanModerator.Forever.Ticks / 4);
-        if (leases.Exists(lease => !lease.Shows(value)) || (isLasting && leases.Count != 1))
+        var isPermanent = value.Until > SimulatedTable.UtcNowOf(node) + (BanModerator.Forever.Ticks / 4);
+        if (leases.Exists(lease => !lease.Shows(value)) || (isPermanent && leases.Count != 1))
         {
             throw Breach($"{node} has {value} for {key}, but lists [{string.Join("; ", leases.Select(lease => lease.Presence.Meta))}]");
         }

@@ -36,13 +36,13 @@ internal abstract class Checker
     public virtual void MembershipSent(SimulatedNode node, string address, MembershipMessage message) { }
 
     /// <summary>A node is about to handle a membership message.</summary>
-    public virtual void MembershipHandled(SimulatedNode node, SimulatedNode from, MembershipMessage message) { }
+    public virtual void MembershipReceiving(SimulatedNode node, SimulatedNode from, MembershipMessage message) { }
 
     /// <summary>A node's membership core has produced an effect, such as marking another node down.</summary>
     public virtual void MembershipDecided(SimulatedNode node, MembershipEffect effect) { }
 
     /// <summary>A node's gossip part is about to handle an input.</summary>
-    public virtual void GossipGiven(SimulatedNode node, GossipInput input) { }
+    public virtual void GossipReceiving(SimulatedNode node, GossipInput input) { }
 
     /// <summary>A node has completed its initial synchronization.</summary>
     public virtual void BecameSynced(SimulatedNode node) { }
@@ -57,7 +57,7 @@ internal abstract class Checker
     public virtual void Delivered(SimulatedNode node, NodeId from, int number, int before) { }
 
     /// <summary>The overlay of a node is about to handle an input.</summary>
-    public virtual void OverlayGiven(SimulatedNode node, TopologyInput input) { }
+    public virtual void OverlayReceiving(SimulatedNode node, TopologyInput input) { }
 
     public virtual void OverlaySent(SimulatedNode node, NodeId to, OverlayMessage message) { }
 
@@ -74,7 +74,7 @@ internal abstract class Checker
     public virtual void EpochBegan(SimulatedNode node, ReplicaId replica) { }
 
     /// <summary>A shard is about to handle a membership change.</summary>
-    public virtual void ShardTold(SimulatedNode node, int shard, MembershipEffect effect) { }
+    public virtual void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect) { }
 
     /// <summary>A shard sends an input to its node's gossip part.</summary>
     public virtual void ShardReported(SimulatedNode node, int shard, GossipInput input) { }
@@ -90,7 +90,7 @@ internal abstract class Checker
     public virtual void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease) { }
 
     /// <summary>A subscriber has applied a diff.</summary>
-    public virtual void SubscriberTold(SimulatedNode node, Subscriber subscriber, TopicDiff diff) { }
+    public virtual void SubscriberNotified(SimulatedNode node, Subscriber subscriber, TopicDiff diff) { }
 
     /// <summary>A node sends an event to the receiver for the first time.</summary>
     public virtual void Reported(SimulatedNode node, KeyEvent report) { }
@@ -102,21 +102,21 @@ internal abstract class Checker
     public virtual void AtRest(SimulatedCluster cluster) { }
 
     /// <summary>After the idle phase, a node is about to send an empty broadcast to test the broadcast tree.</summary>
-    public virtual void TrialBegan(SimulatedNode origin) { }
+    public virtual void TestBroadcastBegan(SimulatedNode origin) { }
 
     /// <summary>The test broadcast has had enough time to reach every node.</summary>
-    public virtual void TrialEnded(SimulatedNode origin) { }
+    public virtual void TestBroadcastEnded(SimulatedNode origin) { }
 
-    public virtual void TrialsEnded() { }
+    public virtual void AllTestBroadcastsEnded() { }
 
-    protected CheckFailedException Breach(string what) => new(GetType().Name, Rule, what);
+    protected CheckFailedException Breach(string details) => new(GetType().Name, Rule, details);
 }
 
 /// <summary>An invariant was violated. This ends the run.</summary>
-/// <param name="by">The name of the checker.</param>
+/// <param name="foundBy">The name of the checker.</param>
 /// <param name="rule">The violated invariant.</param>
-/// <param name="what">What the checker observed.</param>
-internal sealed class CheckFailedException(string by, string rule, string what) : Exception($"{rule}: {what}")
+/// <param name="details">What the checker observed.</param>
+internal sealed class CheckFailedException(string foundBy, string rule, string details) : Exception($"{rule}: {details}")
 {
-    public string By { get; } = by;
+    public string FoundBy { get; } = foundBy;
 }

@@ -13,7 +13,7 @@ internal sealed class ContextChecker : Checker
 
     public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _contexts[(node.ProcessId, replica.Shard)] = [];
 
-    public override void ShardTold(SimulatedNode node, int shard, MembershipEffect effect)
+    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect)
     {
         if (effect is not MembershipEffect.NodeRemoved(var removed, _))
         {
@@ -34,35 +34,36 @@ internal sealed class ContextChecker : Checker
         switch (input)
         {
             case GossipInput.ReplicaAdded(var replica, var position):
-                Move(node, shard, replica, position.Context);
+                CheckContext(node, shard, replica, position.Context);
                 break;
             case GossipInput.ContextMoved(var replica, var position):
-                Move(node, shard, replica, position.Context);
+                CheckContext(node, shard, replica, position.Context);
                 break;
             case GossipInput.LocalChange(var deltas):
-                Write(node, deltas);
+                RecordVersion(node, deltas);
                 break;
             case GossipInput.PullServed(_, _, _, var parts):
-                Write(node, parts);
+                RecordVersion(node, parts);
                 break;
         }
     }
 
-    private void Write(SimulatedNode node, IEnumerable<Dots> written)
+    private void RecordVersion(SimulatedNode node, IEnumerable<Dots> written)
     {
         foreach (var dots in written.Where(dots => dots.Replica.Node.Incarnation.ProcessId == node.ProcessId))
         {
-            Write(dots.Replica, dots.AsOf);
+            RecordVersion(dots.Replica, dots.AsOf);
         }
     }
 
-    private void Write(ReplicaId replica, ulong version) => _versions[replica] = Math.Max(version, _versions.GetValueOrDefault(replica));
+    private void RecordVersion(ReplicaId replica, ulong version) =>
+        _versions[replica] = Math.Max(version, _versions.GetValueOrDefault(replica));
 
-    private void Move(SimulatedNode node, int shard, ReplicaId replica, ulong context)
+    private void CheckContext(SimulatedNode node, int shard, ReplicaId replica, ulong context)
     {
         if (replica.Node.Incarnation.ProcessId == node.ProcessId)
         {
-            Write(replica, context);
+            RecordVersion(replica, context);
         }
         else if (context > _versions.GetValueOrDefault(replica))
         {

@@ -42,7 +42,7 @@ internal static class Convergence
     }
 
     /// <summary>Describes a stopped node that another node has not marked down yet. Returns null if there is none.</summary>
-    public static string? Undead(SimulatedCluster cluster)
+    public static string? UndetectedFailure(SimulatedCluster cluster)
     {
         var running = new SortedSet<NodeId>(cluster.Running.Select(node => node.Directory.Self));
         return (
@@ -54,7 +54,7 @@ internal static class Convergence
     }
 
     /// <summary>Describes a running node that another node does not see as up. Returns null if there is none.</summary>
-    public static string? Suspected(SimulatedCluster cluster)
+    public static string? FalseSuspicion(SimulatedCluster cluster)
     {
         var nodes = cluster.Running.ToList();
         return nodes.Select(node => MissingMember(node, nodes)).FirstOrDefault(member => member is not null);
@@ -64,7 +64,7 @@ internal static class Convergence
     /// Describes a restarted shard whose new epoch another node does not know yet. Returns null if there is none. Comparing lists would
     /// miss this if the shard is empty.
     /// </summary>
-    public static string? Unheard(SimulatedCluster cluster)
+    public static string? UnknownReplica(SimulatedCluster cluster)
     {
         var living = cluster.Running.SelectMany(node => node.Shards).Select(shard => shard.Core.Self).ToList();
         return (
@@ -98,7 +98,7 @@ internal static class Convergence
             .SelectMany(view => view)
             .Where(presence => presence.Topic is not (BanLease.Topic or SimulatedReporter.RegistryTopic))
             .Where(presence =>
-                presence.LeaveGrace != Workload.LastingGrace
+                presence.LeaveGrace != Workload.LongGrace
                 || running.Contains(presence.Node.Incarnation.ProcessId)
                 || node.Cluster.Workload.Leases.Any(lease => lease.Id == presence.Id)
             )
@@ -115,7 +115,7 @@ internal static class ListDifference
 {
     /// <param name="expected">One line per presence.</param>
     /// <returns>A description of the difference, or null if the node lists each expected presence once and nothing else.</returns>
-    public static string? Of(string who, SortedSet<string> expected, IReadOnlyCollection<string> listed)
+    public static string? Of(string nodeName, SortedSet<string> expected, IReadOnlyCollection<string> listed)
     {
         var repeated = listed
             .GroupBy(line => line, StringComparer.Ordinal)
@@ -123,10 +123,10 @@ internal static class ListDifference
             .Select(group => group.Key)
             .ToList();
         if (repeated.Count > 0)
-            return $"{who} lists more than once [{string.Join("; ", repeated)}]";
+            return $"{nodeName} lists more than once [{string.Join("; ", repeated)}]";
         return expected.SetEquals(listed)
             ? null
-            : $"{who} lacks [{string.Join("; ", expected.Except(listed))}] and wrongly lists "
+            : $"{nodeName} lacks [{string.Join("; ", expected.Except(listed))}] and wrongly lists "
                 + $"[{string.Join("; ", listed.Except(expected))}]";
     }
 }

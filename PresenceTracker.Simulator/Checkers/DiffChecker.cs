@@ -31,17 +31,17 @@ internal sealed class DiffChecker : Checker
         }
     }
 
-    public override void SubscriberTold(SimulatedNode node, Subscriber subscriber, TopicDiff diff)
+    public override void SubscriberNotified(SimulatedNode node, Subscriber subscriber, TopicDiff diff)
     {
-        var isList = diff.After.MetaCount == subscriber.FoldedCount;
+        var matchesList = diff.After.MetaCount == subscriber.Count;
         foreach (var presence in diff.After)
         {
-            isList &= subscriber.Reads(presence);
+            matchesList &= subscriber.Contains(presence);
         }
 
-        if (!isList)
+        if (!matchesList)
             throw Breach(
-                $"a subscriber on {node} has {string.Join(", ", subscriber.Folded)}, but the list of {diff.Topic} is {Text(diff.After)}"
+                $"a subscriber on {node} has {string.Join(", ", subscriber.Presences)}, but the list of {diff.Topic} is {Text(diff.After)}"
             );
     }
 

@@ -3,13 +3,14 @@ namespace PresenceTracker.Simulator.Checkers;
 /// <summary>Checks that every listed presence was really tracked, with the same content, and belongs to a node that is not down.</summary>
 internal sealed class GhostChecker : Checker
 {
-    private readonly NodesAsTold _told = new();
+    private readonly NodeVisibility _visibility = new();
 
     public override string Rule => "no ghost is shown";
 
-    public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _told.EpochBegan(node, replica.Shard);
+    public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _visibility.EpochBegan(node, replica.Shard);
 
-    public override void ShardTold(SimulatedNode node, int shard, MembershipEffect effect) => _told.ShardTold(node, shard, effect);
+    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect) =>
+        _visibility.ShardNotified(node, shard, effect);
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
     {
@@ -38,7 +39,12 @@ internal sealed class GhostChecker : Checker
             }
 
             // The first batch after a shard restart may include presences that are in their leave grace, or are about to be hidden.
-            if (change.Kind == PresenceEventKind.Joined && !isRelease && entry.Node != node && !_told.IsVisible(node, shard, presence.Node))
+            if (
+                change.Kind == PresenceEventKind.Joined
+                && !isRelease
+                && entry.Node != node
+                && !_visibility.IsVisible(node, shard, presence.Node)
+            )
             {
                 throw Breach($"{presence} joined on {node}, where its node is not marked up");
             }

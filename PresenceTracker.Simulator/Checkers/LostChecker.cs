@@ -11,13 +11,14 @@ internal sealed class LostChecker : Checker
     private static readonly TimeSpan ShowWithin = TimeSpan.FromSeconds(2.5);
     private static readonly TimeSpan ShowSlowlyWithin = TimeSpan.FromSeconds(40);
 
-    private readonly NodesAsTold _told = new();
+    private readonly NodeVisibility _visibility = new();
 
     public override string Rule => "no presence is lost";
 
-    public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _told.EpochBegan(node, replica.Shard);
+    public override void EpochBegan(SimulatedNode node, ReplicaId replica) => _visibility.EpochBegan(node, replica.Shard);
 
-    public override void ShardTold(SimulatedNode node, int shard, MembershipEffect effect) => _told.ShardTold(node, shard, effect);
+    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect) =>
+        _visibility.ShardNotified(node, shard, effect);
 
     public override void Yielded(SimulatedNode node, PresenceId id)
     {
@@ -36,11 +37,11 @@ internal sealed class LostChecker : Checker
 
             if (change.Kind == PresenceEventKind.Left)
             {
-                Require(node, shard, change.Presence, isUpdated: false, $"left {node} ({change.Reason})");
+                RequireValidReason(node, shard, change.Presence, isUpdated: false, $"left {node} ({change.Reason})");
             }
             else if (change.Kind == PresenceEventKind.Updated)
             {
-                Require(node, shard, change.Previous!, isUpdated: true, $"became {change.Presence} on {node}");
+                RequireValidReason(node, shard, change.Previous!, isUpdated: true, $"became {change.Presence} on {node}");
             }
         }
     }
@@ -48,7 +49,7 @@ internal sealed class LostChecker : Checker
     private static bool IsOwn(SimulatedNode node, PresenceEvent change) =>
         node.Cluster.Truth.Find((change.Previous ?? change.Presence).Ref)?.Node == node;
 
-    private void Require(SimulatedNode node, int shard, Presence presence, bool isUpdated, string what)
+    private void RequireValidReason(SimulatedNode node, int shard, Presence presence, bool isUpdated, string what)
     {
         if (node.Cluster.Truth.Find(presence.Ref) is not { } entry || (isUpdated ? entry : entry.Latest).HasEnded)
         {
@@ -57,7 +58,7 @@ internal sealed class LostChecker : Checker
 
         var isSlow = node.Options.Faults.Contains(FaultKind.SlowNode) || node.Options.Faults.Contains(FaultKind.Pause);
         var within = isSlow ? ShowSlowlyWithin : ShowWithin;
-        if (entry.Node == node || !_told.WasHiddenWithin(node, shard, presence.Node, within + presence.LeaveGrace))
+        if (entry.Node == node || !_visibility.WasHiddenWithin(node, shard, presence.Node, within + presence.LeaveGrace))
         {
             throw Breach($"{presence} {what}, but its owner has not ended it, and its node was not reported as down");
         }

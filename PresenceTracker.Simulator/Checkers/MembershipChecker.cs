@@ -10,16 +10,16 @@ internal sealed class MembershipChecker : Checker
     // Added to the longest suspicion timeout: the time to notice a missing response, and for the suspicion to spread.
     private static readonly TimeSpan NoticedWithin = TimeSpan.FromSeconds(20);
 
-    private readonly SortedDictionary<(ulong At, ulong Of), MonotonicTime> _heard = [];
-    private readonly SortedDictionary<(ulong At, ulong Of), MonotonicTime> _suspected = [];
+    private readonly SortedDictionary<(ulong Observer, ulong Subject), MonotonicTime> _lastMessageAt = [];
+    private readonly SortedDictionary<(ulong Observer, ulong Subject), MonotonicTime> _suspected = [];
     private readonly SortedSet<(ulong Process, ulong Refutation)> _hidden = [];
     private readonly SortedSet<ulong> _left = [];
     private readonly SortedDictionary<ulong, MembershipOrder> _orders = [];
-    private bool _isAtRest;
+    private bool _isIdle;
 
     public override string Rule => "no healthy node is removed";
 
-    public override void RestBegan(SimulatedCluster cluster) => _isAtRest = true;
+    public override void RestBegan(SimulatedCluster cluster) => _isIdle = true;
 
     public override void MembershipSent(SimulatedNode node, string address, MembershipMessage message)
     {
@@ -29,11 +29,11 @@ internal sealed class MembershipChecker : Checker
         }
     }
 
-    public override void MembershipHandled(SimulatedNode node, SimulatedNode from, MembershipMessage message)
+    public override void MembershipReceiving(SimulatedNode node, SimulatedNode from, MembershipMessage message)
     {
-        if (RecordIn(message) is { } record && !IsSuspected(node, record))
+        if (RecordIn(message) is { } record && !IsStillDown(node, record))
         {
-            _heard[(node.ProcessId, from.ProcessId)] = node.Clock.Now;
+            _lastMessageAt[(node.ProcessId, from.ProcessId)] = node.Clock.Now;
         }
     }
 
@@ -44,7 +44,7 @@ internal sealed class MembershipChecker : Checker
         order.Check(effect, node.Clock.Now);
         switch (effect)
         {
-            case MembershipEffect.NodeSuspected(var other) when _isAtRest && Runs(node, other.Incarnation.ProcessId):
+            case MembershipEffect.NodeSuspected(var other) when _isIdle && IsRunning(node, other.Incarnation.ProcessId):
                 throw Breach($"{node} suspects the running node {other} after all faults have ended");
             case MembershipEffect.NodeSuspected(var other):
                 _suspected[(node.ProcessId, other.Incarnation.ProcessId)] = node.Clock.Now;
@@ -55,7 +55,7 @@ internal sealed class MembershipChecker : Checker
             case MembershipEffect.NodeReturned(var record):
                 _suspected.Remove((node.ProcessId, record.Node.Incarnation.ProcessId));
                 break;
-            case MembershipEffect.NodeDown(var other) when Runs(node, other.Incarnation.ProcessId):
+            case MembershipEffect.NodeDown(var other) when IsRunning(node, other.Incarnation.ProcessId):
                 RequireCauseToHide(node, other);
                 break;
             case MembershipEffect.NodeRemoved(var other, var reason):
@@ -80,14 +80,14 @@ internal sealed class MembershipChecker : Checker
         };
 
     // A message does not prove that a down node is alive unless it has a higher refutation number.
-    private static bool IsSuspected(SimulatedNode node, NodeRecord record) =>
+    private static bool IsStillDown(SimulatedNode node, NodeRecord record) =>
         node.Monitor.Members.Any(member =>
             member.Node == record.Node && member.State == MemberState.Down && member.Refutation >= record.Refutation
         );
 
-    private static bool Runs(SimulatedNode node, ulong process) => node.Cluster.Running.Any(other => other.ProcessId == process);
+    private static bool IsRunning(SimulatedNode node, ulong process) => node.Cluster.Running.Any(other => other.ProcessId == process);
 
-    private static bool WereApart(SimulatedNode node, int slot)
+    private static bool WasLinkDisrupted(SimulatedNode node, int slot)
     {
         var within = node.Options.Membership.Swim.SuspicionMax(node.Options.Nodes) + NoticedWithin;
         var since = new MonotonicTime(Math.Max(0, node.Cluster.Events.Now.Ticks - within.Ticks));
@@ -96,7 +96,7 @@ internal sealed class MembershipChecker : Checker
 
     private void RequireCauseToHide(SimulatedNode node, NodeId other)
     {
-        if (!WereApart(node, SimulatedCluster.SlotOf(other.Address)))
+        if (!WasLinkDisrupted(node, SimulatedCluster.SlotOf(other.Address)))
         {
             throw Breach($"{node} marks {other} down, although it runs and the two could always reach each other");
         }
@@ -131,7 +131,9 @@ internal sealed class MembershipChecker : Checker
         var isSuperseded = node.Monitor.Members.Any(member =>
             member.Node.Address == address && member.Node.Incarnation.ProcessId != process
         );
-        var silence = _heard.TryGetValue((node.ProcessId, process), out var heard) ? node.Clock.Now - heard : TimeSpan.MaxValue;
+        var silence = _lastMessageAt.TryGetValue((node.ProcessId, process), out var lastMessageAt)
+            ? node.Clock.Now - lastMessageAt
+            : TimeSpan.MaxValue;
         if (!isSuperseded && silence < node.Options.Membership.RemovedAfter)
         {
             throw Breach($"{node} removes {address}, although it received evidence that the node was alive {silence} ago");

@@ -9,7 +9,7 @@ internal sealed class MembershipOrder(MembershipOptions options)
     private readonly SortedDictionary<string, (NodeId Node, MemberState State, ulong Refutation)> _nodes = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, MonotonicTime> _removals = new(StringComparer.Ordinal);
     private readonly SortedDictionary<(string Address, ulong Process, int Shard), int> _epochs = [];
-    private bool _isAnnounceable;
+    private bool _isIdentityConfirmed;
     private bool _isStopped;
 
     public void Check(MembershipEffect effect, MonotonicTime now)
@@ -21,19 +21,19 @@ internal sealed class MembershipOrder(MembershipOptions options)
                 CheckUp(record, now);
                 break;
             case MembershipEffect.NodeSuspected(var node):
-                Change(node, MemberState.Suspect, MemberState.Up);
+                CheckTransition(node, MemberState.Suspect, MemberState.Up);
                 break;
             case MembershipEffect.NodeTrusted(var node):
-                Change(node, MemberState.Up, MemberState.Suspect);
+                CheckTransition(node, MemberState.Up, MemberState.Suspect);
                 break;
             case MembershipEffect.NodeDown(var node):
-                Change(node, MemberState.Down, MemberState.Up, MemberState.Suspect);
+                CheckTransition(node, MemberState.Down, MemberState.Up, MemberState.Suspect);
                 break;
             case MembershipEffect.NodeReturned(var record):
-                Change(record.Node, MemberState.Up, MemberState.Down);
+                CheckTransition(record.Node, MemberState.Up, MemberState.Down);
                 break;
             case MembershipEffect.NodeRemoved(var node, _):
-                Change(node, MemberState.Removed, MemberState.Up, MemberState.Suspect, MemberState.Down);
+                CheckTransition(node, MemberState.Removed, MemberState.Up, MemberState.Suspect, MemberState.Down);
                 _removals[node.Address] = now;
                 break;
             case MembershipEffect.NodeRenamed(var old, var record):
@@ -51,13 +51,13 @@ internal sealed class MembershipOrder(MembershipOptions options)
                 CheckEpoch(node, epoch);
                 break;
             case MembershipEffect.Announceable:
-                Require(!_isAnnounceable, "announceable twice");
-                _isAnnounceable = true;
+                Require(!_isIdentityConfirmed, "announceable twice");
+                _isIdentityConfirmed = true;
                 break;
             case MembershipEffect.SelfRaised(var old, var node):
                 Require(
-                    _isAnnounceable && node.Supersedes(old),
-                    $"{old} is raised to {node}{(_isAnnounceable ? "" : " before it was announceable")}"
+                    _isIdentityConfirmed && node.Supersedes(old),
+                    $"{old} is raised to {node}{(_isIdentityConfirmed ? "" : " before it was announceable")}"
                 );
                 break;
             case MembershipEffect.StopNode:
@@ -66,10 +66,10 @@ internal sealed class MembershipOrder(MembershipOptions options)
         }
     }
 
-    private static void Require(bool holds, string otherwise)
+    private static void Require(bool condition, string message)
     {
-        if (!holds)
-            throw new CheckFailedException(nameof(MembershipOrder), "membership changes of a node occur in a valid order", otherwise);
+        if (!condition)
+            throw new CheckFailedException(nameof(MembershipOrder), "membership changes of a node occur in a valid order", message);
     }
 
     private void CheckUp(NodeRecord record, MonotonicTime now)
@@ -77,12 +77,15 @@ internal sealed class MembershipOrder(MembershipOptions options)
         if (_nodes.TryGetValue(record.Node.Address, out var known))
         {
             // If the limit on removal records is small, a record may be evicted before it expires.
-            var isNews =
+            var mayRejoin =
                 now - _removals.GetValueOrDefault(record.Node.Address) >= options.RemovalRecordLifetime
                 || options.RemovalRecordsMax < _nodes.Count
                 || record.Node.Supersedes(known.Node)
                 || (record.Node == known.Node && record.Refutation > known.Refutation);
-            Require(known.State == MemberState.Removed && isNews, $"{record.Node} is up at refutation {record.Refutation} after {known}");
+            Require(
+                known.State == MemberState.Removed && mayRejoin,
+                $"{record.Node} is up at refutation {record.Refutation} after {known}"
+            );
         }
 
         _nodes[record.Node.Address] = (record.Node, MemberState.Up, record.Refutation);
@@ -96,7 +99,7 @@ internal sealed class MembershipOrder(MembershipOptions options)
         _epochs[key] = epoch.Epoch;
     }
 
-    private void Change(NodeId node, MemberState to, params MemberState[] from)
+    private void CheckTransition(NodeId node, MemberState to, params MemberState[] from)
     {
         Require(
             _nodes.TryGetValue(node.Address, out var known) && known.Node == node && from.Contains(known.State),

@@ -18,7 +18,7 @@ internal sealed class MessageChecker : Checker
 
     public override string Rule => "messages and windows are bounded, and no message is duplicated or reordered";
 
-    public override void GossipGiven(SimulatedNode node, GossipInput input)
+    public override void GossipReceiving(SimulatedNode node, GossipInput input)
     {
         switch (input)
         {

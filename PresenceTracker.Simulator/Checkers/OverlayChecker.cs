@@ -11,16 +11,16 @@ internal sealed class OverlayChecker : Checker
 
     private readonly SortedDictionary<(ulong From, NodeId To), ulong> _lastRequests = [];
     private readonly SortedDictionary<(ulong From, NodeId To), MonotonicTime> _oneWaySince = [];
-    private readonly SortedDictionary<ulong, List<bool>> _trials = [];
+    private readonly SortedDictionary<ulong, List<bool>> _repairsByOrigin = [];
     private readonly SortedSet<ulong> _reached = [];
-    private ulong? _staleAt;
-    private SimulatedNode? _trialOf;
-    private bool _isAtRest;
+    private ulong? _processWithStaleTimer;
+    private SimulatedNode? _testOrigin;
+    private bool _isIdle;
     private bool _isRepaired;
 
     public override string Rule => "the overlay is symmetric, and its tree delivers broadcasts";
 
-    public override void OverlayGiven(SimulatedNode node, TopologyInput input)
+    public override void OverlayReceiving(SimulatedNode node, TopologyInput input)
     {
         if (
             input is TopologyInput.TimerFired(TopologyTimer.OfOverlay(var counter, OverlayTimer.RequestOverdue overdue))
@@ -28,7 +28,7 @@ internal sealed class OverlayChecker : Checker
             && _lastRequests.GetValueOrDefault((node.ProcessId, overdue.Peer)) != overdue.Token
         )
         {
-            _staleAt = node.ProcessId;
+            _processWithStaleTimer = node.ProcessId;
         }
     }
 
@@ -42,14 +42,14 @@ internal sealed class OverlayChecker : Checker
             case OverlayMessage.NeighborRequest request:
                 _lastRequests[(node.ProcessId, to)] = request.Token;
                 break;
-            case OverlayMessage.Disconnect when _staleAt == node.ProcessId:
+            case OverlayMessage.Disconnect when _processWithStaleTimer == node.ProcessId:
                 throw Breach($"{node} gives up its request to {to} when the timer of an earlier one is due");
         }
     }
 
     public override void OverlayHandled(SimulatedNode node)
     {
-        _staleAt = null;
+        _processWithStaleTimer = null;
         var overlay = node.Overlay!;
         var options = node.Options.Topology.Overlay;
         if (overlay.ActiveView.Count > options.ActiveMax || overlay.PassiveView.Count > options.PassiveMax)
@@ -57,8 +57,8 @@ internal sealed class OverlayChecker : Checker
             throw Breach($"{node} has {overlay.ActiveView.Count} neighbours and remembers {overlay.PassiveView.Count}");
         }
 
-        RequireOthers(node, overlay.ActiveView);
-        RequireOthers(node, overlay.PassiveView);
+        RequireDistinctPeers(node, overlay.ActiveView);
+        RequireDistinctPeers(node, overlay.PassiveView);
 
         // Compare ids instead of addresses, because a neighbour's next incarnation may already be in the passive view.
         if (overlay.ActiveView.Intersect(overlay.PassiveView).FirstOrDefault() is { } both)
@@ -70,15 +70,15 @@ internal sealed class OverlayChecker : Checker
 
     public override void BroadcastDelivered(SimulatedNode node, Envelope payload)
     {
-        if (payload.From == _trialOf)
+        if (payload.From == _testOrigin)
             _reached.Add(node.ProcessId);
     }
 
-    public override void RestBegan(SimulatedCluster cluster) => _isAtRest = true;
+    public override void RestBegan(SimulatedCluster cluster) => _isIdle = true;
 
     public override void TimePassed(SimulatedCluster cluster)
     {
-        if (!_isAtRest)
+        if (!_isIdle)
             return;
 
         var oneWay = new SortedSet<(ulong From, NodeId To)>();
@@ -86,8 +86,8 @@ internal sealed class OverlayChecker : Checker
         {
             foreach (var neighbor in node.Overlay?.ActiveView ?? [])
             {
-                var isHeld = Find(cluster, neighbor)?.Overlay!.ActiveView.Contains(node.Overlay!.Self) == true;
-                if (!isHeld)
+                var isSymmetric = Find(cluster, neighbor)?.Overlay!.ActiveView.Contains(node.Overlay!.Self) == true;
+                if (!isSymmetric)
                     oneWay.Add((node.ProcessId, neighbor));
             }
         }
@@ -110,15 +110,15 @@ internal sealed class OverlayChecker : Checker
         }
     }
 
-    public override void TrialBegan(SimulatedNode origin)
+    public override void TestBroadcastBegan(SimulatedNode origin)
     {
-        _trialOf = origin;
+        _testOrigin = origin;
         _isRepaired = false;
         _reached.Clear();
         _reached.Add(origin.ProcessId);
     }
 
-    public override void TrialEnded(SimulatedNode origin)
+    public override void TestBroadcastEnded(SimulatedNode origin)
     {
         var linked = LinkedTo(origin);
         if (linked.Count < origin.Cluster.Running.Count())
@@ -126,8 +126,8 @@ internal sealed class OverlayChecker : Checker
         if (!linked.IsSubsetOf(_reached))
             throw Breach($"a broadcast of {origin} reached {_reached.Count} of the {linked.Count} connected nodes");
 
-        if (!_trials.TryGetValue(origin.ProcessId, out var repaired))
-            _trials[origin.ProcessId] = repaired = [];
+        if (!_repairsByOrigin.TryGetValue(origin.ProcessId, out var repaired))
+            _repairsByOrigin[origin.ProcessId] = repaired = [];
         repaired.Add(_isRepaired);
     }
 
@@ -151,10 +151,10 @@ internal sealed class OverlayChecker : Checker
         return linked;
     }
 
-    public override void TrialsEnded()
+    public override void AllTestBroadcastsEnded()
     {
         // The first broadcast may still repair damage from the last fault.
-        foreach (var (origin, repaired) in _trials)
+        foreach (var (origin, repaired) in _repairsByOrigin)
         {
             if (repaired.Skip(1).All(isRepaired => isRepaired))
             {
@@ -165,7 +165,7 @@ internal sealed class OverlayChecker : Checker
         }
     }
 
-    private void RequireOthers(SimulatedNode node, IReadOnlyList<NodeId> view)
+    private void RequireDistinctPeers(SimulatedNode node, IReadOnlyList<NodeId> view)
     {
         var addresses = new SortedSet<string>(StringComparer.Ordinal) { node.Address };
         foreach (var known in view)

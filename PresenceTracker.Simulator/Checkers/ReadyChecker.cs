@@ -10,7 +10,7 @@ internal sealed class ReadyChecker : Checker
     private const int NodesMax = 4;
 
     // A restarted shard is incomplete at first, and so is the state that a joining node copies from it.
-    private static readonly ImmutableArray<FaultKind> BeginsEpochs =
+    private static readonly ImmutableArray<FaultKind> ShardRestartFaults =
     [
         FaultKind.ShardCrash,
         FaultKind.SharedAddress,
@@ -19,13 +19,13 @@ internal sealed class ReadyChecker : Checker
     ];
 
     // The time for the shards to receive what the gossip part sent them before it reported the synchronization.
-    private static readonly TimeSpan TellsWithin = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan MailboxDelayMax = TimeSpan.FromMilliseconds(2);
 
-    private readonly SortedDictionary<(ulong Node, ulong Peer), List<TruthEntry>> _before = [];
+    private readonly SortedDictionary<(ulong Node, ulong Peer), List<TruthEntry>> _presencesAtFirstContact = [];
     private readonly SortedDictionary<ulong, SortedSet<ulong>> _peers = [];
 
     // The latest local sequence that each node's gossip part knows. Its digests cover nothing newer.
-    private readonly SortedDictionary<ReplicaId, ulong> _known = [];
+    private readonly SortedDictionary<ReplicaId, ulong> _gossipedContexts = [];
 
     public override string Rule => "a ready node lists the presences that existed when it joined";
 
@@ -36,11 +36,11 @@ internal sealed class ReadyChecker : Checker
 
         foreach (var peer in node.Cluster.Running.Where(peer => peer != node))
         {
-            NoteWhatIs(peer, node.ProcessId);
+            RecordPresencesOf(peer, node.ProcessId);
         }
     }
 
-    public override void GossipGiven(SimulatedNode node, GossipInput input)
+    public override void GossipReceiving(SimulatedNode node, GossipInput input)
     {
         if (input is GossipInput.PeerUp(var peer))
         {
@@ -48,13 +48,13 @@ internal sealed class ReadyChecker : Checker
 
             // This node may send its first digest before the peer's shards start, so the peer can only be expected to get the current
             // state.
-            NoteWhatIs(node, peer.Incarnation.ProcessId);
+            RecordPresencesOf(node, peer.Incarnation.ProcessId);
         }
 
         if (input is GossipInput.PeerGone(var gone))
             _peers[node.ProcessId].Remove(gone.Incarnation.ProcessId);
         if (input is GossipInput.ContextMoved(var replica, var position) && replica.Node.Incarnation.ProcessId == node.ProcessId)
-            _known[replica] = position.Context;
+            _gossipedContexts[replica] = position.Context;
     }
 
     // The shards may learn of a lost peer before the gossip part does.
@@ -72,38 +72,39 @@ internal sealed class ReadyChecker : Checker
 
     public override void BecameSynced(SimulatedNode node)
     {
-        if (node.Options.Nodes > NodesMax || node.Options.Faults.Any(BeginsEpochs.Contains))
+        if (node.Options.Nodes > NodesMax || node.Options.Faults.Any(ShardRestartFaults.Contains))
             return;
 
-        var read = _peers[node.ProcessId].ToList();
-        node.Cluster.Events.After(TellsWithin, () => Require(node, read));
+        var sources = _peers[node.ProcessId].ToList();
+        node.Cluster.Events.After(MailboxDelayMax, () => Require(node, sources));
     }
 
-    private void NoteWhatIs(SimulatedNode peer, ulong node)
+    private void RecordPresencesOf(SimulatedNode peer, ulong node)
     {
-        if (_before.ContainsKey((node, peer.ProcessId)))
+        if (_presencesAtFirstContact.ContainsKey((node, peer.ProcessId)))
             return;
 
         var truth = peer.Cluster.Truth;
-        _before[(node, peer.ProcessId)] = !peer.IsReady
+        _presencesAtFirstContact[(node, peer.ProcessId)] = !peer.IsReady
             ? []
             :
             [
                 .. from id in truth.IdsOf(peer)
                 let entry = truth.Find(truth.RefOf(peer, id)!)
-                where entry.Presence.Dot <= _known.GetValueOrDefault(entry.Presence.Replica)
+                where entry.Presence.Dot <= _gossipedContexts.GetValueOrDefault(entry.Presence.Replica)
                 select entry,
             ];
     }
 
-    private void Require(SimulatedNode node, List<ulong> read)
+    private void Require(SimulatedNode node, List<ulong> sources)
     {
         if (!node.IsAlive || node.IsPaused || node.Slowness > TimeSpan.Zero)
             return;
 
         foreach (
-            var entry in read.Where(_peers[node.ProcessId].Contains)
-                .SelectMany(peer => _before.GetValueOrDefault((node.ProcessId, peer), []))
+            var entry in sources
+                .Where(_peers[node.ProcessId].Contains)
+                .SelectMany(peer => _presencesAtFirstContact.GetValueOrDefault((node.ProcessId, peer), []))
         )
         {
             var id = entry.Presence.Id;

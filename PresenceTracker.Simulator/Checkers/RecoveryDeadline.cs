@@ -14,7 +14,7 @@ internal sealed class RecoveryDeadline : Checker
 
     private MonotonicTime _lastFaultAt;
     private MonotonicTime _lastVerdictAt;
-    private bool _isAtRest;
+    private bool _isIdle;
 
     public override string Rule => "the cluster recovers in time";
 
@@ -23,17 +23,17 @@ internal sealed class RecoveryDeadline : Checker
     public bool IsExtended => _lastVerdictAt + AfterLastVerdict > _lastFaultAt + AfterLastFault;
 
     /// <summary>Whether the deadline has passed, or passes within that time. False at rest, when the run makes new changes.</summary>
-    public bool IsDue(SimulatedCluster cluster, TimeSpan within = default) => !_isAtRest && cluster.Events.Now + within >= At;
+    public bool IsDue(SimulatedCluster cluster, TimeSpan within = default) => !_isIdle && cluster.Events.Now + within >= At;
 
     public override void TimePassed(SimulatedCluster cluster)
     {
-        if (!cluster.Workload.IsOver)
+        if (!cluster.Workload.IsStopped)
             _lastFaultAt = cluster.Events.Now;
-        else if (!_isAtRest && IsDetecting(cluster))
+        else if (!_isIdle && IsDetecting(cluster))
             _lastVerdictAt = cluster.Events.Now;
     }
 
-    public override void RestBegan(SimulatedCluster cluster) => _isAtRest = true;
+    public override void RestBegan(SimulatedCluster cluster) => _isIdle = true;
 
     /// <summary>
     /// Whether a node is not ready, or is wrong about which nodes run. A node that is down and whose port stays silent may still be running
@@ -41,7 +41,7 @@ internal sealed class RecoveryDeadline : Checker
     /// </summary>
     private static bool IsDetecting(SimulatedCluster cluster) =>
         cluster.Running.Any(node => !node.IsReady)
-        || (Convergence.Suspected(cluster) ?? Convergence.Undead(cluster)) is not null
+        || (Convergence.FalseSuspicion(cluster) ?? Convergence.UndetectedFailure(cluster)) is not null
         || cluster.Running.Any(node =>
             node.Directory.Nodes.Any(known =>
                 known.State == MemberState.Down && !cluster.Network.IsPortClosed(node, known.Record.Node.Address)

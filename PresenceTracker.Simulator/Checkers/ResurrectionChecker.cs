@@ -13,8 +13,8 @@ internal sealed class ResurrectionChecker : Checker
     // Replaces the process id of an ended presence once its node has been purged. No real process has this id.
     private const ulong Forgotten = 0;
 
-    private readonly NodesAsTold _told = new();
-    private readonly SortedDictionary<(ulong Process, int Shard), SortedDictionary<string, ulong>> _over = [];
+    private readonly NodeVisibility _visibility = new();
+    private readonly SortedDictionary<(ulong Process, int Shard), SortedDictionary<string, ulong>> _endedRefs = [];
     private readonly SortedDictionary<(ulong Process, NodeId Removed), (ulong Refutation, MonotonicTime At)> _removedAt = [];
     private readonly List<SimulatedNode> _dead = [];
     private readonly SortedSet<ulong> _forgotten = [];
@@ -71,32 +71,32 @@ internal sealed class ResurrectionChecker : Checker
 
     public override void EpochBegan(SimulatedNode node, ReplicaId replica)
     {
-        _told.EpochBegan(node, replica.Shard);
-        _over[(node.ProcessId, replica.Shard)] = new(StringComparer.Ordinal);
+        _visibility.EpochBegan(node, replica.Shard);
+        _endedRefs[(node.ProcessId, replica.Shard)] = new(StringComparer.Ordinal);
     }
 
-    public override void ShardTold(SimulatedNode node, int shard, MembershipEffect effect)
+    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect)
     {
-        _told.ShardTold(node, shard, effect);
+        _visibility.ShardNotified(node, shard, effect);
         if (effect is not MembershipEffect.NodeRemoved(var removed, _))
         {
             return;
         }
 
         // Removing a node purges its history. A third node may then resend stale presences, until their own node corrects them.
-        var over = _over[(node.ProcessId, shard)];
-        foreach (var @ref in over.Where(entry => entry.Value == removed.Incarnation.ProcessId).Select(entry => entry.Key).ToList())
+        var endedRefs = _endedRefs[(node.ProcessId, shard)];
+        foreach (var @ref in endedRefs.Where(entry => entry.Value == removed.Incarnation.ProcessId).Select(entry => entry.Key).ToList())
         {
-            over[@ref] = Forgotten;
+            endedRefs[@ref] = Forgotten;
         }
     }
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
     {
-        var over = _over[(node.ProcessId, shard)];
+        var endedRefs = _endedRefs[(node.ProcessId, shard)];
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))
         {
-            if (change.Kind != PresenceEventKind.Left && over.TryGetValue(change.Presence.Ref, out var process))
+            if (change.Kind != PresenceEventKind.Left && endedRefs.TryGetValue(change.Presence.Ref, out var process))
             {
                 if (process != Forgotten)
                 {
@@ -109,7 +109,7 @@ internal sealed class ResurrectionChecker : Checker
 
             if (!isRelease && EndedBy(change, node, shard) is { } gone)
             {
-                over[gone.Ref] = gone.Node.Incarnation.ProcessId;
+                endedRefs[gone.Ref] = gone.Node.Incarnation.ProcessId;
             }
         }
     }
@@ -143,7 +143,7 @@ internal sealed class ResurrectionChecker : Checker
         // The shard may hold a presence of a node that is away. If the same key appears, that presence leaves, although its owner has not
         // ended it; the shard need not remember such an end. For any other reason a presence leaves only when the shard reads its removal.
         var mayHaveYielded = change.Kind == PresenceEventKind.Updated || change.Reason == LeaveReason.Replaced;
-        return mayHaveYielded && entry.Node != node && _told.WasHiddenWithin(node, shard, gone.Node, HeldWithin) ? null : gone;
+        return mayHaveYielded && entry.Node != node && _visibility.WasHiddenWithin(node, shard, gone.Node, HeldWithin) ? null : gone;
     }
 
     private static bool IsKnown(SimulatedCluster cluster, SimulatedNode dead) =>

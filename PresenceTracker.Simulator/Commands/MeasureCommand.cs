@@ -89,7 +89,9 @@ internal static class MeasureCommand
         output.WriteLine($"{measurement.Name}: {measurement.Title}");
         foreach (var figure in report.Figures)
         {
-            output.WriteLine($"  {figure.What}: {figure.Measured} (target {figure.Bar}; reference {figure.Anchor}) {figure.Verdict}");
+            output.WriteLine(
+                $"  {figure.Description}: {figure.Measured} (target {figure.Target}; reference {figure.Reference}) {figure.Verdict}"
+            );
         }
 
         foreach (var remark in report.Remarks)

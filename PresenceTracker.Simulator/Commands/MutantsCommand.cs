@@ -9,7 +9,7 @@ namespace PresenceTracker.Simulator.Commands;
 internal static class MutantsCommand
 {
     private const int SeedsDefault = 1_000;
-    private const int SoundSeeds = 20;
+    private const int BaselineSeeds = 20;
     private const int UsageError = 2;
     private const int MessageLengthMax = 160;
 
@@ -37,7 +37,7 @@ internal static class MutantsCommand
         return command;
     }
 
-    public static int Run(string? only, int seeds, bool isByClients, TextWriter output)
+    public static int Run(string? only, int seeds, bool usesClientSimulation, TextWriter output)
     {
         if (SourceTree.Find() is not { } sources)
         {
@@ -54,19 +54,19 @@ internal static class MutantsCommand
             return UsageError;
         }
 
-        var hunt = new MutantHunt(sources, isByClients ? typeof(ClientSimulation) : typeof(Simulation));
-        if (hunt.RunSound(SoundSeeds) is { } unsound)
+        var hunt = new MutantHunt(sources, usesClientSimulation ? typeof(ClientSimulation) : typeof(Simulation));
+        if (hunt.RunSound(BaselineSeeds) is { } baselineFailure)
         {
-            output.WriteLine($"Seed {unsound.Seed} fails without a planted bug: {unsound.What}");
+            output.WriteLine($"Seed {baselineFailure.Seed} fails without a planted bug: {baselineFailure.What}");
             return UsageError;
         }
 
-        List<(Mutant Mutant, MutantFinding? Finding)> hunted = [];
+        List<(Mutant Mutant, MutantFinding? Finding)> results = [];
         foreach (var mutant in mutants)
         {
             var watch = Stopwatch.StartNew();
             var finding = hunt.Run(mutant, seeds, done => output.WriteLine($"{mutant.Name}: {done} seeds, not found"));
-            hunted.Add((mutant, finding));
+            results.Add((mutant, finding));
             output.WriteLine(
                 finding is null
                     ? Text($"{mutant.Name}: NOT FOUND in {seeds} seeds, {watch.Elapsed.TotalSeconds:f1} s")
@@ -74,16 +74,16 @@ internal static class MutantsCommand
             );
         }
 
-        Write(output, hunted);
-        return hunted.TrueForAll(entry => entry.Finding is not null) ? 0 : 1;
+        Write(output, results);
+        return results.TrueForAll(entry => entry.Finding is not null) ? 0 : 1;
     }
 
-    private static void Write(TextWriter output, List<(Mutant Mutant, MutantFinding? Finding)> hunted)
+    private static void Write(TextWriter output, List<(Mutant Mutant, MutantFinding? Finding)> results)
     {
         output.WriteLine();
         output.WriteLine("| mutant | what was planted | found by | at seed |");
         output.WriteLine("|---|---|---|---|");
-        foreach (var (mutant, finding) in hunted)
+        foreach (var (mutant, finding) in results)
         {
             output.WriteLine(
                 $"| `{mutant.Name}` | {mutant.Story} | {finding?.By ?? "nothing"} | "
@@ -91,12 +91,12 @@ internal static class MutantsCommand
             );
         }
 
-        var seeds = hunted.Select(entry => entry.Finding).OfType<MutantFinding>().Select(finding => finding.Seed).Order().ToList();
+        var seeds = results.Select(entry => entry.Finding).OfType<MutantFinding>().Select(finding => finding.Seed).Order().ToList();
         output.WriteLine();
         output.WriteLine(
             seeds.Count == 0
-                ? $"0 of {hunted.Count} found"
-                : $"{seeds.Count} of {hunted.Count} found, within {seeds[^1]} seeds, median {seeds[(seeds.Count - 1) / 2]}"
+                ? $"0 of {results.Count} found"
+                : $"{seeds.Count} of {results.Count} found, within {seeds[^1]} seeds, median {seeds[(seeds.Count - 1) / 2]}"
         );
     }
 

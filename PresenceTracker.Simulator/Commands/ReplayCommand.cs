@@ -22,10 +22,10 @@ internal static class ReplayCommand
         return command;
     }
 
-    public static int Run(ulong seed, bool isOfClients, bool isTracePrinted, TextWriter output)
+    public static int Run(ulong seed, bool usesClientSimulation, bool isTracePrinted, TextWriter output)
     {
         var trace = isTracePrinted ? output : null;
-        var report = isOfClients ? ClientSimulation.Run(seed, isTraced: true, trace) : Simulation.Run(seed, isTraced: true, trace);
+        var report = usesClientSimulation ? ClientSimulation.Run(seed, isTraced: true, trace) : Simulation.Run(seed, isTraced: true, trace);
         output.WriteLine(report.Options);
         output.WriteLine($"trace {report.TraceHash:x16}");
         output.WriteLine(

@@ -18,7 +18,7 @@ internal static class SwarmCommand
         );
 
     /// <summary>Creates the same command for <see cref="ClientSimulation"/>.</summary>
-    public static Command CreateOfClients() =>
+    public static Command CreateForClients() =>
         Create(
             "clients",
             "Like swarm, but uses default options and checks only what clients receive.",

@@ -24,7 +24,7 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
                 break;
             case DisturbanceKind.TerminateAndRestart:
                 node.Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
-                Once(() => !node.IsAlive, Restart);
+                When(() => !node.IsAlive, Restart);
                 break;
             case DisturbanceKind.Suspend:
                 node.Pause();
@@ -38,10 +38,10 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
                 int[] others = fault.Other is { } other
                     ? [other]
                     : [.. Enumerable.Range(0, cluster.Options.Nodes).Where(slot => slot != fault.Node)];
-                Array.ForEach(others, end => Cut(fault.Node, end, isReset: fault.Kind == DisturbanceKind.CutByReset));
+                Array.ForEach(others, end => Partition(fault.Node, end, isReset: fault.Kind == DisturbanceKind.CutByReset));
                 After(fault.Lasts, () =>
                 {
-                    Array.ForEach(others, end => Mend(fault.Node, end));
+                    Array.ForEach(others, end => Heal(fault.Node, end));
                     End();
                 });
                 break;
@@ -50,7 +50,7 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
         void Restart()
         {
             var next = cluster.StartNode(fault.Node);
-            Once(() => next.IsReady, End);
+            When(() => next.IsReady, End);
         }
 
         void End()
@@ -61,13 +61,13 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
         }
     }
 
-    private void Cut(int one, int other, bool isReset)
+    private void Partition(int one, int other, bool isReset)
     {
         cluster.Network.Cut(one, other, FaultKind.Partition, isReset);
         cluster.Network.Cut(other, one, FaultKind.Partition, isReset);
     }
 
-    private void Mend(int one, int other)
+    private void Heal(int one, int other)
     {
         cluster.Network.Mend(one, other, FaultKind.Partition);
         cluster.Network.Mend(other, one, FaultKind.Partition);
@@ -75,7 +75,7 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
 
     private void After(TimeSpan span, Action action) => cluster.Events.After(span, action);
 
-    private void Once(Func<bool> condition, Action action) => After(PollInterval, () =>
+    private void When(Func<bool> condition, Action action) => After(PollInterval, () =>
         {
             if (condition())
             {
@@ -83,7 +83,7 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
             }
             else
             {
-                Once(condition, action);
+                When(condition, action);
             }
         });
 }

@@ -7,7 +7,7 @@ namespace PresenceTracker.Simulator.Faults;
 internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest)
 {
     // Double faults are kept rare, because they exempt almost every node from the checks.
-    private const double Two = 0.3;
+    private const double DoubleFaultProbability = 0.3;
 
     private static readonly DisturbanceKind[] Kinds = Enum.GetValues<DisturbanceKind>();
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(0.5);
@@ -18,13 +18,13 @@ internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest
     public IReadOnlyList<PlannedDisturbance> Next()
     {
         var free = new Queue<int>(prng.Pick(Enumerable.Range(0, nodes), nodes));
-        return [.. Enumerable.Range(0, prng.Chance(Two) ? 2 : 1).Select(_ => Draw(free))];
+        return [.. Enumerable.Range(0, prng.Chance(DoubleFaultProbability) ? 2 : 1).Select(_ => Draw(free))];
     }
 
     /// <summary>
     /// Returns the length of the next quiet period. It exceeds the time for which affected nodes are exempt from the checks.
     /// </summary>
-    public TimeSpan NextCalm() => Disturbance.Settling + prng.Between(longest / 2, longest);
+    public TimeSpan NextCalm() => Disturbance.RecoveryTime + prng.Between(longest / 2, longest);
 
     private PlannedDisturbance Draw(Queue<int> free)
     {
@@ -38,7 +38,7 @@ internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest
         return new PlannedDisturbance(
             kind,
             free.Dequeue(),
-            kind is DisturbanceKind.CutByReset or DisturbanceKind.CutBySwallowing ? free.Dequeue() : null,
+            kind is DisturbanceKind.CutByReset or DisturbanceKind.BlackholeLink ? free.Dequeue() : null,
             kind is DisturbanceKind.KillAndRestart or DisturbanceKind.TerminateAndRestart ? TimeSpan.Zero : lasts
         );
     }

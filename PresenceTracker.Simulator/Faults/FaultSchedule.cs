@@ -7,14 +7,14 @@ internal sealed class FaultSchedule
     private readonly Prng _prng;
     private readonly NetworkFaults _network;
     private readonly ProcessFaults _processes;
-    private bool _isCalm;
+    private bool _isStopped;
 
     public FaultSchedule(SimulatedCluster cluster, Prng prng)
     {
         _cluster = cluster;
         _prng = prng;
         _network = new NetworkFaults(cluster, prng.Fork());
-        _processes = new ProcessFaults(cluster, prng.Fork(), () => _isCalm);
+        _processes = new ProcessFaults(cluster, prng.Fork(), () => _isStopped);
     }
 
     public void Start()
@@ -26,12 +26,12 @@ internal sealed class FaultSchedule
     }
 
     /// <summary>Stops injecting faults, heals the network, and resumes paused processes.</summary>
-    public void Calm()
+    public void StopFaults()
     {
-        _isCalm = true;
+        _isStopped = true;
         _cluster.Trace.Write("all faults have ended");
         _cluster.Network.Calm();
-        _processes.Calm();
+        _processes.StopFaults();
     }
 
     /// <summary>Starts a process at each address that has none, except after a permanent crash.</summary>
@@ -39,7 +39,7 @@ internal sealed class FaultSchedule
 
     private void ScheduleNext(FaultKind kind) => _cluster.Events.After(_prng.Exponential(_cluster.Options.FaultGap), () =>
         {
-            if (_isCalm)
+            if (_isStopped)
             {
                 return;
             }

@@ -20,17 +20,17 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
         switch (kind)
         {
             case FaultKind.Partition:
-                Part(kind, prng.Between(PartitionMin, PartitionMax), bothWays: true);
+                Partition(kind, prng.Between(PartitionMin, PartitionMax), bothWays: true);
                 return true;
             case FaultKind.LongPartition:
                 // Half of these last until even an isolated node, whose suspicions are never confirmed, has removed all others. The shorter
                 // ones are more likely to heal during the fault phase.
                 var membership = cluster.Options.Membership;
                 var downWithin = prng.Chance(0.5) ? DownWithin : NoticedWithin + membership.Swim.SuspicionMax(cluster.Options.Nodes);
-                Part(kind, downWithin + membership.RemovedAfter, bothWays: prng.Chance(0.8));
+                Partition(kind, downWithin + membership.RemovedAfter, bothWays: prng.Chance(0.8));
                 return true;
             case FaultKind.AsymmetricPartition:
-                Part(kind, prng.Between(PartitionMin, PartitionMax), bothWays: false);
+                Partition(kind, prng.Between(PartitionMin, PartitionMax), bothWays: false);
                 return true;
             case FaultKind.Clog:
                 var (from, to) = (prng.Next(cluster.Options.Nodes), prng.Next(cluster.Options.Nodes));
@@ -44,7 +44,7 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
         }
     }
 
-    private void Part(FaultKind kind, TimeSpan length, bool bothWays)
+    private void Partition(FaultKind kind, TimeSpan length, bool bothWays)
     {
         var slots = prng.Pick(Enumerable.Range(0, cluster.Options.Nodes), cluster.Options.Nodes);
         var size = prng.Chance(0.4) ? 1 : prng.Between(1, slots.Count - 1);
@@ -61,11 +61,11 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
         }
 
         // A long partition is counted as such only if it lasts its full length.
-        var cut = kind == FaultKind.LongPartition ? FaultKind.Partition : kind;
-        links.ForEach(link => cluster.Network.Cut(link.left, link.right, cut));
+        var countedAs = kind == FaultKind.LongPartition ? FaultKind.Partition : kind;
+        links.ForEach(link => cluster.Network.Cut(link.left, link.right, countedAs));
         cluster.Events.After(length, () =>
         {
-            var hasLasted = links.Count(link => cluster.Network.Mend(link.left, link.right, cut)) > 0;
+            var hasLasted = links.Count(link => cluster.Network.Mend(link.left, link.right, countedAs)) > 0;
             if (hasLasted && kind == FaultKind.LongPartition)
             {
                 cluster.Marks.Add(kind);

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Simulator.Faults;
 
 /// <summary>Injects crashes, restarts, pauses, clock jumps and other process faults.</summary>
-internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bool> isCalm)
+internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bool> isStopped)
 {
-    private static readonly TimeSpan AbsenceMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DowntimeMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan SlowFor = TimeSpan.FromSeconds(8);
 
     // Longer than the probe timeout.
     private static readonly TimeSpan SlownessMax = TimeSpan.FromSeconds(1);
 
-    private readonly SortedSet<int> _abandoned = [];
+    private readonly SortedSet<int> _permanentlyCrashed = [];
 
     /// <returns>False if the kind is not a process fault, or cannot be applied now.</returns>
     public bool TryBegin(FaultKind kind)
@@ -33,7 +33,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
                 StartLater(node.Slot, kind);
                 return true;
             case FaultKind.CrashForGood:
-                return TryAbandon(node);
+                return TryCrashPermanently(node);
             case FaultKind.CrashOfAll:
                 EndAll(running);
                 return true;
@@ -69,7 +69,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
     }
 
     /// <summary>Returns all processes to normal speed. If several share an address, only the newest keeps running.</summary>
-    public void Calm()
+    public void StopFaults()
     {
         foreach (var node in cluster.Running.ToList())
         {
@@ -92,7 +92,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
     {
         for (var slot = 0; slot < cluster.Options.Nodes; slot++)
         {
-            if (cluster.At(slot).Count == 0 && !_abandoned.Contains(slot))
+            if (cluster.At(slot).Count == 0 && !_permanentlyCrashed.Contains(slot))
             {
                 cluster.StartNode(slot);
             }
@@ -112,11 +112,11 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         }
     }
 
-    private void StartLater(int slot, FaultKind kind) => StartWithin(AbsenceMax, slot, kind);
+    private void StartLater(int slot, FaultKind kind) => StartWithin(DowntimeMax, slot, kind);
 
     private void StartWithin(TimeSpan max, int slot, FaultKind kind) => cluster.Events.After(max * prng.NextDouble(), () =>
         {
-            if (!isCalm() && cluster.At(slot).Count == 0 && !_abandoned.Contains(slot))
+            if (!isStopped() && cluster.At(slot).Count == 0 && !_permanentlyCrashed.Contains(slot))
             {
                 Start(slot, kind);
             }
@@ -130,14 +130,14 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
     }
 
     // Seed nodes must return, because a restarted node knows no other addresses.
-    private bool TryAbandon(SimulatedNode node)
+    private bool TryCrashPermanently(SimulatedNode node)
     {
         if (node.Slot < cluster.Options.SeedNodes)
         {
             return false;
         }
 
-        _abandoned.Add(node.Slot);
+        _permanentlyCrashed.Add(node.Slot);
         cluster.Marks.Add(FaultKind.CrashForGood);
         foreach (var process in cluster.At(node.Slot))
         {
@@ -171,7 +171,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         {
             node.Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
             if (node.Shards.Count > 0)
-                cluster.Workload.Leaves(node);
+                cluster.Workload.NodeLeaving(node);
         }
     }
 

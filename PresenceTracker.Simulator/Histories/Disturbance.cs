@@ -6,26 +6,26 @@ namespace PresenceTracker.Simulator.Histories;
 internal sealed record Disturbance(DisturbanceKind Kind, int Node, int? Other, Span Span)
 {
     /// <summary>The time that all nodes get to recover after a fault has ended.</summary>
-    public static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RecoveryTime = TimeSpan.FromSeconds(5);
 
     // A crash must be detected, whereas a graceful shutdown is announced.
-    private static readonly TimeSpan DeathNoticed = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan LeaveNoticed = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CrashDetectionTime = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LeaveDetectionTime = TimeSpan.FromSeconds(3);
 
     /// <summary>When the other nodes must have removed the stopped node's presences. Null if the fault did not stop the process.</summary>
-    public TimeSpan? GoneBy =>
+    public TimeSpan? DetectionDeadline =>
         Kind switch
         {
-            DisturbanceKind.KillAndRestart or DisturbanceKind.KillAndRestartLate => Span.From + DeathNoticed,
-            DisturbanceKind.TerminateAndRestart => Span.From + LeaveNoticed,
+            DisturbanceKind.KillAndRestart or DisturbanceKind.KillAndRestartLate => Span.From + CrashDetectionTime,
+            DisturbanceKind.TerminateAndRestart => Span.From + LeaveDetectionTime,
             _ => null,
         };
 
     /// <summary>The time during which clients may notice the fault.</summary>
-    public Span Shows => Span with { To = Span.To + Settling };
+    public Span EffectSpan => Span with { To = Span.To + RecoveryTime };
 
     /// <summary>The time during which the node's presences may be listed although they were ended elsewhere.</summary>
-    public Span Lingers => GoneBy is { } gone && gone > Shows.To ? Span with { To = gone } : Shows;
+    public Span StalePresenceSpan => DetectionDeadline is { } gone && gone > EffectSpan.To ? Span with { To = gone } : EffectSpan;
 
     /// <summary>Whether the fault affects one of these nodes, or a link between two of them.</summary>
     public bool IsAmong(IReadOnlySet<int> nodes) => nodes.Contains(Node) && (Other is null || nodes.Contains(Other.Value));
@@ -52,8 +52,8 @@ public enum DisturbanceKind
     CutByReset,
 
     /// <summary>Traffic between two nodes is silently dropped.</summary>
-    CutBySwallowing,
+    BlackholeLink,
 
     /// <summary>Traffic between one node and all others is silently dropped.</summary>
-    CutOff,
+    Isolate,
 }

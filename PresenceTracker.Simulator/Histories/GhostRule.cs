@@ -7,31 +7,40 @@ namespace PresenceTracker.Simulator.Histories;
 internal static class GhostRule
 {
     private static readonly TimeSpan Propagation = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(1);
 
     // A holder that learns of an end late dates it earlier, by the clock drift and one round trip. See "Repeated ends" in
     // docs/internals/protocol.md.
-    private const double ClocksApart = 0.001;
-    private static readonly TimeSpan QuestionMax = TimeSpan.FromMilliseconds(20);
+    private const double ClockDrift = 0.001;
+    private static readonly TimeSpan RoundTripMax = TimeSpan.FromMilliseconds(20);
 
-    public static Verdict Judge(History history, TimeSpan end)
+    public static RuleResult Check(History history, TimeSpan end)
     {
         var shown = history.Sessions.SelectMany(session => session.Shown.Select(one => (Session: session, Presence: one))).ToList();
-        var ended = Ended(history, shown, end);
-        return ended with { Breaches = [.. Unasked(history, shown), .. Ambiguous(shown), .. ended.Breaches, .. Dead(history, shown, end)] };
+        var ended = ListedAfterEnd(history, shown, end);
+        return ended with
+        {
+            Breaches =
+            [
+                .. NeverTracked(history, shown),
+                .. InconsistentRefs(shown),
+                .. ended.Breaches,
+                .. ListedAfterNodeStopped(history, shown, end),
+            ],
+        };
     }
 
-    private static IEnumerable<string> Unasked(History history, List<(WatchSession Session, ShownPresence Presence)> shown)
+    private static IEnumerable<string> NeverTracked(History history, List<(WatchSession Session, ShownPresence Presence)> shown)
     {
-        var asked = history
+        var written = history
             .Writes.Where(write => write.Number is not null)
             .ToLookup(write => (write.Topic, write.Key, write.Number!.Value), write => write.Began);
         return shown
-            .Where(one => !asked[(one.Session.Topic, one.Presence.Key, one.Presence.Number)].Any(began => began <= one.Presence.From))
+            .Where(one => !written[(one.Session.Topic, one.Presence.Key, one.Presence.Number)].Any(began => began <= one.Presence.From))
             .Select(one => $"node {one.Session.Node} shows {one.Presence}, which was never tracked");
     }
 
-    private static IEnumerable<string> Ambiguous(List<(WatchSession Session, ShownPresence Presence)> shown) =>
+    private static IEnumerable<string> InconsistentRefs(List<(WatchSession Session, ShownPresence Presence)> shown) =>
         shown
             .GroupBy(one => one.Presence.Ref)
             .Where(same =>
@@ -39,106 +48,118 @@ internal static class GhostRule
             )
             .Select(same => $"one ref is shown as {string.Join(" and as ", same.Select(one => $"{one.Presence}").Distinct())}");
 
-    private static Verdict Ended(History history, List<(WatchSession Session, ShownPresence Presence)> shown, TimeSpan end)
+    private static RuleResult ListedAfterEnd(History history, List<(WatchSession Session, ShownPresence Presence)> shown, TimeSpan end)
     {
-        var ofKeys = shown.ToLookup(one => (one.Session.Topic, one.Presence.Key));
+        var shownByKey = shown.ToLookup(one => (one.Session.Topic, one.Presence.Key));
         var sessions = history.Sessions.ToLookup(session => session.Topic);
-        List<string> breaches = [];
-        var (required, judged) = (TimeSpan.Zero, TimeSpan.Zero);
-        foreach (var ofKey in history.Writes.GroupBy(write => (write.Topic, write.Key)))
+        List<string> violations = [];
+        var (required, checkedTime) = (TimeSpan.Zero, TimeSpan.Zero);
+        foreach (var keyWrites in history.Writes.GroupBy(write => (write.Topic, write.Key)))
         {
-            var byNumber = ofKeys[ofKey.Key].ToLookup(one => (one.Session, one.Presence.Number), one => one.Presence);
-            foreach (var (number, asked, writes) in EndsOf(ofKey))
+            var byNumber = shownByKey[keyWrites.Key].ToLookup(one => (one.Session, one.Presence.Number), one => one.Presence);
+            foreach (var (number, written, writes) in SupersededMetas(keyWrites))
             {
                 SortedSet<int> HoldersUntil(LeaseWrite write)
                 {
-                    var around = new Span(asked.From, write.Ended + Propagation);
+                    var around = new Span(written.From, write.Ended + Propagation);
                     return
                     [
-                        write.Through,
-                        .. ofKeys[ofKey.Key]
-                            .Where(one => one.Session.SpanOf(one.Presence, end).Meets(around))
+                        write.Node,
+                        .. shownByKey[keyWrites.Key]
+                            .Where(one => one.Session.SpanOf(one.Presence, end).Overlaps(around))
                             .Select(one => one.Presence.Holder),
                     ];
                 }
 
-                var by = writes.First(write => write.IsAcknowledged);
-                var late = new Span(by.Ended + Propagation, end);
-                var holders = HoldersUntil(by);
-                var decisive = DecisiveOf(
+                var endingWrite = writes.First(write => write.IsAcknowledged);
+                var late = new Span(endingWrite.Ended + Propagation, end);
+                var holders = HoldersUntil(endingWrite);
+                var decisive = FindDecisiveWrite(
                     writes,
-                    write => IsUnheard(write, history.DisturbancesAmong(HoldersUntil(write))),
+                    write => WasUndeliverable(write, history.DisturbancesAmong(HoldersUntil(write))),
                     write =>
-                        IsForgotten(write, ofKey, history) || IsTooCloseToTell(write, ofKey, history.DisturbancesAmong(HoldersUntil(write)))
+                        IsForgotten(write, keyWrites, history)
+                        || IsOrderAmbiguous(write, keyWrites, history.DisturbancesAmong(HoldersUntil(write)))
                 );
-                var runsOut = asked.To + LeaseWrite.Lease;
-                var undecided = late with { To = (decisive is null || decisive.Ended > runsOut ? runsOut : decisive.Ended) + Propagation };
-                foreach (var session in sessions[ofKey.Key.Topic])
+                var expiresAt = written.To + LeaseWrite.Lease;
+                var undecided = late with
+                {
+                    To = (decisive is null || decisive.Ended > expiresAt ? expiresAt : decisive.Ended) + Propagation,
+                };
+                foreach (var session in sessions[keyWrites.Key.Topic])
                 {
                     // The old holder, the new holder and the node that ended the lease must communicate, so a fault among them is an
                     // exemption.
                     var disturbances = history.DisturbancesAmong(holders.Append(session.Node)).ToList();
-                    var isUnheard = IsUnheard(by, disturbances);
-                    var excuses = disturbances.Select(one => isUnheard ? UnheardExcuseOf(one, by) : one.Lingers).Append(undecided).ToList();
-                    var span = late.Within(session.SpanUntil(end));
+                    var wasUndeliverable = WasUndeliverable(endingWrite, disturbances);
+                    var exemptions = disturbances
+                        .Select(one => wasUndeliverable ? ExemptionForUndeliveredEnd(one, endingWrite) : one.StalePresenceSpan)
+                        .Append(undecided)
+                        .ToList();
+                    var span = late.Intersect(session.SpanUntil(end));
                     required += span.Length > TimeSpan.Zero ? span.Length : TimeSpan.Zero;
-                    judged += TimeSpan.FromTicks(span.Without(excuses, TimeSpan.Zero).Sum(part => part.Length.Ticks));
+                    checkedTime += TimeSpan.FromTicks(span.Subtract(exemptions, TimeSpan.Zero).Sum(part => part.Length.Ticks));
                     foreach (var presence in byNumber[(session, number)])
                     {
-                        breaches.AddRange(
-                            Later(presence, span with { To = session.SpanOf(presence, end).To })
-                                .Without(excuses, Moment)
-                                .Select(ghost => $"node {session.Node} shows {presence} for {ghost}, though {by} was acknowledged")
+                        violations.AddRange(
+                            VisiblePart(presence, span with { To = session.SpanOf(presence, end).To })
+                                .Subtract(exemptions, Tolerance)
+                                .Select(ghost => $"node {session.Node} shows {presence} for {ghost}, though {endingWrite} was acknowledged")
                         );
                     }
                 }
             }
         }
 
-        return new Verdict(breaches, required, judged);
+        return new RuleResult(violations, required, checkedTime);
     }
 
     /// <summary>
     /// A stopped node loses its record of ended leases. A holder that missed the end may then list the lease until it expires.
     /// </summary>
-    private static Span UnheardExcuseOf(Disturbance one, LeaseWrite by) =>
-        one.GoneBy is not null && one.Span.To >= by.Began && by.Ended + LeaseWrite.Lease > one.Lingers.To
-            ? one.Lingers with
+    private static Span ExemptionForUndeliveredEnd(Disturbance one, LeaseWrite endingWrite) =>
+        one.DetectionDeadline is not null
+        && one.Span.To >= endingWrite.Began
+        && endingWrite.Ended + LeaseWrite.Lease > one.StalePresenceSpan.To
+            ? one.StalePresenceSpan with
             {
-                To = by.Ended + LeaseWrite.Lease,
+                To = endingWrite.Ended + LeaseWrite.Lease,
             }
-            : one.Lingers;
+            : one.StalePresenceSpan;
 
     /// <summary>Whether a pause or partition may have kept the write from reaching a node that needs it.</summary>
-    private static bool IsUnheard(LeaseWrite write, IEnumerable<Disturbance> disturbances) => Hiding(write, disturbances).Any();
+    private static bool WasUndeliverable(LeaseWrite write, IEnumerable<Disturbance> disturbances) =>
+        BlockingFaults(write, disturbances).Any();
 
-    private static IEnumerable<Disturbance> Hiding(LeaseWrite write, IEnumerable<Disturbance> disturbances) =>
-        disturbances.Where(one => one.GoneBy is null && one.Lingers.Meets(new Span(write.Began, write.Ended + Propagation)));
+    private static IEnumerable<Disturbance> BlockingFaults(LeaseWrite write, IEnumerable<Disturbance> disturbances) =>
+        disturbances.Where(one =>
+            one.DetectionDeadline is null && one.StalePresenceSpan.Overlaps(new Span(write.Began, write.Ended + Propagation))
+        );
 
     /// <summary>
     /// Whether the lease was renewed so shortly before its end that a holder that learns of the end late cannot order the two. The holder
     /// then keeps the lease, because a later renewal must not be lost.
     /// </summary>
-    private static bool IsTooCloseToTell(LeaseWrite end, IEnumerable<LeaseWrite> ofKey, IEnumerable<Disturbance> disturbances)
+    private static bool IsOrderAmbiguous(LeaseWrite end, IEnumerable<LeaseWrite> keyWrites, IEnumerable<Disturbance> disturbances)
     {
-        var untilHeard = Hiding(end, disturbances).Max(one => one.Lingers.To) - end.Ended;
-        return ofKey.Any(write =>
-            write.Number is not null && write.Began < end.Began && end.Began - write.Ended < (untilHeard * ClocksApart) + QuestionMax
+        var deliveryDelay = BlockingFaults(end, disturbances).Max(one => one.StalePresenceSpan.To) - end.Ended;
+        return keyWrites.Any(write =>
+            write.Number is not null && write.Began < end.Began && end.Began - write.Ended < (deliveryDelay * ClockDrift) + RoundTripMax
         );
     }
 
     /// <summary>
     /// Whether an earlier, unacknowledged request was waiting on a paused node, and may have tracked the lease again after the end.
     /// </summary>
-    private static bool IsForgotten(LeaseWrite end, IEnumerable<LeaseWrite> ofKey, History history) =>
-        ofKey
+    private static bool IsForgotten(LeaseWrite end, IEnumerable<LeaseWrite> keyWrites, History history) =>
+        keyWrites
             .Where(write => write is { Number: not null, IsAcknowledged: false } && write.Began < end.Began)
             .Any(write =>
                 history.Disturbances.Any(one =>
                     one.Kind == DisturbanceKind.Suspend
-                    && one.Node == write.Through
-                    && one.Span.Meets(new Span(write.Began, write.Ended))
-                    && one.Shows.To > end.Began
+                    && one.Node == write.Node
+                    && one.Span.Overlaps(new Span(write.Began, write.Ended))
+                    && one.EffectSpan.To > end.Began
                 )
             );
 
@@ -147,24 +168,26 @@ internal static class GhostRule
     /// that could reach all holders, because partitioned holders are ordered by term and not by time. An earlier end also counts, because
     /// ends are repeated to unreachable holders, unless the lease was tracked again.
     /// </summary>
-    private static LeaseWrite? DecisiveOf(
+    private static LeaseWrite? FindDecisiveWrite(
         IReadOnlyList<LeaseWrite> writes,
-        Func<LeaseWrite, bool> isUnheard,
+        Func<LeaseWrite, bool> wasUndeliverable,
         Func<LeaseWrite, bool> isForgotten
     )
     {
-        var open = writes.SkipWhile(write => !write.IsAcknowledged || isUnheard(write)).FirstOrDefault();
-        var last = writes.TakeWhile(write => write != open).LastOrDefault(write => write.Number is not null || write.IsAcknowledged);
-        return last is { Number: null, IsAcknowledged: true } && !isForgotten(last) ? last : open;
+        var delivered = writes.SkipWhile(write => !write.IsAcknowledged || wasUndeliverable(write)).FirstOrDefault();
+        var last = writes.TakeWhile(write => write != delivered).LastOrDefault(write => write.Number is not null || write.IsAcknowledged);
+        return last is { Number: null, IsAcknowledged: true } && !isForgotten(last) ? last : delivered;
     }
 
     /// <summary>
     /// Returns each meta that an acknowledged write has replaced or ended, with all later writes. Metas with an unacknowledged write are
     /// skipped, because that write can take effect at any time.
     /// </summary>
-    private static IEnumerable<(int Number, Span Asked, IReadOnlyList<LeaseWrite> Writes)> EndsOf(IEnumerable<LeaseWrite> ofKey)
+    private static IEnumerable<(int Number, Span Written, IReadOnlyList<LeaseWrite> Writes)> SupersededMetas(
+        IEnumerable<LeaseWrite> keyWrites
+    )
     {
-        var writes = ofKey.OrderBy(write => write.Began).ToList();
+        var writes = keyWrites.OrderBy(write => write.Began).ToList();
         foreach (var same in writes.Where(write => write.Number is not null).GroupBy(write => write.Number!.Value))
         {
             var last = same.Max(write => write.Began);
@@ -176,21 +199,28 @@ internal static class GhostRule
         }
     }
 
-    private static IEnumerable<string> Dead(History history, List<(WatchSession Session, ShownPresence Presence)> shown, TimeSpan end)
+    private static IEnumerable<string> ListedAfterNodeStopped(
+        History history,
+        List<(WatchSession Session, ShownPresence Presence)> shown,
+        TimeSpan end
+    )
     {
         var first = history.FirstShown();
         foreach (var (session, presence) in shown)
         {
             var death = history.Disturbances.FirstOrDefault(one =>
-                one.GoneBy is not null && one.Node == presence.Holder && one.Span.From > first[presence.Ref]
+                one.DetectionDeadline is not null && one.Node == presence.Holder && one.Span.From > first[presence.Ref]
             );
             if (death is null)
             {
                 continue;
             }
 
-            var late = new Span(death.GoneBy!.Value, session.SpanOf(presence, end).To);
-            foreach (var ghost in Later(presence, late).Without(history.DisturbancesAmong(session.Node).Select(one => one.Shows), Moment))
+            var late = new Span(death.DetectionDeadline!.Value, session.SpanOf(presence, end).To);
+            foreach (
+                var ghost in VisiblePart(presence, late)
+                    .Subtract(history.DisturbancesAmong(session.Node).Select(one => one.EffectSpan), Tolerance)
+            )
             {
                 yield return $"node {session.Node} shows {presence} for {ghost}, after {death}";
             }
@@ -198,7 +228,7 @@ internal static class GhostRule
     }
 
     /// <summary>The part of the span in which the presence was shown.</summary>
-    private static Span Later(ShownPresence presence, Span late) =>
+    private static Span VisiblePart(ShownPresence presence, Span late) =>
         late with
         {
             From = presence.From > late.From ? presence.From : late.From,

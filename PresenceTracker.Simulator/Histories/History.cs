@@ -12,7 +12,7 @@ internal sealed class History
     private readonly List<ListRead> _lists = [];
     private readonly List<Disturbance> _disturbances = [];
     private readonly List<Refusal> _refusals = [];
-    private readonly List<string> _faults = [];
+    private readonly List<string> _errors = [];
     private int _lastNumber;
 
     public IReadOnlyList<LeaseWrite> Writes => _writes;
@@ -26,7 +26,7 @@ internal sealed class History
     public IReadOnlyList<Refusal> Refusals => _refusals;
 
     /// <summary>Errors that clients detected during the run.</summary>
-    public IReadOnlyList<string> Faults => _faults;
+    public IReadOnlyList<string> Errors => _errors;
 
     /// <summary>Returns a unique number that identifies a meta.</summary>
     public int NextNumber()
@@ -47,7 +47,7 @@ internal sealed class History
 
     public void Add(Refusal refusal) => Record(_refusals, refusal);
 
-    public void AddFault(string fault) => Record(_faults, fault);
+    public void AddFault(string error) => Record(_errors, error);
 
     /// <summary>Returns the faults of these nodes and of the links between them.</summary>
     public IEnumerable<Disturbance> DisturbancesAmong(params IEnumerable<int> nodes)
@@ -82,7 +82,7 @@ internal sealed class History
                     write.Topic,
                     write.Key,
                     At: write.Began,
-                    Text: $"{new Span(write.Began, write.Ended)} sent to node {write.Through}: "
+                    Text: $"{new Span(write.Began, write.Ended)} sent to node {write.Node}: "
                         + $"{(write.Number is { } number ? $"{number}" : "end")}{(write.IsAcknowledged ? "" : ", not acknowledged")}"
                 )
             )
@@ -120,10 +120,10 @@ internal sealed class History
 
 /// <summary>A backend's request for the lease of one key. Each backend sends its requests one at a time.</summary>
 /// <param name="Number">The unique number of the meta, or null if the request ends the lease.</param>
-/// <param name="Through">The node that received the request.</param>
+/// <param name="Node">The node that received the request.</param>
 /// <param name="Ended">When the response arrived or the request timed out.</param>
 /// <param name="IsAcknowledged">If false, the request may still take effect, possibly later.</param>
-internal sealed record LeaseWrite(string Topic, string Key, int? Number, int Through, TimeSpan Began, TimeSpan Ended, bool IsAcknowledged)
+internal sealed record LeaseWrite(string Topic, string Key, int? Number, int Node, TimeSpan Began, TimeSpan Ended, bool IsAcknowledged)
 {
     /// <summary>The duration of a lease.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);

@@ -5,7 +5,7 @@ internal static class ListRule
 {
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(5);
 
-    public static IEnumerable<string> Breaches(History history, TimeSpan end)
+    public static IEnumerable<string> Violations(History history, TimeSpan end)
     {
         foreach (var list in history.Lists)
         {
@@ -13,7 +13,7 @@ internal static class ListRule
             var session = history.Sessions.FirstOrDefault(session =>
                 session.Node == list.Node && session.Topic == list.Topic && Covers(session.SpanUntil(end), span)
             );
-            if (session is null || history.DisturbancesAmong(list.Node).Any(one => one.Shows.Meets(span)))
+            if (session is null || history.DisturbancesAmong(list.Node).Any(one => one.EffectSpan.Overlaps(span)))
             {
                 continue;
             }
@@ -21,7 +21,7 @@ internal static class ListRule
             var steps = session.Steps.Zip(session.Steps.Select(step => step.At).Skip(1).Append(end), (step, until) =>
                 (Span: new Span(step.At, until), step.Digest)
             );
-            if (!steps.Any(step => step.Digest == list.Digest && step.Span.Meets(span)))
+            if (!steps.Any(step => step.Digest == list.Digest && step.Span.Overlaps(span)))
             {
                 yield return $"the list of {list.Topic} on node {list.Node} at {new Span(list.Began, list.Ended)} "
                     + "matches no state of its event stream";

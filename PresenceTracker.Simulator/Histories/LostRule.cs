@@ -9,51 +9,54 @@ internal static class LostRule
     private static readonly TimeSpan Propagation = TimeSpan.FromSeconds(2);
 
     // Messages from different nodes are not ordered, so the old holder's leave can arrive before the new holder's join.
-    private static readonly TimeSpan Gap = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TakeoverGapMax = TimeSpan.FromSeconds(1);
 
     // A fault is recorded shortly before it takes effect.
-    private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan InjectionDelay = TimeSpan.FromSeconds(1);
 
-    public static Verdict Judge(History history, TimeSpan end)
+    public static RuleResult Check(History history, TimeSpan end)
     {
         var sessions = history
             .Sessions.Select(session => (Session: session, ByKey: session.Shown.ToLookup(shown => shown.Key, StringComparer.Ordinal)))
             .ToLookup(session => session.Session.Topic);
-        var first = history.FirstShown();
-        List<string> breaches = [];
-        var (required, judged) = (TimeSpan.Zero, TimeSpan.Zero);
-        foreach (var ofKey in history.Writes.GroupBy(write => (write.Topic, write.Key)))
+        var firstShown = history.FirstShown();
+        List<string> violations = [];
+        var (required, checkedTime) = (TimeSpan.Zero, TimeSpan.Zero);
+        foreach (var keyWrites in history.Writes.GroupBy(write => (write.Topic, write.Key)))
         {
-            var shown = sessions[ofKey.Key.Topic]
+            var shown = sessions[keyWrites.Key.Topic]
                 .SelectMany(session =>
                     session
-                        .ByKey[ofKey.Key.Key]
+                        .ByKey[keyWrites.Key.Key]
                         .Select(presence => (session.Session, Presence: presence, Span: session.Session.SpanOf(presence, end)))
                 )
                 .ToList();
             var listed = shown.ToLookup(one => one.Session, one => one.Span);
-            foreach (var (write, kept) in Kept(ofKey, end))
+            foreach (var (write, expected) in ExpectedSpans(keyWrites, end))
             {
-                var around = new Span(write.Began, kept.To);
-                var holding = shown.Where(one => one.Span.Meets(around)).ToList();
+                var around = new Span(write.Began, expected.To);
+                var holding = shown.Where(one => one.Span.Overlaps(around)).ToList();
                 var holders = new SortedSet<int>(holding.Select(one => one.Presence.Holder));
-                var gap = holders.Count > 1 ? Gap : TimeSpan.Zero;
-                foreach (var (session, _) in sessions[ofKey.Key.Topic])
+                var gap = holders.Count > 1 ? TakeoverGapMax : TimeSpan.Zero;
+                foreach (var (session, _) in sessions[keyWrites.Key.Topic])
                 {
-                    var span = kept.Within(session.SpanUntil(end));
-                    var excuses = history
+                    var span = expected.Intersect(session.SpanUntil(end));
+                    var exemptions = history
                         .DisturbancesAmong(holders.Append(session.Node))
-                        .Where(one => one.Node == session.Node || !IsPast(one, write, holding.Select(other => other.Presence), first))
-                        .Select(one => ExcuseOf(one, write, holders));
+                        .Where(one =>
+                            one.Node == session.Node
+                            || !IsStopOfFormerHolder(one, write, holding.Select(other => other.Presence), firstShown)
+                        )
+                        .Select(one => ExemptionOf(one, write, holders));
                     required += span.Length > TimeSpan.Zero ? span.Length : TimeSpan.Zero;
-                    foreach (var judgedSpan in span.Without(excuses, TimeSpan.Zero))
+                    foreach (var checkedSpan in span.Subtract(exemptions, TimeSpan.Zero))
                     {
-                        judged += judgedSpan.Length;
-                        breaches.AddRange(
-                            judgedSpan
-                                .Without(listed[session], gap)
+                        checkedTime += checkedSpan.Length;
+                        violations.AddRange(
+                            checkedSpan
+                                .Subtract(listed[session], gap)
                                 .Select(lost =>
-                                    $"{ofKey.Key.Topic}/{ofKey.Key.Key} is lost on node {session.Node} for {lost}, held by "
+                                    $"{keyWrites.Key.Topic}/{keyWrites.Key.Key} is lost on node {session.Node} for {lost}, held by "
                                     + $"{string.Join(", ", holders)}, after {write}"
                                 )
                         );
@@ -62,36 +65,38 @@ internal static class LostRule
             }
         }
 
-        return new Verdict(breaches, required, judged);
+        return new RuleResult(violations, required, checkedTime);
     }
 
     /// <summary>
     /// Whether the node stopped before the write and has not held the lease since. Another node must then have accepted the write.
     /// </summary>
-    private static bool IsPast(
+    private static bool IsStopOfFormerHolder(
         Disturbance disturbance,
         LeaseWrite write,
         IEnumerable<ShownPresence> holding,
-        SortedDictionary<string, TimeSpan> first
+        SortedDictionary<string, TimeSpan> firstShown
     ) =>
-        disturbance.GoneBy is not null
-        && disturbance.Span.From + Moment < write.Began
+        disturbance.DetectionDeadline is not null
+        && disturbance.Span.From + InjectionDelay < write.Began
         && holding
             .Where(presence => presence.Holder == disturbance.Node)
-            .All(presence => first[presence.Ref] < disturbance.Span.From + Moment);
+            .All(presence => firstShown[presence.Ref] < disturbance.Span.From + InjectionDelay);
 
-    private static Span ExcuseOf(Disturbance disturbance, LeaseWrite write, SortedSet<int> holders) =>
-        disturbance.GoneBy is not null && holders.Contains(disturbance.Node) && disturbance.Span.From + Moment >= write.Began
+    private static Span ExemptionOf(Disturbance disturbance, LeaseWrite write, SortedSet<int> holders) =>
+        disturbance.DetectionDeadline is not null
+        && holders.Contains(disturbance.Node)
+        && disturbance.Span.From + InjectionDelay >= write.Began
             ? disturbance.Span with
             {
                 To = TimeSpan.MaxValue,
             }
-            : disturbance.Shows;
+            : disturbance.EffectSpan;
 
     /// <summary>Returns each acknowledged write with the time during which it requires all nodes to list the key.</summary>
-    private static IEnumerable<(LeaseWrite Write, Span Span)> Kept(IEnumerable<LeaseWrite> ofKey, TimeSpan end)
+    private static IEnumerable<(LeaseWrite Write, Span Span)> ExpectedSpans(IEnumerable<LeaseWrite> keyWrites, TimeSpan end)
     {
-        var writes = ofKey.OrderBy(write => write.Began).ToList();
+        var writes = keyWrites.OrderBy(write => write.Began).ToList();
         for (var index = 0; index < writes.Count; index++)
         {
             var write = writes[index];

@@ -18,14 +18,14 @@ internal sealed class PresenceFold<TPresence>
     public void Join(string @ref, TPresence presence)
     {
         if (!_byRef.TryAdd(@ref, presence))
-            throw Breach($"{presence} joined as {@ref}, which was already present");
+            throw Violation($"{presence} joined as {@ref}, which was already present");
     }
 
     /// <exception cref="CheckFailedException">The ref is not present.</exception>
     public TPresence Leave(string @ref) =>
-        _byRef.Remove(@ref, out var presence) ? presence : throw Breach($"{@ref} left, but was not present");
+        _byRef.Remove(@ref, out var presence) ? presence : throw Violation($"{@ref} left, but was not present");
 
     public void Clear() => _byRef.Clear();
 
-    private static CheckFailedException Breach(string what) => new(nameof(PresenceFold<>), "joins and leaves alternate", what);
+    private static CheckFailedException Violation(string what) => new(nameof(PresenceFold<>), "joins and leaves alternate", what);
 }

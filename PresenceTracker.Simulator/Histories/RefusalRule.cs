@@ -6,22 +6,22 @@ namespace PresenceTracker.Simulator.Histories;
 /// </summary>
 internal static class RefusalRule
 {
-    public static IEnumerable<string> Breaches(History history) =>
+    public static IEnumerable<string> Violations(History history) =>
         history
-            .Refusals.Where(refusal => !history.Disturbances.Any(one => Excuses(one, refusal)))
+            .Refusals.Where(refusal => !history.Disturbances.Any(one => Explains(one, refusal)))
             .Select(refusal =>
                 $"node {refusal.Node} {(refusal.IsOfStream ? "has ended or refused an event stream" : "has refused a write again")} "
                 + $"at {refusal.Span}, although no injected fault explains it: {refusal.Text}"
             );
 
-    private static bool Excuses(Disturbance disturbance, Refusal refusal) =>
+    private static bool Explains(Disturbance disturbance, Refusal refusal) =>
         refusal.IsOfStream
-            ? disturbance.Node == refusal.Node && HasStopped(disturbance) && disturbance.Shows.Meets(refusal.Span)
-            : disturbance.Lingers.Meets(refusal.Span);
+            ? disturbance.Node == refusal.Node && HasStopped(disturbance) && disturbance.EffectSpan.Overlaps(refusal.Span)
+            : disturbance.StalePresenceSpan.Overlaps(refusal.Span);
 
     // A partition between nodes does not affect client connections.
     private static bool HasStopped(Disturbance disturbance) =>
-        disturbance.GoneBy is not null || disturbance.Kind == DisturbanceKind.Suspend;
+        disturbance.DetectionDeadline is not null || disturbance.Kind == DisturbanceKind.Suspend;
 }
 
 /// <summary>A node rejected a request or ended an event stream.</summary>

@@ -5,18 +5,18 @@ internal readonly record struct Span(TimeSpan From, TimeSpan To)
 {
     public TimeSpan Length => To - From;
 
-    public bool Meets(Span other) => From <= other.To && other.From <= To;
+    public bool Overlaps(Span other) => From <= other.To && other.From <= To;
 
     /// <returns>The overlap. Its length is zero or negative if there is none.</returns>
-    public Span Within(Span other) => new(From > other.From ? From : other.From, To < other.To ? To : other.To);
+    public Span Intersect(Span other) => new(From > other.From ? From : other.From, To < other.To ? To : other.To);
 
-    /// <returns>The parts of this span that no other span covers, if they are longer than <paramref name="least"/>.</returns>
-    public IEnumerable<Span> Without(IEnumerable<Span> others, TimeSpan least)
+    /// <returns>The parts of this span that no other span covers, if they are longer than <paramref name="lengthMin"/>.</returns>
+    public IEnumerable<Span> Subtract(IEnumerable<Span> others, TimeSpan lengthMin)
     {
         var from = From;
-        foreach (var other in others.Where(Meets).OrderBy(other => other.From))
+        foreach (var other in others.Where(Overlaps).OrderBy(other => other.From))
         {
-            if (other.From - from > least)
+            if (other.From - from > lengthMin)
             {
                 yield return new Span(from, other.From);
             }
@@ -24,7 +24,7 @@ internal readonly record struct Span(TimeSpan From, TimeSpan To)
             from = other.To > from ? other.To : from;
         }
 
-        if (To - from > least)
+        if (To - from > lengthMin)
         {
             yield return new Span(from, To);
         }

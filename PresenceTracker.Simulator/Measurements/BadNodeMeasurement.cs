@@ -20,8 +20,8 @@ internal sealed class BadNodeMeasurement()
     // An ordinary node, not a seed.
     private const int BadSlot = 50;
 
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Faulty = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan FaultDuration = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan FlipInterval = TimeSpan.FromSeconds(20);
 
     public override MeasurementReport Run(Action<string> progress)
@@ -48,14 +48,14 @@ internal sealed class BadNodeMeasurement()
 
         void Measure(string name, int faults, Func<MeasuredCluster, MonotonicTime, Func<int, int, bool>> isLost)
         {
-            var (healthy, bad, byBad, back) = MeasureAll(isLost);
+            var (healthy, bad, markedByBadNode, recoverySeconds) = MeasureAll(isLost);
             progress(name);
             rows.Add([
                 name,
                 $"{healthy}",
                 $"{Sample.Text(bad.Mean)} / {bad.Max:f0}",
-                Sample.Text((double)byBad / Clusters, 1),
-                $"{Sample.Text(back)} s",
+                Sample.Text((double)markedByBadNode / Clusters, 1),
+                $"{Sample.Text(recoverySeconds)} s",
             ]);
             figures.Add(
                 new Figure(
@@ -73,18 +73,18 @@ internal sealed class BadNodeMeasurement()
 
     private static bool IsOff(TimeSpan passed) => (passed.Ticks / FlipInterval.Ticks) % 2 == 0;
 
-    private static (int Healthy, Sample Bad, int ByBad, double Back) MeasureAll(
+    private static (int Healthy, Sample Bad, int MarkedByBadNode, double RecoverySeconds) MeasureAll(
         Func<MeasuredCluster, MonotonicTime, Func<int, int, bool>> isLost
     )
     {
         var healthy = 0;
-        var byBad = 0;
+        var markedByBadNode = 0;
         var bad = new List<double>();
-        var back = 0.0;
+        var recoverySeconds = 0.0;
         for (var seed = 1UL; seed <= Clusters; seed++)
         {
-            var cluster = new MeasuredCluster(seed, Nodes, SwimOptions.Lan, isMembershipAlone: true);
-            cluster.Pass(Settling);
+            var cluster = new MeasuredCluster(seed, Nodes, SwimOptions.Lan, isMembershipOnly: true);
+            cluster.Advance(SettleTime);
             var downs = new double[Nodes];
             cluster.Decided = (observer, effect) =>
             {
@@ -95,17 +95,17 @@ internal sealed class BadNodeMeasurement()
 
                 var isBad = SimulatedCluster.SlotOf(node.Address) == BadSlot;
                 healthy += observer.Slot != BadSlot && !isBad ? 1 : 0;
-                byBad += observer.Slot == BadSlot ? 1 : 0;
+                markedByBadNode += observer.Slot == BadSlot ? 1 : 0;
                 downs[observer.Slot] += isBad ? 1 : 0;
             };
             var isLostNow = isLost(cluster, cluster.Now);
             cluster.Network.ExtraDelay = (from, to, _) => isLostNow(from, to) ? null : TimeSpan.Zero;
-            cluster.Pass(Faulty);
+            cluster.Advance(FaultDuration);
             cluster.Network.ExtraDelay = (_, _, _) => TimeSpan.Zero;
-            back = Math.Max(back, cluster.PassUntilComplete().TotalSeconds);
+            recoverySeconds = Math.Max(recoverySeconds, cluster.AdvanceUntilAllUp().TotalSeconds);
             bad.AddRange(downs.Where((_, slot) => slot != BadSlot));
         }
 
-        return (healthy, new Sample(bad), byBad, back);
+        return (healthy, new Sample(bad), markedByBadNode, recoverySeconds);
     }
 }

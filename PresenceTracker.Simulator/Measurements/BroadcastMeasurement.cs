@@ -50,9 +50,9 @@ internal sealed class BroadcastMeasurement()
                 $"{operations:n0}",
                 $"{broadcasts:n0}",
                 Sample.Text(perOperation, 1),
-                Share(sent.Of(nameof(GossipMessage.Push))),
-                Share(sent.Of(nameof(GossipMessage.PushAck))),
-                Share(
+                PerOperation(sent.Of(nameof(GossipMessage.Push))),
+                PerOperation(sent.Of(nameof(GossipMessage.PushAck))),
+                PerOperation(
                     sent.Of(
                         nameof(GossipMessage.DigestRoot),
                         nameof(GossipMessage.DigestEqual),
@@ -60,24 +60,24 @@ internal sealed class BroadcastMeasurement()
                         nameof(GossipMessage.DigestContexts)
                     )
                 ),
-                Share(sent.Of(nameof(GossipMessage.Pull), nameof(GossipMessage.PullReply))),
+                PerOperation(sent.Of(nameof(GossipMessage.Pull), nameof(GossipMessage.PullReply))),
                 $"{median:f0} ms",
                 $"{latencies.Max:f0} ms",
             ]);
-            if (setting.Bar is { } bar)
+            if (setting.Target is { } target)
             {
                 figures.Add(
                     new Figure(
-                        $"G3: challenge {bar.Challenge}, {setting.Name}: messages per operation · median · max",
+                        $"G3: challenge {target.Challenge}, {setting.Name}: messages per operation · median · max",
                         $"{Sample.Text(perOperation, 1)} · {median:f0} ms · {latencies.Max:f0} ms",
-                        $"< {bar.Messages} · < {bar.Median} ms · < {bar.Most} ms",
+                        $"< {target.Messages} · < {target.Median} ms · < {target.Max} ms",
                         "27.8 · 452 · 791 ms (guide, grid); 12.0 · 386 · 505 ms (tree)",
-                        perOperation < bar.Messages && median < bar.Median && latencies.Max < bar.Most
+                        perOperation < target.Messages && median < target.Median && latencies.Max < target.Max
                     )
                 );
             }
 
-            string Share(long messages) => Sample.Text((double)messages / operations, 1);
+            string PerOperation(long messages) => Sample.Text((double)messages / operations, 1);
         }
 
         return new MeasurementReport(
@@ -149,7 +149,7 @@ internal sealed class BroadcastMeasurement()
         return (operations, broadcasts, new Sample(latencies), cluster.Sent);
     }
 
-    private sealed record Setting(string Name, GossipOptions Gossip, TimeSpan? FixedWindow, ChallengeBar? Bar);
+    private sealed record Setting(string Name, GossipOptions Gossip, TimeSpan? FixedWindow, ChallengeTarget? Target);
 
-    private sealed record ChallengeBar(string Challenge, int Messages, int Median, int Most);
+    private sealed record ChallengeTarget(string Challenge, int Messages, int Median, int Max);
 }

@@ -38,7 +38,7 @@ internal sealed class BusyCluster : Checker
         _nodes = [.. Enumerable.Range(0, options.Nodes).Select(_cluster.StartNode)];
         _cluster.Events.RunUntil(
             () =>
-                _nodes.All(node => node is { IsReady: true, Overlay.IsPartial: true } && node.Directory.Nodes.Count() == _nodes.Length - 1),
+                _nodes.All(node => node is { IsReady: true, Overlay.IsActive: true } && node.Directory.Nodes.Count() == _nodes.Length - 1),
             Timeout,
             () => "the overlay has formed",
             Step

@@ -67,17 +67,17 @@ internal sealed class ChangeSizeMeasurement()
                     new PlotAxis("presences", IsLogarithmic: true),
                     new PlotAxis("bytes", IsLogarithmic: true),
                     [
-                        new PlotLine("pushed", 0, IsAnchor: false, [.. oneChange.Select(point => (point.State, point.Pushed))]),
+                        new PlotLine("pushed", 0, IsReference: false, [.. oneChange.Select(point => (point.State, point.Pushed))]),
                         new PlotLine(
                             "repaired by digests",
                             1,
-                            IsAnchor: false,
+                            IsReference: false,
                             [.. oneChange.Select(point => (point.State, point.Repaired))]
                         ),
                         new PlotLine(
                             "full state sent to a joining node",
                             2,
-                            IsAnchor: true,
+                            IsReference: true,
                             [.. oneChange.Select(point => (point.State, point.Joined))]
                         ),
                     ]
@@ -88,11 +88,11 @@ internal sealed class ChangeSizeMeasurement()
                     new PlotAxis("changes", IsLogarithmic: true),
                     new PlotAxis("bytes", IsLogarithmic: true),
                     [
-                        new PlotLine("pushed", 0, IsAnchor: false, [.. byChange.Select(point => (point.Change, point.Pushed))]),
+                        new PlotLine("pushed", 0, IsReference: false, [.. byChange.Select(point => (point.Change, point.Pushed))]),
                         new PlotLine(
                             "repaired by digests",
                             1,
-                            IsAnchor: false,
+                            IsReference: false,
                             [.. byChange.Select(point => (point.Change, point.Repaired))]
                         ),
                     ]

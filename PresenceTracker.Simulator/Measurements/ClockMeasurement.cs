@@ -28,15 +28,15 @@ internal sealed class ClockMeasurement()
         var figures = new List<Figure>();
         foreach (var (name, step) in Steps)
         {
-            var (downs, wins) = Measure(step);
+            var (downs, rejoins) = Measure(step);
             progress(name);
             figures.Add(
                 new Figure(
                     $"G12: clock set {name}, {Restarts} restarts: other nodes down · new process up everywhere",
-                    $"{downs} · {wins}",
+                    $"{downs} · {rejoins}",
                     $"0 · {Restarts}",
                     "all nodes down at +30 s (Phoenix)",
-                    downs == 0 && wins == Restarts
+                    downs == 0 && rejoins == Restarts
                 )
             );
         }
@@ -44,27 +44,27 @@ internal sealed class ClockMeasurement()
         return new MeasurementReport([.. figures]);
     }
 
-    private static (int Downs, int Wins) Measure(TimeSpan step)
+    private static (int Downs, int Rejoins) Measure(TimeSpan step)
     {
-        var cluster = new MeasuredCluster(seed: 12, Nodes, SwimOptions.Lan, isMembershipAlone: true);
-        cluster.Pass(Settling);
+        var cluster = new MeasuredCluster(seed: 12, Nodes, SwimOptions.Lan, isMembershipOnly: true);
+        cluster.Advance(Settling);
         var downs = 0;
-        var wins = 0;
+        var rejoins = 0;
         for (var i = 0; i < Restarts; i++)
         {
             var former = cluster.Nodes[i / 2 % Nodes];
             cluster.Decided = (_, effect) =>
                 downs += effect is MembershipEffect.NodeDown(var node) && node.Address != former.Address ? 1 : 0;
             var restarted = cluster.Restart(former, i % 2 == 0 ? step : -step);
-            cluster.Pass(Settling);
+            cluster.Advance(Settling);
             var self = restarted.Monitor.Self.Node;
-            wins += cluster.Nodes.All(node =>
+            rejoins += cluster.Nodes.All(node =>
                 node == restarted || node.Monitor.Members.Any(member => member.Node == self && member.State == MemberState.Up)
             )
                 ? 1
                 : 0;
         }
 
-        return (downs, wins);
+        return (downs, rejoins);
     }
 }

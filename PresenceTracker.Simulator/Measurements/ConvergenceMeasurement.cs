@@ -14,7 +14,7 @@ internal sealed class ConvergenceMeasurement()
             + "fail. In the harder case, each message is lost with that probability, and an exchange needs four to six messages."
     )
 {
-    private const double Lossy = 0.25;
+    private const double LossRate = 0.25;
     private const int ChangesPerCluster = 50;
 
     // Long enough for the initial digest rounds to finish and for the nodes to become idle.
@@ -65,14 +65,14 @@ internal sealed class ConvergenceMeasurement()
                 lines[i].Add((setting.Nodes, plotted[i]));
             }
 
-            if (setting.Bars is var (bar, lossyBar))
+            if (setting.Targets is var (target, lossyTarget))
             {
-                figures.Add(FigureOf($"G1: rounds to all {setting.Nodes:n0} nodes, healthy, p99 of", healthy, bar, setting.P99));
+                figures.Add(FigureOf($"G1: rounds to all {setting.Nodes:n0} nodes, healthy, p99 of", healthy, target, setting.P99));
                 figures.Add(
                     FigureOf(
                         $"G2: rounds to all {setting.Nodes:n0} nodes, 25 % of contacts lost, p99 of",
                         contacts,
-                        lossyBar,
+                        lossyTarget,
                         setting.LossyP99
                     )
                 );
@@ -80,7 +80,7 @@ internal sealed class ConvergenceMeasurement()
                     FigureOf(
                         $"G2: rounds to all {setting.Nodes:n0} nodes, 25 % of messages lost, p99 of",
                         messages,
-                        lossyBar,
+                        lossyTarget,
                         setting.LossyP99
                     ) with
                     {
@@ -107,19 +107,19 @@ internal sealed class ConvergenceMeasurement()
                     new PlotAxis("nodes", IsLogarithmic: true),
                     new PlotAxis("rounds", IsLogarithmic: false),
                     [
-                        new PlotLine("healthy", 0, IsAnchor: false, [.. lines[0]]),
-                        new PlotLine("healthy, theory", 0, IsAnchor: true, [.. lines[1]]),
-                        new PlotLine("25 % of contacts lost", 1, IsAnchor: false, [.. lines[2]]),
-                        new PlotLine("25 % of contacts lost, theory", 1, IsAnchor: true, [.. lines[3]]),
-                        new PlotLine("25 % of messages lost", 2, IsAnchor: false, [.. lines[4]]),
+                        new PlotLine("healthy", 0, IsReference: false, [.. lines[0]]),
+                        new PlotLine("healthy, theory", 0, IsReference: true, [.. lines[1]]),
+                        new PlotLine("25 % of contacts lost", 1, IsReference: false, [.. lines[2]]),
+                        new PlotLine("25 % of contacts lost, theory", 1, IsReference: true, [.. lines[3]]),
+                        new PlotLine("25 % of messages lost", 2, IsReference: false, [.. lines[4]]),
                     ]
                 ),
             ],
         };
     }
 
-    private static Figure FigureOf(string what, Sample sample, int bar, int anchor) =>
-        new($"{what} {sample.Count:n0}", Sample.Text(P99(sample)), $"≤ {bar}", $"{anchor} (theory)", P99(sample) <= bar);
+    private static Figure FigureOf(string what, Sample sample, int target, int reference) =>
+        new($"{what} {sample.Count:n0}", Sample.Text(P99(sample)), $"≤ {target}", $"{reference} (theory)", P99(sample) <= target);
 
     private static (Sample Healthy, Sample Contacts, Sample Messages) Measure(Setting setting)
     {
@@ -129,12 +129,12 @@ internal sealed class ConvergenceMeasurement()
             var changes = Math.Min(ChangesPerCluster, setting.Changes);
             var mesh = new GossipMesh(seed, setting.Nodes, LinkDelay, Options);
             mesh.Start(writers: 1);
-            mesh.Pass(Settling);
+            mesh.Advance(Settling);
             var prng = new Prng(seed);
             Measure(mesh, prng, changes, samples[0]);
-            mesh.ContactLoss = Lossy;
+            mesh.ContactLoss = LossRate;
             Measure(mesh, prng, changes, samples[1]);
-            mesh.Loss = Lossy;
+            mesh.Loss = LossRate;
             Measure(mesh, prng, changes, samples[2]);
         }
 
@@ -146,7 +146,7 @@ internal sealed class ConvergenceMeasurement()
         // The first change is not counted, because it only restarts the rounds of the idle nodes.
         for (var change = 0; change <= changes; change++)
         {
-            mesh.Pass(Options.RoundInterval * prng.NextDouble());
+            mesh.Advance(Options.RoundInterval * prng.NextDouble());
             var took = mesh.Spread(mesh.Nodes[0]) / Options.RoundInterval;
             if (change > 0)
                 rounds.Add(took);
@@ -165,6 +165,6 @@ internal sealed class ConvergenceMeasurement()
         int P99,
         double LossyMean,
         int LossyP99,
-        (int Healthy, int Lossy)? Bars
+        (int Healthy, int LossRate)? Targets
     );
 }

@@ -65,29 +65,29 @@ internal sealed class DetectionMeasurement()
                 figures.Add(FirstDetection(setting.Nodes, deaths));
             }
 
-            if (setting.Bar is { } bar)
+            if (setting.Target is { } target)
             {
                 figures.Add(
                     new Figure(
                         $"G7: one of {setting.Nodes} nodes {setting.Kind}, to leaves on all others, p99",
                         $"{Sample.Text(gone.Quantile(0.99))} s",
-                        $"≤ {bar} s",
+                        $"≤ {target} s",
                         $"≈ {setting.Memberlist} s (memberlist), 13.5–31.5 s (Phoenix)",
-                        gone.Quantile(0.99) <= bar
+                        gone.Quantile(0.99) <= target
                     )
                 );
             }
             else if (setting.IsSilent)
             {
                 // In SWIM, 99% of failed nodes are probed within 5 periods, or 4 with three nodes. The suspicion starts one period later.
-                var most = (Swim.ProtocolPeriod * ((setting.Nodes == 3 ? 4 : 5) + 1)) + Swim.SuspicionMin(setting.Nodes);
+                var limit = (Swim.ProtocolPeriod * ((setting.Nodes == 3 ? 4 : 5) + 1)) + Swim.SuspicionMin(setting.Nodes);
                 figures.Add(
                     new Figure(
                         $"one of {setting.Nodes} nodes silent, to leaves on all others, p99",
                         $"{Sample.Text(gone.Quantile(0.99))} s",
-                        $"≤ {Sample.Text(most.TotalSeconds)} s",
+                        $"≤ {Sample.Text(limit.TotalSeconds)} s",
                         "first probe within 4 or 5 periods (SWIM), suspicion, its shortest time",
-                        gone.Quantile(0.99) <= most.TotalSeconds
+                        gone.Quantile(0.99) <= limit.TotalSeconds
                     )
                     {
                         WhyMissed = "the target is the sum of the three, and leaves no time for the update to spread.",
@@ -116,7 +116,7 @@ internal sealed class DetectionMeasurement()
                         Line("killed, p99", 1, isSilent: false, 0.99),
                         Line("killed, median", 0, isSilent: false, 0.5),
                         Line("silent, p99", 2, isSilent: true, 0.99),
-                        new PlotLine("memberlist, computed", 3, IsAnchor: true, [(3, 6.5), (10, 7), (50, 10)]),
+                        new PlotLine("memberlist, computed", 3, IsReference: true, [(3, 6.5), (10, 7), (50, 10)]),
                     ]
                 ),
             ],
@@ -126,7 +126,7 @@ internal sealed class DetectionMeasurement()
             new(
                 name,
                 colour,
-                IsAnchor: false,
+                IsReference: false,
                 [
                     .. lines
                         .Where(line => line.Setting.IsSilent == isSilent)
@@ -137,16 +137,16 @@ internal sealed class DetectionMeasurement()
 
     private static Figure FirstDetection(int nodes, List<Death> deaths)
     {
-        var most = (2 * nodes) - 1;
+        var limit = (2 * nodes) - 1;
         var probed = new Sample(deaths.Select(death => Math.Ceiling(death.Probed / Swim.ProtocolPeriod)));
         var suspected = new Sample(deaths.Select(death => death.Suspected / Swim.ProtocolPeriod));
         return new Figure(
             $"G6: periods to the first probe of the failed node, {nodes} nodes: mean · p99 · worst; to the first suspicion",
             $"{Sample.Text(probed.Mean)} · {Sample.Text(probed.Quantile(0.99), 0)} · {Sample.Text(probed.Max, 0)}; "
                 + $"{Sample.Text(suspected.Mean)} · {Sample.Text(suspected.Quantile(0.99))} · {Sample.Text(suspected.Max)}",
-            $"≤ 1.6 · ≤ 5 · ≤ {most}",
-            $"1.57 · 5 · {most} (SWIM)",
-            probed.Mean <= 1.6 && probed.Quantile(0.99) <= 5 && probed.Max <= most
+            $"≤ 1.6 · ≤ 5 · ≤ {limit}",
+            $"1.57 · 5 · {limit} (SWIM)",
+            probed.Mean <= 1.6 && probed.Quantile(0.99) <= 5 && probed.Max <= limit
         );
     }
 
@@ -155,15 +155,15 @@ internal sealed class DetectionMeasurement()
         var deaths = new List<Death>();
         for (var seed = 1UL; deaths.Count < setting.Deaths; seed++)
         {
-            var cluster = new MeasuredCluster(seed, setting.Nodes, Swim, refusesConnections: !setting.IsSilent, isMembershipAlone: true);
-            cluster.Pass(Settling);
+            var cluster = new MeasuredCluster(seed, setting.Nodes, Swim, refusesConnections: !setting.IsSilent, isMembershipOnly: true);
+            cluster.Advance(Settling);
             for (var i = 0; i < DeathsPerCluster && deaths.Count < setting.Deaths; i++)
             {
                 var dying = cluster.Prng.Pick(cluster.Nodes);
                 deaths.Add(Watch(cluster, dying, setting));
                 cluster.Restart(dying);
-                cluster.Pass(Settling * cluster.Prng.NextDouble());
-                cluster.PassUntilComplete();
+                cluster.Advance(Settling * cluster.Prng.NextDouble());
+                cluster.AdvanceUntilAllUp();
             }
         }
 
@@ -174,7 +174,7 @@ internal sealed class DetectionMeasurement()
     {
         var died = cluster.Now;
         var dead = dying.Monitor.Self.Node;
-        var enough = Swim.ConfirmationsMax(setting.Nodes) + 1;
+        var accusersNeeded = Swim.ConfirmationsMax(setting.Nodes) + 1;
         var accusers = new SortedSet<string>(StringComparer.Ordinal);
         var suspecting = 0;
         TimeSpan? probed = null;
@@ -193,7 +193,7 @@ internal sealed class DetectionMeasurement()
             if (
                 UpdatesIn(message).Any(update => update.Node == dead && update.Accuser == from.Address)
                 && accusers.Add(from.Address)
-                && accusers.Count == enough
+                && accusers.Count == accusersNeeded
             )
             {
                 confirmed = passed;
@@ -249,9 +249,9 @@ internal sealed class DetectionMeasurement()
         TimeSpan GoneEverywhere
     );
 
-    /// <param name="Bar">The target for the p99, in seconds.</param>
+    /// <param name="Target">The target for the p99, in seconds.</param>
     /// <param name="Memberlist">The detection time of HashiCorp's memberlist, calculated from its defaults.</param>
-    private sealed record Setting(int Nodes, int Deaths, double? Bar, double? Memberlist, bool IsSilent = false)
+    private sealed record Setting(int Nodes, int Deaths, double? Target, double? Memberlist, bool IsSilent = false)
     {
         public string Kind => IsSilent ? "silent" : "killed";
     }

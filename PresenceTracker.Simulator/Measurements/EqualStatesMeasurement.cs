@@ -17,7 +17,7 @@ internal sealed class EqualStatesMeasurement()
 
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(0.5);
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Watched = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Duration = TimeSpan.FromMinutes(1);
 
     private static readonly (int Nodes, int Presences)[] States = [(3, 10), (3, 10_000), (10, 10), (10, 1_000), (50, 10)];
 
@@ -30,15 +30,15 @@ internal sealed class EqualStatesMeasurement()
             var exchanges = cluster.Sent.Of(nameof(GossipMessage.DigestRoot));
             var presencesSent = cluster.Sent.Of(nameof(GossipMessage.Push), nameof(GossipMessage.PullReply));
             var bytes = (double)cluster.Sent.Bytes / exchanges;
-            var bar = (BytesPerReplica * nodes) + BytesPerExchange;
+            var target = (BytesPerReplica * nodes) + BytesPerExchange;
             progress($"{nodes} nodes with {presences} presences each: {Sample.Text(bytes, 1)} bytes an exchange");
             figures.Add(
                 new Figure(
                     $"G17: {nodes} nodes with {nodes * presences:n0} presences: bytes, presences sent",
                     $"{Sample.Text(bytes, 1)} B, {presencesSent}",
-                    $"≤ {bar} B, 0",
+                    $"≤ {target} B, 0",
                     "20 min of transfers (Phoenix issue 135)",
-                    bytes <= bar && presencesSent == 0
+                    bytes <= target && presencesSent == 0
                 )
             );
         }
@@ -64,7 +64,7 @@ internal sealed class EqualStatesMeasurement()
             node.Tell(Part.Coordinator, new MembershipEffect.RootDiffers(cluster.Nodes[(slot + 1) % nodes].StartedAs));
         }
 
-        cluster.Pass(Watched);
+        cluster.Pass(Duration);
         return cluster;
     }
 }

@@ -9,7 +9,7 @@ internal static class EvaluationPage
     public const string FileName = "evaluation.md";
 
     private const string PlotFolder = "evaluation";
-    private const string FiguresHead = "figure";
+    private const string FirstColumn = "figure";
 
     private const string Introduction = """
         # Evaluation
@@ -31,10 +31,10 @@ internal static class EvaluationPage
 
         """;
 
-    private static readonly string ElsewhereFile = $"{typeof(EvaluationPage).Namespace}.Elsewhere.md";
+    private static readonly string OtherResultsFile = $"{typeof(EvaluationPage).Namespace}.Elsewhere.md";
 
     /// <summary>The manually maintained section with the results of other commands.</summary>
-    public static string Elsewhere { get; } = ReadElsewhere();
+    public static string OtherResults { get; } = ReadOtherResults();
 
     /// <summary>Writes the given results, and keeps the page's existing results of all other measurements.</summary>
     public static void Write(DirectoryInfo folder, IReadOnlyList<(Measurement Measurement, MeasurementReport Report)> entries)
@@ -64,20 +64,20 @@ internal static class EvaluationPage
         }
 
         var figures = Regex
-            .Matches(sections.ToString(), $@"^\| {FiguresHead} \|.*\n.*\n((?:\|.*\n)+)", RegexOptions.Multiline)
+            .Matches(sections.ToString(), $@"^\| {FirstColumn} \|.*\n.*\n((?:\|.*\n)+)", RegexOptions.Multiline)
             .SelectMany(table => table.Groups[1].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries))
             .ToList();
         var missed = figures.Count(row => row.Contains(Figure.Missed, StringComparison.Ordinal));
         File.WriteAllText(
             path,
             $"{Introduction}\n{figures.Count - missed} of {figures.Count} targets are met.\n\n## Results from other "
-                + $"commands\n\n{Elsewhere}{sections}"
+                + $"commands\n\n{OtherResults}{sections}"
         );
     }
 
-    private static string ReadElsewhere()
+    private static string ReadOtherResults()
     {
-        using var reader = new StreamReader(typeof(EvaluationPage).Assembly.GetManifestResourceStream(ElsewhereFile)!);
+        using var reader = new StreamReader(typeof(EvaluationPage).Assembly.GetManifestResourceStream(OtherResultsFile)!);
         return reader.ReadToEnd();
     }
 
@@ -88,15 +88,15 @@ internal static class EvaluationPage
             page.Append('\n');
             AddTable(
                 page,
-                [FiguresHead, "measured", "target", "reference"],
+                [FirstColumn, "measured", "target", "reference"],
                 report.Figures.Select(
-                    (figure, place) =>
+                    (figure, index) =>
                         (string[])
                             [
-                                figure.What,
+                                figure.Description,
                                 figure.Measured,
-                                BarOf(figure),
-                                place > 0 && figure.Anchor == report.Figures[place - 1].Anchor ? "same" : figure.Anchor,
+                                TargetOf(figure),
+                                index > 0 && figure.Reference == report.Figures[index - 1].Reference ? "same" : figure.Reference,
                             ]
                 )
             );
@@ -119,7 +119,7 @@ internal static class EvaluationPage
         }
     }
 
-    private static string BarOf(Figure figure) => figure.IsMet ? figure.Bar : $"**{figure.Bar}, {figure.Verdict}**";
+    private static string TargetOf(Figure figure) => figure.IsMet ? figure.Target : $"**{figure.Target}, {figure.Verdict}**";
 
     private static string FileNameOf(Plot plot) => $"{plot.Name}.svg";
 

@@ -58,7 +58,7 @@ internal sealed class GossipMesh
             for (var other = 0; other < _nodes.Count; other++)
             {
                 if (other != slot)
-                    _nodes[slot].Meet(_nodes[other].Id, isWriter: other < writers);
+                    _nodes[slot].AddPeer(_nodes[other].Id, isWriter: other < writers);
             }
         }
 
@@ -98,7 +98,7 @@ internal sealed class GossipMesh
         Events.After(_delay, () => _nodes[SimulatedCluster.SlotOf(to.Address)].Receive(from.Id, message));
     }
 
-    public void Pass(TimeSpan span) => Events.Pass(span);
+    public void Advance(TimeSpan span) => Events.Pass(span);
 
     private GossipMeshNode CreateNode(int slot) =>
         new(

@@ -35,7 +35,7 @@ internal sealed class GossipMeshNode : VirtualPart
         _shard.Start(this);
     }
 
-    public void Meet(NodeId peer, bool isWriter)
+    public void AddPeer(NodeId peer, bool isWriter)
     {
         Handle(new GossipInput.PeerUp(peer));
         if (isWriter)

@@ -9,10 +9,10 @@ internal sealed class IdleMeasurement()
             + "each neighbor is probed in every period (see large-clusters)."
     )
 {
-    private const double Bar = 2.2;
+    private const double Target = 2.2;
 
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Watched = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Duration = TimeSpan.FromMinutes(2);
     private static readonly int[] Sizes = [3, 10, 50, 128];
 
     public override MeasurementReport Run(Action<string> progress)
@@ -20,15 +20,21 @@ internal sealed class IdleMeasurement()
         var figures = new List<Figure>();
         foreach (var nodes in Sizes)
         {
-            var cluster = new MeasuredCluster(seed: 18, nodes, SwimOptions.Lan, isMembershipAlone: true);
-            cluster.Pass(Settling);
+            var cluster = new MeasuredCluster(seed: 18, nodes, SwimOptions.Lan, isMembershipOnly: true);
+            cluster.Advance(Settling);
             var before = cluster.MessagesSent;
-            cluster.Pass(Watched);
+            cluster.Advance(Duration);
             var sent = cluster.MessagesSent - before;
-            var each = sent / (Watched / SwimOptions.Lan.ProtocolPeriod) / nodes;
-            progress($"{nodes} nodes: {Sample.Text(each)}");
+            var perNodeAndPeriod = sent / (Duration / SwimOptions.Lan.ProtocolPeriod) / nodes;
+            progress($"{nodes} nodes: {Sample.Text(perNodeAndPeriod)}");
             figures.Add(
-                new Figure($"G18: messages per node and period, {nodes} nodes", Sample.Text(each), $"≤ {Bar}", "2.0 (SWIM)", each <= Bar)
+                new Figure(
+                    $"G18: messages per node and period, {nodes} nodes",
+                    Sample.Text(perNodeAndPeriod),
+                    $"≤ {Target}",
+                    "2.0 (SWIM)",
+                    perNodeAndPeriod <= Target
+                )
             );
         }
 

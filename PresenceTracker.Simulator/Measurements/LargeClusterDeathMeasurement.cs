@@ -13,7 +13,7 @@ internal sealed class LargeClusterDeathMeasurement()
             + "killed; --full kills 100 of 500 and takes most of an hour."
     )
 {
-    private const double Bar = 16.5;
+    private const double Target = 16.5;
     private const int Failures = 10;
 
     public override MeasurementReport Run(Action<string> progress) => Run(nodes: 128, deaths: 30, progress);
@@ -29,8 +29,8 @@ internal sealed class LargeClusterDeathMeasurement()
             var killed = cluster.Prng.Pick(cluster.Nodes);
             times.Add(cluster.Kill(killed).TotalSeconds);
             cluster.Restart(killed);
-            cluster.PassUntilLinked();
-            cluster.Pass(TimeSpan.FromSeconds(cluster.Prng.NextDouble()));
+            cluster.AdvanceUntilOverlayFormed();
+            cluster.Advance(TimeSpan.FromSeconds(cluster.Prng.NextDouble()));
             if (death % 10 == 0)
                 progress($"{death} of {deaths} killed: {new Sample(times).Summary()} s");
         }
@@ -41,9 +41,9 @@ internal sealed class LargeClusterDeathMeasurement()
                 new Figure(
                     $"G7: one of {nodes} nodes killed, to leaves on all others, p99 of {deaths}",
                     $"{Sample.Text(sample.Quantile(0.99))} s",
-                    $"≤ {Sample.Text(Bar, 1)} s",
+                    $"≤ {Sample.Text(Target, 1)} s",
                     "≈ 13.8 s (memberlist)",
-                    sample.Quantile(0.99) <= Bar
+                    sample.Quantile(0.99) <= Target
                 ),
             ],
             new ResultTable(
@@ -60,8 +60,8 @@ internal sealed class LargeClusterDeathMeasurement()
         for (ulong seed = 1; seed <= Failures; seed++)
         {
             var cluster = new MeasuredCluster(seed, nodes: 128, swim, refusesConnections: false);
-            cluster.Pass(TimeSpan.FromMinutes(1));
-            times.Add(cluster.Silence([.. cluster.Nodes.Where((_, slot) => slot % 2 == 0)]).TotalSeconds);
+            cluster.Advance(TimeSpan.FromMinutes(1));
+            times.Add(cluster.PowerOff([.. cluster.Nodes.Where((_, slot) => slot % 2 == 0)]).TotalSeconds);
         }
 
         var sample = new Sample(times);

@@ -18,14 +18,14 @@ internal sealed class LargeClusterMeasurement()
     )
 {
     private const int Changes = 200;
-    private const double GrowthBar = 1.1;
-    private const double RedundancyBar = 0.1;
-    private const double FullBar = 0.99;
-    private const double ReliabilityBar = 0.999;
+    private const double GrowthTarget = 1.1;
+    private const double RedundancyTarget = 0.1;
+    private const double FullViewTarget = 0.99;
+    private const double ReliabilityTarget = 0.999;
 
     // Long enough for the last change's announcements, prunes and digest rounds to finish.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Watched = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IdleDuration = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ChangeInterval = TimeSpan.FromSeconds(1);
 
     public override MeasurementReport Run(Action<string> progress) => Run([100, 200], progress);
@@ -51,40 +51,40 @@ internal sealed class LargeClusterMeasurement()
                 new Figure(
                     $"bytes of an idle node, {sizes[^1]:n0} nodes against {sizes[0]}",
                     Sample.Text(growth),
-                    $"≤ {Sample.Text(GrowthBar, 1)}",
+                    $"≤ {Sample.Text(GrowthTarget, 1)}",
                     "10 (digests of all nodes)",
-                    growth <= GrowthBar
+                    growth <= GrowthTarget
                 ),
                 new Figure(
                     $"G13: {overlay.Nodes:n0} complete nodes, half of them killed: reliability of 1,000 changes",
-                    Share(overlay.Reliability),
-                    $"≥ {Share(ReliabilityBar)}",
+                    Percent(overlay.Reliability),
+                    $"≥ {Percent(ReliabilityTarget)}",
                     "almost no visible impact (HyParView)",
-                    overlay.Reliability >= ReliabilityBar
+                    overlay.Reliability >= ReliabilityTarget
                 )
                 {
                     WhyMissed = "a node that lost all of its neighbors gets changes only through digests until it finds new ones.",
                 },
                 new Figure(
                     "G14: the same of 100 changes two cycles later",
-                    Share(overlay.Healed),
+                    Percent(overlay.Healed),
                     "100 %",
                     "1 to 2 cycles (HyParView)",
                     overlay.Healed == 1
                 ),
                 new Figure(
                     "G14: before that, nodes with a full active view · symmetric links · nodes in one component",
-                    $"{Share(overlay.FullShare)} · {Share(overlay.SymmetricShare)} · {overlay.Component:n0}",
-                    $"≥ {Share(FullBar)} · 100 % · {overlay.Nodes:n0}",
+                    $"{Percent(overlay.FullShare)} · {Percent(overlay.SymmetricShare)} · {overlay.Component:n0}",
+                    $"≥ {Percent(FullViewTarget)} · 100 % · {overlay.Nodes:n0}",
                     "almost all have 5 (HyParView)",
-                    overlay.FullShare >= FullBar && overlay.SymmetricShare == 1 && overlay.Component == overlay.Nodes
+                    overlay.FullShare >= FullViewTarget && overlay.SymmetricShare == 1 && overlay.Component == overlay.Nodes
                 ),
                 new Figure(
                     $"G15: redundancy of {Changes} changes of many senders, {overlay.Nodes:n0} complete nodes",
                     Sample.Text(costs[^1].Redundancy, 4),
-                    $"≤ {RedundancyBar}",
+                    $"≤ {RedundancyTarget}",
                     "0 (Plumtree)",
-                    costs[^1].Redundancy <= RedundancyBar
+                    costs[^1].Redundancy <= RedundancyTarget
                 ),
             ],
             new ResultTable(
@@ -119,12 +119,12 @@ internal sealed class LargeClusterMeasurement()
 
         // The first changes build the broadcast tree.
         Change(Changes / 2);
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         var (messages, bytes) = (cluster.MessagesSent, cluster.BytesSent);
-        cluster.Pass(Watched);
+        cluster.Advance(IdleDuration);
         var idle = (
-            Messages: (cluster.MessagesSent - messages) / Watched.TotalSeconds / nodes,
-            Bytes: (cluster.BytesSent - bytes) / Watched.TotalSeconds / nodes
+            Messages: (cluster.MessagesSent - messages) / IdleDuration.TotalSeconds / nodes,
+            Bytes: (cluster.BytesSent - bytes) / IdleDuration.TotalSeconds / nodes
         );
         (messages, bytes) = (cluster.MessagesSent, cluster.BytesSent);
         var (sent, delivered) = (cluster.PayloadsSent, cluster.PayloadsDelivered);
@@ -149,14 +149,14 @@ internal sealed class LargeClusterMeasurement()
             {
                 var took = cluster.Spread(cluster.Prng.Pick(cluster.Nodes));
                 times.Add(took.TotalMilliseconds);
-                cluster.Pass(took < ChangeInterval ? ChangeInterval - took : TimeSpan.Zero);
+                cluster.Advance(took < ChangeInterval ? ChangeInterval - took : TimeSpan.Zero);
             }
 
             return new Sample(times);
         }
     }
 
-    private static string Share(double share) => $"{Sample.Text(share * 100)} %";
+    private static string Percent(double share) => $"{Sample.Text(share * 100)} %";
 
     /// <summary>The cost per node. The cost of a change excludes idle traffic.</summary>
     /// <param name="Overlay">Measured only for the largest cluster.</param>

@@ -38,7 +38,7 @@ internal sealed record LargeClusterOverlay(
 
         cluster.Kill(cluster.Prng.Pick(nodes, nodes.Count / 2));
         var reliability = Spread(cluster, Changes);
-        cluster.Pass(Options.ShufflePeriod * HealingCycles);
+        cluster.Advance(Options.ShufflePeriod * HealingCycles);
         return new LargeClusterOverlay(
             nodes.Count,
             (double)full / nodes.Count,
@@ -56,10 +56,10 @@ internal sealed record LargeClusterOverlay(
         for (var change = 0; change < changes; change++)
         {
             cluster.Change(cluster.Prng.Pick(survivors));
-            cluster.Pass(ChangeInterval);
+            cluster.Advance(ChangeInterval);
         }
 
-        cluster.Pass(ArrivesWithin);
+        cluster.Advance(ArrivesWithin);
         return (double)(cluster.ChangesDelivered - before) / changes / (survivors.Count - 1);
     }
 }

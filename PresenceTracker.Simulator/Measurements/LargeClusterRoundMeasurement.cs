@@ -12,7 +12,7 @@ internal sealed class LargeClusterRoundMeasurement()
     private const int Changes = 50;
     private const int Cycles = 10;
     private const int Writers = 10;
-    private const double Lossy = 0.25;
+    private const double LossRate = 0.25;
 
     // Long enough for idle nodes to stop their digest rounds.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
@@ -24,7 +24,7 @@ internal sealed class LargeClusterRoundMeasurement()
         new([.. Measure(100, 6, 8, progress), .. Measure(1_000, 7, 9, progress)]);
 
     // The targets are those of a full mesh. They assume random partners, whereas overlay neighbours are fixed.
-    private static IEnumerable<Figure> Measure(int nodes, int healthyBar, int lossyBar, Action<string> progress)
+    private static IEnumerable<Figure> Measure(int nodes, int healthyTarget, int lossyTarget, Action<string> progress)
     {
         var mesh = new GossipMesh(seed: 1, nodes, LinkDelay, Gossip);
         mesh.Start(Writers);
@@ -33,27 +33,32 @@ internal sealed class LargeClusterRoundMeasurement()
             node.Link([.. neighbors.Select(slot => mesh.Nodes[slot].Id)]);
         }
 
-        mesh.Pass(Settling);
-        yield return Measure(mesh, $"G1: rounds to all {nodes:n0} nodes over the overlay, healthy, p99 of {Changes}", healthyBar, progress);
-
-        mesh.ContactLoss = Lossy;
+        mesh.Advance(Settling);
         yield return Measure(
             mesh,
-            $"G2: rounds to all {nodes:n0} nodes over the overlay, 25 % of contacts lost, p99 of {Changes}",
-            lossyBar,
+            $"G1: rounds to all {nodes:n0} nodes over the overlay, healthy, p99 of {Changes}",
+            healthyTarget,
             progress
         );
 
-        mesh.Loss = Lossy;
+        mesh.ContactLoss = LossRate;
+        yield return Measure(
+            mesh,
+            $"G2: rounds to all {nodes:n0} nodes over the overlay, 25 % of contacts lost, p99 of {Changes}",
+            lossyTarget,
+            progress
+        );
+
+        mesh.Loss = LossRate;
         yield return Measure(
             mesh,
             $"G2: rounds to all {nodes:n0} nodes over the overlay, 25 % of messages lost, p99 of {Changes}",
-            lossyBar,
+            lossyTarget,
             progress
         );
     }
 
-    private static Figure Measure(GossipMesh mesh, string what, int bar, Action<string> progress)
+    private static Figure Measure(GossipMesh mesh, string what, int target, Action<string> progress)
     {
         var prng = new Prng(1);
         var rounds = new List<double>();
@@ -61,7 +66,7 @@ internal sealed class LargeClusterRoundMeasurement()
         // The first change is not counted, because it only restarts the rounds of the idle nodes.
         for (var change = 0; change <= Changes; change++)
         {
-            mesh.Pass(Interval * prng.NextDouble());
+            mesh.Advance(Interval * prng.NextDouble());
             var took = mesh.Spread(mesh.Nodes[prng.Next(Writers)]) / Interval;
             if (change > 0)
                 rounds.Add(took);
@@ -69,7 +74,7 @@ internal sealed class LargeClusterRoundMeasurement()
 
         var sample = new Sample(rounds);
         progress($"{what}: {sample.Summary()}");
-        return new Figure(what, Sample.Text(sample.Quantile(0.99)), $"≤ {bar}", "as a full mesh", sample.Quantile(0.99) <= bar)
+        return new Figure(what, Sample.Text(sample.Quantile(0.99)), $"≤ {target}", "as a full mesh", sample.Quantile(0.99) <= target)
         {
             WhyMissed = "neighbors are not random partners, so a change must travel hop by hop.",
         };

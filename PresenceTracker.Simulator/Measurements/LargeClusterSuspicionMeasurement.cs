@@ -9,11 +9,11 @@ internal sealed class LargeClusterSuspicionMeasurement()
             + "as in lifeguard. The default is 128 nodes; --full uses 500."
     )
 {
-    private const int CutOffNodes = 16;
-    private const int CutOffs = 3;
+    private const int PartitionedNodes = 16;
+    private const int Partitions = 3;
 
-    private static readonly TimeSpan CutOffFor = TimeSpan.FromSeconds(33);
-    private static readonly TimeSpan CutOffGap = TimeSpan.FromMilliseconds(64);
+    private static readonly TimeSpan PartitionDuration = TimeSpan.FromSeconds(33);
+    private static readonly TimeSpan PartitionGap = TimeSpan.FromMilliseconds(64);
 
     public override MeasurementReport Run(Action<string> progress) => Run(nodes: 128, progress);
 
@@ -21,7 +21,7 @@ internal sealed class LargeClusterSuspicionMeasurement()
 
     private static MeasurementReport Run(int nodes, Action<string> progress)
     {
-        var swim = CutOff(
+        var swim = CountFalsePositives(
             nodes,
             new SwimOptions
             {
@@ -30,16 +30,16 @@ internal sealed class LargeClusterSuspicionMeasurement()
                 LocalHealthMax = 1,
             }
         );
-        progress($"SWIM: {swim.Any} false positives, {swim.AtHealthy} at healthy nodes");
-        var lifeguard = CutOff(nodes, new SwimOptions { SuspicionAlpha = 5 });
-        progress($"Lifeguard: {lifeguard.Any} and {lifeguard.AtHealthy}");
+        progress($"SWIM: {swim.Total} false positives, {swim.AtHealthy} at healthy nodes");
+        var lifeguard = CountFalsePositives(nodes, new SwimOptions { SuspicionAlpha = 5 });
+        progress($"Lifeguard: {lifeguard.Total} and {lifeguard.AtHealthy}");
         return new MeasurementReport([
             new Figure(
-                $"G9: false positives of Lifeguard (α = 5) where {CutOffNodes} of {nodes} nodes are partitioned, relative to SWIM",
-                Sample.Percent(lifeguard.Any, swim.Any),
+                $"G9: false positives of Lifeguard (α = 5) where {PartitionedNodes} of {nodes} nodes are partitioned, relative to SWIM",
+                Sample.Percent(lifeguard.Total, swim.Total),
                 "≤ 3 %",
                 "1.53 % (128 nodes)",
-                lifeguard.Any <= 0.03 * swim.Any
+                lifeguard.Total <= 0.03 * swim.Total
             ),
             new Figure(
                 "G9: the same at healthy nodes",
@@ -51,12 +51,12 @@ internal sealed class LargeClusterSuspicionMeasurement()
         ]);
     }
 
-    private static LifeguardMeasurement.Count CutOff(int nodes, SwimOptions swim) =>
+    private static LifeguardMeasurement.Count CountFalsePositives(int nodes, SwimOptions swim) =>
         LifeguardMeasurement
             .Experiment(
                 new MeasuredCluster(seed: 9, nodes, swim),
-                new LifeguardMeasurement.Cell(CutOffNodes, CutOffFor, CutOffGap),
-                CutOffs * (CutOffFor + CutOffGap)
+                new LifeguardMeasurement.Cell(PartitionedNodes, PartitionDuration, PartitionGap),
+                Partitions * (PartitionDuration + PartitionGap)
             )
             .Count;
 }

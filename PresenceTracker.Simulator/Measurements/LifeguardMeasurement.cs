@@ -32,7 +32,7 @@ internal sealed class LifeguardMeasurement()
     );
 
     // Only the longest blocks, because a block shorter than the minimum suspicion timeout has no effect.
-    private static readonly Grid Some = new([4, 16, 32], [32_768], [64], TimeSpan.FromMinutes(1));
+    private static readonly Grid DefaultGrid = new([4, 16, 32], [32_768], [64], TimeSpan.FromMinutes(1));
 
     private static readonly Variant[] Variants =
     [
@@ -50,7 +50,7 @@ internal sealed class LifeguardMeasurement()
         new("Lifeguard, α = 4, β = 6 (default)", SwimOptions.Lan, "3.2 % / 4.8 %"),
     ];
 
-    public override MeasurementReport Run(Action<string> progress) => Run(Some, progress);
+    public override MeasurementReport Run(Action<string> progress) => Run(DefaultGrid, progress);
 
     public override MeasurementReport RunInFull(Action<string> progress) => Run(Paper, progress);
 
@@ -61,12 +61,12 @@ internal sealed class LifeguardMeasurement()
         var rows = outcomes.Select(outcome =>
             ImmutableArray.Create(
                 outcome.Variant.Name,
-                $"{outcome.CutOff.Any:n0}",
-                Sample.Percent(outcome.CutOff.Any, swim.CutOff.Any),
-                $"{outcome.CutOff.AtHealthy:n0}",
-                Sample.Percent(outcome.CutOff.AtHealthy, swim.CutOff.AtHealthy),
+                $"{outcome.Partitioned.Total:n0}",
+                Sample.Percent(outcome.Partitioned.Total, swim.Partitioned.Total),
+                $"{outcome.Partitioned.AtHealthy:n0}",
+                Sample.Percent(outcome.Partitioned.AtHealthy, swim.Partitioned.AtHealthy),
                 outcome.Variant.Paper,
-                outcome == shipped ? $"{outcome.StandingStill.Any:n0}" : "—",
+                outcome == shipped ? $"{outcome.Paused.Total:n0}" : "—",
                 Text(new Sample(outcome.First)),
                 Text(new Sample(outcome.All))
             )
@@ -75,24 +75,24 @@ internal sealed class LifeguardMeasurement()
             [
                 new Figure(
                     "G9: false positives of Lifeguard (α = 5) where nodes are partitioned, relative to SWIM",
-                    Sample.Percent(lifeguard.CutOff.Any, swim.CutOff.Any),
+                    Sample.Percent(lifeguard.Partitioned.Total, swim.Partitioned.Total),
                     "≤ 3 %",
                     "1.53 %",
-                    lifeguard.CutOff.Any <= 0.03 * swim.CutOff.Any
+                    lifeguard.Partitioned.Total <= 0.03 * swim.Partitioned.Total
                 ),
                 new Figure(
                     "G9: the same at healthy nodes",
-                    Sample.Percent(lifeguard.CutOff.AtHealthy, swim.CutOff.AtHealthy),
+                    Sample.Percent(lifeguard.Partitioned.AtHealthy, swim.Partitioned.AtHealthy),
                     "≤ 2 %",
                     "1.89 %",
-                    lifeguard.CutOff.AtHealthy <= 0.02 * swim.CutOff.AtHealthy
+                    lifeguard.Partitioned.AtHealthy <= 0.02 * swim.Partitioned.AtHealthy
                 ),
                 new Figure(
                     "G9: false positives of Lifeguard (default) where nodes are paused",
-                    $"{shipped.StandingStill.Any}",
+                    $"{shipped.Paused.Total}",
                     "0",
                     "—",
-                    shipped.StandingStill.Any == 0
+                    shipped.Paused.Total == 0
                 ),
                 LatencyFigure("median", 0.5, 1.05, "+0.1 %"),
                 LatencyFigure("p99", 0.99, 1.1, "+5.5 %"),
@@ -127,7 +127,7 @@ internal sealed class LifeguardMeasurement()
                                 new PlotLine(
                                     outcome.Variant.Name,
                                     i,
-                                    IsAnchor: false,
+                                    IsReference: false,
                                     [.. outcome.ByConcurrency.Select(point => ((double)point.Key, point.Value + 1.0))]
                                 )
                         ),
@@ -136,15 +136,15 @@ internal sealed class LifeguardMeasurement()
             ],
         };
 
-        Figure LatencyFigure(string name, double share, double most, string anchor)
+        Figure LatencyFigure(string name, double share, double limit, string reference)
         {
             var ratio = new Sample(lifeguard.First).Quantile(share) / new Sample(swim.First).Quantile(share);
             return new Figure(
                 $"G9: first detection of Lifeguard (α = 5) against SWIM, {name}",
                 $"{(ratio - 1) * 100:+0.0;-0.0} %",
-                $"≤ +{(most - 1) * 100:f0} %",
-                anchor,
-                ratio <= most
+                $"≤ +{(limit - 1) * 100:f0} %",
+                reference,
+                ratio <= limit
             );
         }
     }
@@ -154,24 +154,24 @@ internal sealed class LifeguardMeasurement()
         var outcome = new Outcome(variant);
         foreach (var concurrency in grid.Concurrencies)
         {
-            var before = outcome.CutOff.Any;
+            var before = outcome.Partitioned.Total;
             var cells = grid.Durations.SelectMany(duration =>
                 grid.Gaps.Select(gap => new Cell(concurrency, TimeSpan.FromMilliseconds(duration), TimeSpan.FromMilliseconds(gap)))
             );
 
             // Each cell of the parameter grid has its own seed, so running them in parallel does not change the results.
-            foreach (var (cell, cutOff, standingStill) in cells.AsParallel().AsOrdered().Select(cell => Measure(variant, cell, grid.Lasts)))
+            foreach (var (cell, partitioned, paused) in cells.AsParallel().AsOrdered().Select(cell => Measure(variant, cell, grid.RunTime)))
             {
-                outcome.CutOff += cutOff.Count;
-                outcome.StandingStill += standingStill;
+                outcome.Partitioned += partitioned.Count;
+                outcome.Paused += paused;
                 if (cell.Duration.TotalMilliseconds == grid.Durations[^1])
                 {
-                    outcome.First.AddRange(cutOff.Times.Select(seen => seen[0]));
-                    outcome.All.AddRange(cutOff.Times.Where(seen => seen.Count == Nodes - concurrency).Select(seen => seen[^1]));
+                    outcome.First.AddRange(partitioned.Times.Select(seen => seen[0]));
+                    outcome.All.AddRange(partitioned.Times.Where(seen => seen.Count == Nodes - concurrency).Select(seen => seen[^1]));
                 }
             }
 
-            outcome.ByConcurrency[concurrency] = outcome.CutOff.Any - before;
+            outcome.ByConcurrency[concurrency] = outcome.Partitioned.Total - before;
             progress(
                 $"{variant.Name}: {concurrency} nodes blocked: {outcome.ByConcurrency[concurrency]} false positives where they "
                     + $"are partitioned"
@@ -181,21 +181,21 @@ internal sealed class LifeguardMeasurement()
         return outcome;
     }
 
-    private static (Cell Cell, (Count Count, List<List<double>> Times) CutOff, Count StandingStill) Measure(
+    private static (Cell Cell, (Count Count, List<List<double>> Times) Partitioned, Count Paused) Measure(
         Variant variant,
         Cell cell,
-        TimeSpan lasts
+        TimeSpan runTime
     ) =>
         (
             cell,
-            Experiment(Settled(variant, cell), cell, lasts),
-            variant == Variants[^1] ? Experiment(Settled(variant, cell), cell, lasts, isPaused: true).Count : new Count(0, 0)
+            Experiment(Settled(variant, cell), cell, runTime),
+            variant == Variants[^1] ? Experiment(Settled(variant, cell), cell, runTime, isPaused: true).Count : new Count(0, 0)
         );
 
     private static MeasuredCluster Settled(Variant variant, Cell cell)
     {
-        var cluster = new MeasuredCluster(cell.Seed, Nodes, variant.Swim, isMembershipAlone: true);
-        cluster.Pass(Settling);
+        var cluster = new MeasuredCluster(cell.Seed, Nodes, variant.Swim, isMembershipOnly: true);
+        cluster.Advance(Settling);
         return cluster;
     }
 
@@ -205,7 +205,7 @@ internal sealed class LifeguardMeasurement()
     internal static (Count Count, List<List<double>> Times) Experiment(
         MeasuredCluster cluster,
         Cell cell,
-        TimeSpan lasts,
+        TimeSpan runTime,
         bool isPaused = false
     )
     {
@@ -231,7 +231,7 @@ internal sealed class LifeguardMeasurement()
                 times[node].Add((cluster.Now - begin).TotalSeconds);
             }
         };
-        while (cluster.Now < begin + lasts)
+        while (cluster.Now < begin + runTime)
         {
             if (isPaused)
             {
@@ -239,12 +239,12 @@ internal sealed class LifeguardMeasurement()
             }
             else
             {
-                cluster.CutOff(blocked, cell.Duration);
+                cluster.Isolate(blocked, cell.Duration);
             }
 
-            cluster.Pass(cell.Duration);
+            cluster.Advance(cell.Duration);
             blocked.ForEach(node => node.Resume());
-            cluster.Pass(cell.Gap);
+            cluster.Advance(cell.Gap);
         }
 
         return (count, [.. times.Values]);
@@ -254,14 +254,19 @@ internal sealed class LifeguardMeasurement()
 
     /// <summary>A count of false positives.</summary>
     /// <param name="AtHealthy">Those reported by nodes that are never blocked.</param>
-    internal readonly record struct Count(int Any, int AtHealthy)
+    internal readonly record struct Count(int Total, int AtHealthy)
     {
-        public static Count operator +(Count left, Count right) => new(left.Any + right.Any, left.AtHealthy + right.AtHealthy);
+        public static Count operator +(Count left, Count right) => new(left.Total + right.Total, left.AtHealthy + right.AtHealthy);
     }
 
     /// <summary>The parameter values to combine. Durations and gaps are in milliseconds.</summary>
-    /// <param name="Lasts">The length of each experiment.</param>
-    private sealed record Grid(ImmutableArray<int> Concurrencies, ImmutableArray<int> Durations, ImmutableArray<int> Gaps, TimeSpan Lasts);
+    /// <param name="RunTime">The length of each experiment.</param>
+    private sealed record Grid(
+        ImmutableArray<int> Concurrencies,
+        ImmutableArray<int> Durations,
+        ImmutableArray<int> Gaps,
+        TimeSpan RunTime
+    );
 
     internal sealed record Cell(int Concurrency, TimeSpan Duration, TimeSpan Gap)
     {
@@ -277,10 +282,10 @@ internal sealed class LifeguardMeasurement()
         public Variant Variant { get; } = variant;
 
         /// <summary>False positives when the blocked nodes are partitioned.</summary>
-        public Count CutOff { get; set; }
+        public Count Partitioned { get; set; }
 
         /// <summary>False positives when the blocked nodes are paused.</summary>
-        public Count StandingStill { get; set; }
+        public Count Paused { get; set; }
 
         /// <summary>False positives by the number of partitioned nodes.</summary>
         public SortedDictionary<int, int> ByConcurrency { get; } = [];

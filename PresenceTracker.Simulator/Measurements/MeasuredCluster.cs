@@ -13,16 +13,16 @@ internal sealed class MeasuredCluster : Checker
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private readonly SimulatedCluster _cluster;
-    private readonly SortedDictionary<ulong, SortedSet<string>> _shown = [];
+    private readonly SortedDictionary<ulong, SortedSet<string>> _visiblePeers = [];
     private readonly SortedSet<ulong> _unaware = [];
 
     // The sum over all nodes.
-    private int _shownByAll;
+    private int _visiblePeerCount;
 
     /// <summary>Starts the nodes, and runs until they all know each other.</summary>
     /// <param name="nodes">Must be large enough for an overlay, unless only the membership runs.</param>
-    /// <param name="isMembershipAlone">See <see cref="SwarmOptions.IsMembershipAlone"/>.</param>
-    public MeasuredCluster(ulong seed, int nodes, SwimOptions swim, bool refusesConnections = true, bool isMembershipAlone = false)
+    /// <param name="isMembershipOnly">See <see cref="SwarmOptions.IsMembershipOnly"/>.</param>
+    public MeasuredCluster(ulong seed, int nodes, SwimOptions swim, bool refusesConnections = true, bool isMembershipOnly = false)
     {
         Prng = new Prng(seed);
         _cluster = new SimulatedCluster(
@@ -30,7 +30,7 @@ internal sealed class MeasuredCluster : Checker
             {
                 SeedNodes = Seeds,
                 RefusesConnections = refusesConnections,
-                IsMembershipAlone = isMembershipAlone,
+                IsMembershipOnly = isMembershipOnly,
                 Membership = new MembershipOptions
                 {
                     ClusterName = "measured",
@@ -48,13 +48,13 @@ internal sealed class MeasuredCluster : Checker
             _cluster.Events.After(StartsWithin * Prng.NextDouble(), () => _cluster.StartNode(at));
         }
 
-        if (isMembershipAlone)
+        if (isMembershipOnly)
         {
-            PassUntilComplete();
+            AdvanceUntilAllUp();
         }
         else
         {
-            PassUntilLinked();
+            AdvanceUntilOverlayFormed();
         }
     }
 
@@ -90,18 +90,18 @@ internal sealed class MeasuredCluster : Checker
     /// <summary>Called for each effect of a node's membership core.</summary>
     public Action<SimulatedNode, MembershipEffect> Decided { get; set; } = (_, _) => { };
 
-    private bool IsComplete => _shownByAll == _cluster.Options.Nodes * (_cluster.Options.Nodes - 1);
+    private bool AreAllUp => _visiblePeerCount == _cluster.Options.Nodes * (_cluster.Options.Nodes - 1);
 
-    public void Pass(TimeSpan span) => _cluster.Events.Pass(span);
+    public void Advance(TimeSpan span) => _cluster.Events.Pass(span);
 
     /// <returns>The time until every node saw all others as up.</returns>
-    public TimeSpan PassUntilComplete(TimeSpan? atMost = null) =>
-        _cluster.Events.RunUntil(() => IsComplete, atMost ?? WaitTimeout, "all nodes know each other");
+    public TimeSpan AdvanceUntilAllUp(TimeSpan? atMost = null) =>
+        _cluster.Events.RunUntil(() => AreAllUp, atMost ?? WaitTimeout, "all nodes know each other");
 
     /// <summary>Runs until every node sees all others as up and uses the overlay.</summary>
-    public void PassUntilLinked() =>
+    public void AdvanceUntilOverlayFormed() =>
         _cluster.Events.RunUntil(
-            () => IsComplete && _cluster.Running.All(node => node.Overlay is { IsPartial: true }),
+            () => AreAllUp && _cluster.Running.All(node => node.Overlay is { IsActive: true }),
             WaitTimeout,
             () => "all nodes know each other",
             Second
@@ -143,7 +143,7 @@ internal sealed class MeasuredCluster : Checker
             Kill([node]);
         }
 
-        var showing = _shown.Values.Where(shown => shown.Contains(node.Address));
+        var showing = _visiblePeers.Values.Where(shown => shown.Contains(node.Address));
         return _cluster.Events.RunUntil(
             () => !showing.Any(),
             WaitTimeout,
@@ -153,12 +153,12 @@ internal sealed class MeasuredCluster : Checker
 
     /// <summary>Stops the nodes at the same moment, without closing their connections.</summary>
     /// <returns>The time until all survivors had marked them down, rounded up to 0.1 s.</returns>
-    public TimeSpan Silence(List<SimulatedNode> nodes)
+    public TimeSpan PowerOff(List<SimulatedNode> nodes)
     {
         var silent = nodes.Select(node => node.Address).ToList();
         nodes.ForEach(node => node.End("silent"));
         return _cluster.Events.RunUntil(
-            () => !_shown.Values.Any(shown => shown.Overlaps(silent)),
+            () => !_visiblePeers.Values.Any(shown => shown.Overlaps(silent)),
             WaitTimeout,
             () => "the silent nodes are down on all other nodes",
             Second / 10
@@ -175,7 +175,7 @@ internal sealed class MeasuredCluster : Checker
     }
 
     /// <summary>Delays all messages to and from the nodes for the given time. Their timers keep running.</summary>
-    public void CutOff(List<SimulatedNode> nodes, TimeSpan span)
+    public void Isolate(List<SimulatedNode> nodes, TimeSpan span)
     {
         foreach (var node in nodes)
         {
@@ -189,20 +189,20 @@ internal sealed class MeasuredCluster : Checker
 
     public override void Ended(SimulatedNode node)
     {
-        _shownByAll -= _shown.GetValueOrDefault(node.ProcessId)?.Count ?? 0;
-        _shown.Remove(node.ProcessId);
+        _visiblePeerCount -= _visiblePeers.GetValueOrDefault(node.ProcessId)?.Count ?? 0;
+        _visiblePeers.Remove(node.ProcessId);
         _unaware.Remove(node.ProcessId);
     }
 
     public override void MembershipSent(SimulatedNode node, string address, MembershipMessage message)
     {
-        Count(node.Options.IsMembershipAlone ? 0 : MessageSize.Of(node.Address, message));
+        Count(node.Options.IsMembershipOnly ? 0 : MessageSize.Of(node.Address, message));
         Sent(node, address, message);
     }
 
     public override void GossipSent(SimulatedNode node, NodeId to, GossipMessage message)
     {
-        if (message is GossipMessage.Push && _shown.ContainsKey(to.Incarnation.ProcessId))
+        if (message is GossipMessage.Push && _visiblePeers.ContainsKey(to.Incarnation.ProcessId))
             ChangesDelivered++;
         Count(MessageSize.Of(node.StartedAs, message));
     }
@@ -226,12 +226,12 @@ internal sealed class MeasuredCluster : Checker
 
     public override void MembershipDecided(SimulatedNode node, MembershipEffect effect)
     {
-        if (!_shown.TryGetValue(node.ProcessId, out var shown))
+        if (!_visiblePeers.TryGetValue(node.ProcessId, out var shown))
         {
-            _shown[node.ProcessId] = shown = new SortedSet<string>(StringComparer.Ordinal);
+            _visiblePeers[node.ProcessId] = shown = new SortedSet<string>(StringComparer.Ordinal);
         }
 
-        _shownByAll -= shown.Count;
+        _visiblePeerCount -= shown.Count;
         switch (effect)
         {
             case MembershipEffect.NodeUp(var record):
@@ -246,12 +246,12 @@ internal sealed class MeasuredCluster : Checker
             case MembershipEffect.NodeRemoved(var other, _):
                 shown.Remove(other.Address);
                 break;
-            case MembershipEffect.StopNode(var cause) when node.Options.IsMembershipAlone:
+            case MembershipEffect.StopNode(var cause) when node.Options.IsMembershipOnly:
                 // Without a coordinator, the node would keep running and distort the results.
                 throw new InvalidOperationException($"{node} stops: {cause}");
         }
 
-        _shownByAll += shown.Count;
+        _visiblePeerCount += shown.Count;
         Decided(node, effect);
     }
 

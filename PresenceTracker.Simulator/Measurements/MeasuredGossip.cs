@@ -32,7 +32,7 @@ internal sealed class MeasuredGossip : Checker
                 Gossip = gossip,
                 Replication = replication ?? new ReplicationOptions(),
                 Topology = topology ?? new TopologyOptions(),
-                IsMembershipGiven = true,
+                IsMembershipInjected = true,
             },
             [this]
         );
@@ -56,7 +56,7 @@ internal sealed class MeasuredGossip : Checker
 
     public SimulatedNetwork Network => _cluster.Network;
 
-    public Marks Marks => _cluster.Marks;
+    public CoverageCounters Marks => _cluster.Marks;
 
     public MessageTally Sent { get; } = new();
 
@@ -115,7 +115,7 @@ internal sealed class MeasuredGossip : Checker
     public override void GossipSent(SimulatedNode node, NodeId to, GossipMessage message) =>
         Sent.Add(message, MessageSize.Of(node.StartedAs, message));
 
-    public override void GossipGiven(SimulatedNode node, GossipInput input) =>
+    public override void GossipReceiving(SimulatedNode node, GossipInput input) =>
         DotsReceived += input switch
         {
             GossipInput.MessageReceived(_, GossipMessage.Push push) => push.Dots.Entries.Length,
@@ -123,7 +123,7 @@ internal sealed class MeasuredGossip : Checker
             _ => 0,
         };
 
-    public override void OverlayGiven(SimulatedNode node, TopologyInput input)
+    public override void OverlayReceiving(SimulatedNode node, TopologyInput input)
     {
         if (
             input is TopologyInput.BroadcastReceived(_, BroadcastMessage.Gossip gossip)

@@ -33,8 +33,8 @@ internal sealed record MeasurementReport(ImmutableArray<Figure> Figures, params 
 
 /// <summary>A measured value and its target.</summary>
 /// <param name="Measured">The value, with its unit.</param>
-/// <param name="Anchor">The corresponding value from theory, a paper or another system.</param>
-internal sealed record Figure(string What, string Measured, string Bar, string Anchor, bool IsMet)
+/// <param name="Reference">The corresponding value from theory, a paper or another system.</param>
+internal sealed record Figure(string Description, string Measured, string Target, string Reference, bool IsMet)
 {
     /// <summary>The prefix of <see cref="Verdict"/> if the target is missed.</summary>
     public const string Missed = "MISSED: ";

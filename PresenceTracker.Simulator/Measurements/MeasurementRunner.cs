@@ -14,18 +14,18 @@ internal static class MeasurementRunner
         var gate = new Lock();
 
         // Start with the last measurement, which is by far the slowest.
-        var places = Partitioner.Create(Enumerable.Range(0, reports.Length).Reverse(), EnumerablePartitionerOptions.NoBuffering);
-        Parallel.ForEach(places, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, place =>
+        var indexes = Partitioner.Create(Enumerable.Range(0, reports.Length).Reverse(), EnumerablePartitionerOptions.NoBuffering);
+        Parallel.ForEach(indexes, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, index =>
         {
-            Tell("begins");
-            reports[place] = isFull ? measurements[place].RunInFull(Tell) : measurements[place].Run(Tell);
-            Tell("done");
+            Report("begins");
+            reports[index] = isFull ? measurements[index].RunInFull(Report) : measurements[index].Run(Report);
+            Report("done");
 
-            void Tell(string line)
+            void Report(string line)
             {
                 lock (gate)
                 {
-                    progress($"{measurements[place].Name}: {line}");
+                    progress($"{measurements[index].Name}: {line}");
                 }
             }
         });

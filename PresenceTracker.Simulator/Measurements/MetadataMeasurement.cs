@@ -17,10 +17,10 @@ internal sealed class MetadataMeasurement()
     private const int Operations = 1_000_000;
     private const int OperationsPerBatch = 2_000;
     private const int Restarts = 1_000;
-    private const int LiveBesideRestarts = 100;
+    private const int LiveDuringRestarts = 100;
 
     // Each of the two nodes has two context entries and no ranges beyond them.
-    private const string Clean = "2 / 0, 2 / 0";
+    private const string Expected = "2 / 0, 2 / 0";
 
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(0.5);
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
@@ -38,7 +38,7 @@ internal sealed class MetadataMeasurement()
             new Figure(
                 "G19: context entries / ranges beyond, on either node, after 10⁶ operations with 10,000 live",
                 Describe(churned),
-                Clean,
+                Expected,
                 "O(replicas + values) (DVVSet)",
                 IsClean(churned) && churned.Nodes.All(node => node.Shards[0].View.Contexts[replica] == Live + Operations)
             ),
@@ -52,7 +52,7 @@ internal sealed class MetadataMeasurement()
             new Figure(
                 "G19: context entries / ranges beyond, on either node, after 1,000 restarts of one",
                 Describe(restarted),
-                Clean,
+                Expected,
                 "fails after a week of restarts (Phoenix issue 179)",
                 IsClean(restarted)
             ),
@@ -78,7 +78,7 @@ internal sealed class MetadataMeasurement()
     private static MeasuredGossip Restart()
     {
         var cluster = Create();
-        cluster.Track(cluster.Nodes[0], count: LiveBesideRestarts);
+        cluster.Track(cluster.Nodes[0], count: LiveDuringRestarts);
         cluster.Pass(Settling);
         RestartPeer(cluster);
         cluster.Pass(Settling);
@@ -88,7 +88,7 @@ internal sealed class MetadataMeasurement()
     /// <summary>Restarts the second node a thousand times. Each new process tracks ten presences.</summary>
     internal static void RestartPeer(MeasuredGossip cluster)
     {
-        for (var life = 0; life < Restarts; life++)
+        for (var restart = 0; restart < Restarts; restart++)
         {
             cluster.Restart(cluster.Nodes[1]);
             cluster.Track(cluster.Nodes[1], count: 10);
@@ -99,7 +99,7 @@ internal sealed class MetadataMeasurement()
     internal static MeasuredGossip Create() => new(seed: 19, nodes: 2, LinkDelay, new GossipOptions { ShardCount = 1 });
 
     private static bool IsClean(MeasuredGossip cluster) =>
-        Describe(cluster) == Clean && cluster.Nodes.All(node => node.Shards[0].View.Contexts.Count == 2);
+        Describe(cluster) == Expected && cluster.Nodes.All(node => node.Shards[0].View.Contexts.Count == 2);
 
     private static string Describe(MeasuredGossip cluster) =>
         string.Join(

@@ -24,14 +24,14 @@ internal sealed class OverlayMeasurement()
 {
     private const int Nodes = 10_000;
     private const int CyclesInFull = 50;
-    private const int CyclesInBrief = 10;
+    private const int DefaultCycles = 10;
     private const int Messages = 1_000;
     private const int HealingCyclesMax = 10;
     private const int MessagesPerCycle = 10;
-    private const int HealingCyclesBar = 2;
-    private const double ClusteringBar = 0.001;
-    private const int HopsBar = 9;
-    private const double FullBar = 0.99;
+    private const int HealingCyclesTarget = 2;
+    private const double ClusteringTarget = 0.001;
+    private const int HopsTarget = 9;
+    private const double FullViewTarget = 0.99;
 
     // The number of messages that build the tree before the failure.
     private const int WarmUp = 50;
@@ -39,39 +39,45 @@ internal sealed class OverlayMeasurement()
     private static readonly TimeSpan MessageInterval = TimeSpan.FromMilliseconds(100);
 
     // The time for the last messages to be repaired: several times the longest graft timeout.
-    private static readonly TimeSpan Repairs = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RepairTime = TimeSpan.FromSeconds(5);
 
     private static readonly ImmutableArray<byte> Payload = [1];
-    private static readonly int[] KillsInFull = [10, 20, 30, 40, 50, 60, 70, 80, 90, 95];
-    private static readonly int[] KillsInBrief = [50, 60, 70, 80, 90, 95];
-    private static readonly int[] ClosedKills = [50, 80, 90, 95];
-    private static readonly int[] HealingInFull = [10, 20, 30, 40, 50, 60, 70, 80];
-    private static readonly int[] HealingInBrief = [50, 80];
+    private static readonly int[] FullKillPercents = [10, 20, 30, 40, 50, 60, 70, 80, 90, 95];
+    private static readonly int[] DefaultKillPercents = [50, 60, 70, 80, 90, 95];
+    private static readonly int[] ClosedConnectionKillPercents = [50, 80, 90, 95];
+    private static readonly int[] FullHealingPercents = [10, 20, 30, 40, 50, 60, 70, 80];
+    private static readonly int[] DefaultHealingPercents = [50, 80];
     private static readonly OverlayOptions Options = new();
 
-    public override MeasurementReport Run(Action<string> progress) => Measure(CyclesInBrief, KillsInBrief, HealingInBrief, progress);
+    public override MeasurementReport Run(Action<string> progress) =>
+        Measure(DefaultCycles, DefaultKillPercents, DefaultHealingPercents, progress);
 
-    public override MeasurementReport RunInFull(Action<string> progress) => Measure(CyclesInFull, KillsInFull, HealingInFull, progress);
+    public override MeasurementReport RunInFull(Action<string> progress) =>
+        Measure(CyclesInFull, FullKillPercents, FullHealingPercents, progress);
 
     private static MeasurementReport Measure(int cycles, int[] kills, int[] healing, Action<string> progress)
     {
         var failures = new Failure[kills.Length];
-        var closed = new Failure[ClosedKills.Length];
+        var closed = new Failure[ClosedConnectionKillPercents.Length];
         var healed = new Healing[healing.Length];
         Graph? graph = null;
-        var works = new List<Action> { () => graph = Graph.Of(Grown(CyclesInFull)) };
-        works.AddRange(
+        var jobs = new List<Action> { () => graph = Graph.Of(CreateOverlay(CyclesInFull)) };
+        jobs.AddRange(
             kills.Select(
-                (killed, place) => new Action(() => failures[place] = Fail(Grown(cycles, new BroadcastOptions()), killed, isNoticed: false))
+                (killed, index) =>
+                    new Action(() =>
+                        failures[index] = Fail(CreateOverlay(cycles, new BroadcastOptions()), killed, closesConnections: false)
+                    )
             )
         );
-        works.AddRange(
-            ClosedKills.Select(
-                (killed, place) => new Action(() => closed[place] = Fail(Grown(cycles, new BroadcastOptions()), killed, isNoticed: true))
+        jobs.AddRange(
+            ClosedConnectionKillPercents.Select(
+                (killed, index) =>
+                    new Action(() => closed[index] = Fail(CreateOverlay(cycles, new BroadcastOptions()), killed, closesConnections: true))
             )
         );
-        works.AddRange(healing.Select((killed, place) => new Action(() => healed[place] = Heal(Grown(cycles), killed))));
-        Parallel.ForEach(works, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, work => work());
+        jobs.AddRange(healing.Select((killed, index) => new Action(() => healed[index] = Heal(CreateOverlay(cycles), killed))));
+        Parallel.ForEach(jobs, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, work => work());
         progress("all overlays are done");
         return new MeasurementReport(
             [
@@ -90,16 +96,16 @@ internal sealed class OverlayMeasurement()
 
     private static Figure FigureOf(Failure failure, string how)
     {
-        var bar =
+        var target =
             failure.Killed <= 80 ? 0.999
             : failure.Killed <= 90 ? 0.99
             : 0.90;
         return new Figure(
             $"G13: reliability with {failure.Killed} % killed, {how}",
             Percent(failure.Reliability),
-            $"≥ {Percent(bar)}",
+            $"≥ {Percent(target)}",
             failure.Killed < 95 ? "almost no visible impact (HyParView)" : "about 90 % (HyParView)",
-            failure.Reliability >= bar
+            failure.Reliability >= target
         )
         {
             WhyMissed =
@@ -111,9 +117,9 @@ internal sealed class OverlayMeasurement()
         new(
             $"G14: {healing.Killed} % killed: cycles until every message reaches every survivor",
             healing.Cycles is { } cycles ? $"{cycles}" : $"more than {HealingCyclesMax}",
-            $"≤ {HealingCyclesBar}",
+            $"≤ {HealingCyclesTarget}",
             "1 to 2 (HyParView)",
-            healing.Cycles <= HealingCyclesBar
+            healing.Cycles <= HealingCyclesTarget
         );
 
     private static IEnumerable<Figure> FiguresOf(Graph graph) =>
@@ -121,23 +127,23 @@ internal sealed class OverlayMeasurement()
             new(
                 "G14: clustering coefficient",
                 Sample.Text(graph.Clustering, 5),
-                $"≤ {Sample.Text(ClusteringBar, 3)}",
+                $"≤ {Sample.Text(ClusteringTarget, 3)}",
                 "0.00092 (HyParView); 0.0068 (Cyclon)",
-                graph.Clustering <= ClusteringBar
+                graph.Clustering <= ClusteringTarget
             ),
             new(
                 $"G14: max hops of {Messages:n0} messages",
                 $"{graph.HopsMax}",
-                $"≤ {HopsBar}",
+                $"≤ {HopsTarget}",
                 "9.0 (HyParView)",
-                graph.HopsMax <= HopsBar
+                graph.HopsMax <= HopsTarget
             ),
             new(
                 "G14: nodes with a full active view, which is their in-degree",
                 Percent(graph.FullShare),
-                $"≥ {Percent(FullBar)}",
+                $"≥ {Percent(FullViewTarget)}",
                 "almost all have 5 (HyParView)",
-                graph.FullShare >= FullBar
+                graph.FullShare >= FullViewTarget
             ),
             new(
                 "G14: links that are symmetric",
@@ -165,21 +171,21 @@ internal sealed class OverlayMeasurement()
             ]
         );
 
-    private static OverlayMesh Grown(int cycles, BroadcastOptions? broadcast = null)
+    private static OverlayMesh CreateOverlay(int cycles, BroadcastOptions? broadcast = null)
     {
         var mesh = new OverlayMesh(seed: 13, Options, broadcast);
         mesh.Grow(Nodes, cycles);
         return mesh;
     }
 
-    private static void Kill(OverlayMesh mesh, int percent, bool isNoticed)
+    private static void Kill(OverlayMesh mesh, int percent, bool closesConnections)
     {
         foreach (var node in mesh.Prng.Pick(mesh.Nodes, Nodes * percent / 100))
         {
             node.IsAlive = false;
         }
 
-        foreach (var node in isNoticed ? mesh.Living : [])
+        foreach (var node in closesConnections ? mesh.Living : [])
         {
             foreach (var lost in node.DeadNeighbors)
             {
@@ -188,7 +194,7 @@ internal sealed class OverlayMeasurement()
         }
     }
 
-    private static Failure Fail(OverlayMesh mesh, int percent, bool isNoticed)
+    private static Failure Fail(OverlayMesh mesh, int percent, bool closesConnections)
     {
         for (var message = 0; message < WarmUp; message++)
         {
@@ -197,7 +203,7 @@ internal sealed class OverlayMeasurement()
         }
 
         mesh.HoldsCycles = true;
-        Kill(mesh, percent, isNoticed);
+        Kill(mesh, percent, closesConnections);
         var survivors = mesh.Living.ToList();
         var messages = new LookupTable<BroadcastId, int>();
         var reached = new int[Messages];
@@ -212,30 +218,30 @@ internal sealed class OverlayMeasurement()
             mesh.Pass(MessageInterval);
         }
 
-        mesh.Pass(Repairs);
+        mesh.Pass(RepairTime);
         var reliabilities = reached.Select(others => (others + 1.0) / survivors.Count).ToArray();
         return new Failure(percent, reliabilities.Average(), reliabilities[..10].Average(), reliabilities[^100..].Average());
     }
 
     private static Healing Heal(OverlayMesh mesh, int percent)
     {
-        Kill(mesh, percent, isNoticed: false);
+        Kill(mesh, percent, closesConnections: false);
         var survivors = mesh.Living.ToList();
         for (var cycle = 1; cycle <= HealingCyclesMax; cycle++)
         {
-            mesh.PassCycles(1);
-            var isWhole = true;
+            mesh.AdvanceCycles(1);
+            var reachesAll = true;
             for (var message = 0; message < MessagesPerCycle; message++)
             {
                 var hops = Flood(LinksOf(mesh), mesh.Prng.Pick(survivors).Slot);
                 var reached = survivors.FindAll(node => hops[node.Slot] is not null);
-                isWhole &= reached.Count == survivors.Count;
+                reachesAll &= reached.Count == survivors.Count;
 
                 // Forwarding the message also reveals which of a node's neighbours are dead.
                 reached.ForEach(node => node.DeadNeighbors.ForEach(lost => node.Give(new OverlayInput.PeerLost(lost))));
             }
 
-            if (isWhole)
+            if (reachesAll)
                 return new Healing(percent, cycle);
         }
 

@@ -19,7 +19,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
     private readonly List<OverlayMeshNode> _nodes = [];
     private List<Action> _arrivals = [];
     private long _arrivalsAt = -1;
-    private ulong _lives;
+    private ulong _incarnations;
 
     public EventQueue Events { get; } = new();
 
@@ -68,10 +68,10 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
 
         HoldsCycles = false;
         _nodes.ForEach(node => node.Release(overlay.ShufflePeriod));
-        PassCycles(cycles);
+        AdvanceCycles(cycles);
     }
 
-    public void PassCycles(int cycles) => Pass(overlay.ShufflePeriod * cycles);
+    public void AdvanceCycles(int cycles) => Pass(overlay.ShufflePeriod * cycles);
 
     /// <summary>Starts a node at a new slot.</summary>
     public OverlayMeshNode Start()
@@ -109,12 +109,12 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
     }
 
     public void Send(OverlayMeshNode from, NodeId to, OverlayMessage message) =>
-        Carry(from, to, () => Find(to)?.Give(new OverlayInput.MessageReceived(from.Id, message)));
+        Transmit(from, to, () => Find(to)?.Give(new OverlayInput.MessageReceived(from.Id, message)));
 
     public void Send(OverlayMeshNode from, NodeId to, BroadcastMessage message)
     {
         Sent(from.Id, message);
-        Carry(from, to, () => Find(to)?.Give(new BroadcastInput.MessageReceived(from.Id, message)));
+        Transmit(from, to, () => Find(to)?.Give(new BroadcastInput.MessageReceived(from.Id, message)));
     }
 
     /// <summary>
@@ -134,7 +134,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         }
     }
 
-    private void Carry(OverlayMeshNode from, NodeId to, Action arrive)
+    private void Transmit(OverlayMeshNode from, NodeId to, Action arrive)
     {
         if (Loss > 0 && Prng.Chance(Loss))
             return;
@@ -175,7 +175,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
 
     private OverlayMeshNode Create(int slot)
     {
-        var id = new NodeId(SimulatedCluster.AddressOf(slot), new Incarnation(FirstCounter + ++_lives, Prng.NextUInt64()));
+        var id = new NodeId(SimulatedCluster.AddressOf(slot), new Incarnation(FirstCounter + ++_incarnations, Prng.NextUInt64()));
         return new OverlayMeshNode(
             this,
             slot,

@@ -25,7 +25,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
 
         var effects = new List<OverlayEffect>();
         Overlay.Handle(input, mesh.Events.Now, effects);
-        effects.ForEach(CarryOut);
+        effects.ForEach(Execute);
     }
 
     public void Give(BroadcastInput input)
@@ -35,7 +35,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
 
         var effects = new List<BroadcastEffect>();
         Broadcast.Handle(input, mesh.Events.Now, effects);
-        effects.ForEach(CarryOut);
+        effects.ForEach(Execute);
     }
 
     public BroadcastId Publish(ImmutableArray<byte> payload)
@@ -57,7 +57,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
         _held.Clear();
     }
 
-    private void CarryOut(OverlayEffect effect)
+    private void Execute(OverlayEffect effect)
     {
         mesh.Asked(this, effect);
         switch (effect)
@@ -80,7 +80,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
         }
     }
 
-    private void CarryOut(BroadcastEffect effect)
+    private void Execute(BroadcastEffect effect)
     {
         switch (effect)
         {

@@ -24,22 +24,22 @@ internal sealed class PauseMeasurement()
         var rows = new List<ImmutableArray<string>>();
         foreach (var seconds in Lengths)
         {
-            var (downs, others, removed, back) = Measure(TimeSpan.FromSeconds(seconds));
+            var (downs, otherDowns, removed, recoverySeconds) = Measure(TimeSpan.FromSeconds(seconds));
             progress($"{seconds} s: {downs} times down");
             rows.Add([
                 $"{seconds} s",
                 $"{downs}",
-                $"{others}",
+                $"{otherDowns}",
                 $"{removed}",
-                $"{Sample.Text(back.Quantile(0.5))} / {Sample.Text(back.Max)}",
+                $"{Sample.Text(recoverySeconds.Quantile(0.5))} / {Sample.Text(recoverySeconds.Max)}",
             ]);
             figures.Add(
                 new Figure(
                     $"G11: pauses of {seconds} s: times down on others · others down · removed",
-                    $"{downs} · {others} · {removed}",
+                    $"{downs} · {otherDowns} · {removed}",
                     seconds == 2 ? "0 · 0 · 0" : "any · 0 · 0",
                     "—",
-                    others + removed == 0 && (seconds > 2 || downs == 0)
+                    otherDowns + removed == 0 && (seconds > 2 || downs == 0)
                 )
             );
         }
@@ -54,12 +54,12 @@ internal sealed class PauseMeasurement()
         );
     }
 
-    private static (int Downs, int Others, int Removed, Sample Back) Measure(TimeSpan pause)
+    private static (int Downs, int OtherDowns, int Removed, Sample RecoverySeconds) Measure(TimeSpan pause)
     {
-        var cluster = new MeasuredCluster(seed: 11, Nodes, SwimOptions.Lan, isMembershipAlone: true);
-        cluster.Pass(Settling);
-        var (downs, others, removed) = (0, 0, 0);
-        var back = new List<double>();
+        var cluster = new MeasuredCluster(seed: 11, Nodes, SwimOptions.Lan, isMembershipOnly: true);
+        cluster.Advance(Settling);
+        var (downs, otherDowns, removed) = (0, 0, 0);
+        var recoverySeconds = new List<double>();
         for (var i = 0; i < Pauses; i++)
         {
             var paused = cluster.Prng.Pick(cluster.Nodes);
@@ -71,7 +71,7 @@ internal sealed class PauseMeasurement()
                         downs++;
                         break;
                     case MembershipEffect.NodeDown:
-                        others++;
+                        otherDowns++;
                         break;
                     case MembershipEffect.NodeRemoved:
                         removed++;
@@ -79,12 +79,12 @@ internal sealed class PauseMeasurement()
                 }
             };
             paused.Pause();
-            cluster.Pass(pause);
+            cluster.Advance(pause);
             paused.Resume();
-            back.Add(cluster.PassUntilComplete(WaitTimeout).TotalSeconds);
-            cluster.Pass(Settling + (Settling * cluster.Prng.NextDouble()));
+            recoverySeconds.Add(cluster.AdvanceUntilAllUp(WaitTimeout).TotalSeconds);
+            cluster.Advance(Settling + (Settling * cluster.Prng.NextDouble()));
         }
 
-        return (downs, others, removed, new Sample(back));
+        return (downs, otherDowns, removed, new Sample(recoverySeconds));
     }
 }

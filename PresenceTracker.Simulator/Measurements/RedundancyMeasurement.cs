@@ -17,10 +17,10 @@ internal sealed class RedundancyMeasurement()
 {
     private const int Nodes = 15;
     private const int EventsPerNode = 100;
-    private const double FullBar = 1.05;
-    private const double PartialBar = 1.3;
+    private const double FullMeshTarget = 1.05;
+    private const double OverlayTarget = 1.3;
     private const string Partial = "overlay of 4 neighbors";
-    private const string Anchor = "1.00 (delta with both optimisations); 46.7 (classic delta)";
+    private const string Reference = "1.00 (delta with both optimisations); 46.7 (classic delta)";
 
     private static readonly TimeSpan EventInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
@@ -57,16 +57,22 @@ internal sealed class RedundancyMeasurement()
 
         return new MeasurementReport(
             [
-                new Figure("G16: dots received / new, full mesh", Sample.Text(ratios[0], 3), $"≤ {FullBar}", Anchor, ratios[0] <= FullBar),
+                new Figure(
+                    "G16: dots received / new, full mesh",
+                    Sample.Text(ratios[0], 3),
+                    $"≤ {FullMeshTarget}",
+                    Reference,
+                    ratios[0] <= FullMeshTarget
+                ),
                 .. Settings
                     .Zip(ratios)
                     .Where(each => each.First is { Topology: Partial, Loss: 0 })
                     .Select(each => new Figure(
                         $"G16: dots received / new, partial mesh, links of {each.First.Milliseconds} ms",
                         Sample.Text(each.Second, 3),
-                        $"≤ {PartialBar}",
-                        Anchor,
-                        each.Second <= PartialBar
+                        $"≤ {OverlayTarget}",
+                        Reference,
+                        each.Second <= OverlayTarget
                     )
                     {
                         WhyMissed = "data that is announced while still in transit is requested, and arrives twice.",

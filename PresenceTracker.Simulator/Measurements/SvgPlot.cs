@@ -80,7 +80,7 @@ internal sealed class SvgPlot
                 line.Points.Select(point => string.Create(CultureInfo.InvariantCulture, $"{X(point.X):f1} {Y(point.Y):f1}"))
             );
             Add($"""<path class="{Stroke(line)}" d="M{path}"/>""");
-            foreach (var (x, y) in line.IsAnchor ? [] : line.Points)
+            foreach (var (x, y) in line.IsReference ? [] : line.Points)
             {
                 Add($"""<circle class="p{line.Color}" cx="{X(x):f1}" cy="{Y(y):f1}" r="3.5"/>""");
             }
@@ -91,19 +91,19 @@ internal sealed class SvgPlot
         Add($"</svg>");
         return _svg.ToString();
 
-        double X(double value) => Left + (_plot.Horizontal.Place(value, horizontal.From, horizontal.To) * (Width - Right - Left));
-        double Y(double value) => _bottom - (_plot.Vertical.Place(value, vertical.From, vertical.To) * (_bottom - Top));
+        double X(double value) => Left + (_plot.Horizontal.Position(value, horizontal.From, horizontal.To) * (Width - Right - Left));
+        double Y(double value) => _bottom - (_plot.Vertical.Position(value, vertical.From, vertical.To) * (_bottom - Top));
     }
 
-    private void AddLegend(PlotLine line, int place)
+    private void AddLegend(PlotLine line, int index)
     {
-        var x = Left + (place % LegendColumns * (Width - Left) / LegendColumns);
-        var y = _bottom + AxisBottom + (place / LegendColumns * LegendRow);
+        var x = Left + (index % LegendColumns * (Width - Left) / LegendColumns);
+        var y = _bottom + AxisBottom + (index / LegendColumns * LegendRow);
         Add($"""<path class="{Stroke(line)}" d="M{x} {y + 4}H{x + 28}"/>""");
         Add($"""<text x="{x + 36}" y="{y + 8}">{Escape(line.Label)}</text>""");
     }
 
-    private static string Stroke(PlotLine line) => $"line c{line.Color}{(line.IsAnchor ? " anchor" : "")}";
+    private static string Stroke(PlotLine line) => $"line c{line.Color}{(line.IsReference ? " anchor" : "")}";
 
     private static string Escape(string text) => SecurityElement.Escape(text);
 
@@ -115,8 +115,8 @@ internal sealed class SvgPlot
 internal sealed record Plot(string Name, string Title, PlotAxis Horizontal, PlotAxis Vertical, ImmutableArray<PlotLine> Lines);
 
 /// <param name="Color">An index into the palette. Related lines share a color.</param>
-/// <param name="IsAnchor">Whether the line shows reference values. It is then dashed.</param>
-internal sealed record PlotLine(string Label, int Color, bool IsAnchor, ImmutableArray<(double X, double Y)> Points);
+/// <param name="IsReference">Whether the line shows reference values. It is then dashed.</param>
+internal sealed record PlotLine(string Label, int Color, bool IsReference, ImmutableArray<(double X, double Y)> Points);
 
 /// <param name="Label">The quantity and its unit.</param>
 /// <param name="IsLogarithmic">If false, the axis is linear and starts at zero.</param>
@@ -132,7 +132,7 @@ internal sealed record PlotAxis(string Label, bool IsLogarithmic)
     }
 
     /// <summary>Returns the value's position on the axis, from 0 to 1.</summary>
-    public double Place(double value, double from, double to) =>
+    public double Position(double value, double from, double to) =>
         IsLogarithmic ? Math.Log(value / from) / Math.Log(to / from) : (value - from) / (to - from);
 
     public static string Text(double value) =>

@@ -18,9 +18,9 @@ internal sealed class TreeMeasurement()
     private const int Cycles = 20;
     private const int WarmUp = 50;
     private const int Changes = 100;
-    private const double TreeBar = 0.1;
-    private const double FloodBar = 3;
-    private const double GrowthBar = 1.1;
+    private const double TreeTarget = 0.1;
+    private const double FloodTarget = 3;
+    private const double GrowthTarget = 1.1;
 
     // The size of a push with one presence.
     private const int PayloadBytes = 256;
@@ -41,43 +41,43 @@ internal sealed class TreeMeasurement()
 
         var largest = costs[^1];
         var (thousand, hundred) = (costs[^2], costs[^3]);
-        var growth = largest.Many.MessagesPerNode / hundred.Many.MessagesPerNode;
+        var growth = largest.ManySenders.MessagesPerNode / hundred.ManySenders.MessagesPerNode;
         return new MeasurementReport(
             [
                 new Figure(
                     $"G15: redundancy with the tree, {largest.Nodes:n0} nodes, one sender",
-                    Sample.Text(largest.One.Redundancy, 4),
-                    $"≤ {TreeBar}",
+                    Sample.Text(largest.OneSender.Redundancy, 4),
+                    $"≤ {TreeTarget}",
                     "0 (Plumtree)",
-                    largest.One.Redundancy <= TreeBar
+                    largest.OneSender.Redundancy <= TreeTarget
                 ),
                 new Figure(
                     $"G15: redundancy with the tree, {largest.Nodes:n0} nodes, 100 senders",
-                    Sample.Text(largest.Many.Redundancy, 4),
-                    $"≤ {TreeBar}",
+                    Sample.Text(largest.ManySenders.Redundancy, 4),
+                    $"≤ {TreeTarget}",
                     "0 (Plumtree)",
-                    largest.Many.Redundancy <= TreeBar
+                    largest.ManySenders.Redundancy <= TreeTarget
                 ),
                 new Figure(
                     $"G15: redundancy without the tree, {largest.Nodes:n0} nodes",
                     Sample.Text(largest.FloodRedundancy, 4),
-                    $"≤ {FloodBar}",
+                    $"≤ {FloodTarget}",
                     "3 (eager push, fan-out 4)",
-                    largest.FloodRedundancy <= FloodBar
+                    largest.FloodRedundancy <= FloodTarget
                 ),
                 new Figure(
                     "Growth: messages per node and change, 10,000 nodes against 100",
                     Sample.Text(growth, 3),
-                    $"≤ {Sample.Text(GrowthBar, 1)}",
+                    $"≤ {Sample.Text(GrowthTarget, 1)}",
                     "100 (a full mesh)",
-                    growth <= GrowthBar
+                    growth <= GrowthTarget
                 ),
                 new Figure(
                     "Growth: max hops, 10,000 nodes against 1,000, many senders",
-                    $"{largest.Many.HopsMax} · {thousand.Many.HopsMax}",
+                    $"{largest.ManySenders.HopsMax} · {thousand.ManySenders.HopsMax}",
                     "≤ 4/3, as the logarithms",
                     "8 to 9 is the diameter of such an overlay (Plumtree)",
-                    3 * largest.Many.HopsMax <= 4 * thousand.Many.HopsMax
+                    3 * largest.ManySenders.HopsMax <= 4 * thousand.ManySenders.HopsMax
                 )
                 {
                     WhyMissed = "the tree is optimized only for its root, so a path between two other nodes can be longer.",
@@ -97,7 +97,7 @@ internal sealed class TreeMeasurement()
                     "redundancy",
                     "redundancy without the tree",
                 ],
-                [.. costs.SelectMany(cost => new[] { Row(cost, "one", cost.One), Row(cost, "100", cost.Many) })]
+                [.. costs.SelectMany(cost => new[] { Row(cost, "one", cost.OneSender), Row(cost, "100", cost.ManySenders) })]
             )
         );
     }
@@ -176,7 +176,7 @@ internal sealed class TreeMeasurement()
         }
     }
 
-    private sealed record Cost(int Nodes, double FloodRedundancy, Traffic One, Traffic Many);
+    private sealed record Cost(int Nodes, double FloodRedundancy, Traffic OneSender, Traffic ManySenders);
 
     private sealed record Traffic(
         double PayloadsPerNode,

@@ -11,19 +11,19 @@ internal sealed class SimulatedNetwork
     private readonly SimulatedCluster _cluster;
     private readonly Prng _prng;
     private readonly LookupTable<string, int> _slots = new();
-    private readonly List<FaultKind>[,] _cuts;
+    private readonly List<FaultKind>[,] _blockedBy;
     private readonly bool[,] _resets;
     private readonly double[,] _skew;
     private readonly MonotonicTime[,] _lastArrival;
-    private readonly (MonotonicTime Until, FaultKind By)[,] _holds;
-    private bool _isCalm;
+    private readonly (MonotonicTime Until, FaultKind Fault)[,] _holds;
+    private bool _faultsStopped;
 
     public SimulatedNetwork(SimulatedCluster cluster, Prng prng)
     {
         _cluster = cluster;
         _prng = prng;
         var nodes = cluster.Options.Nodes;
-        _cuts = new List<FaultKind>[nodes, nodes];
+        _blockedBy = new List<FaultKind>[nodes, nodes];
         _resets = new bool[nodes, nodes];
         _skew = new double[nodes, nodes];
         _lastArrival = new MonotonicTime[nodes, nodes];
@@ -33,7 +33,7 @@ internal sealed class SimulatedNetwork
             _slots[SimulatedCluster.AddressOf(from)] = from;
             for (var to = 0; to < nodes; to++)
             {
-                _cuts[from, to] = [];
+                _blockedBy[from, to] = [];
                 _skew[from, to] = Has(FaultKind.SkewedDelay) && prng.Chance(0.3) ? prng.Between(1, SkewMax) : 1;
             }
         }
@@ -51,24 +51,24 @@ internal sealed class SimulatedNetwork
             return;
         }
 
-        if (_cuts[from.Slot, to] is { Count: > 0 } cuts)
+        if (_blockedBy[from.Slot, to] is { Count: > 0 } faults)
         {
-            cuts.ForEach(_cluster.Marks.Add);
-            NoteSilence(from.Slot, to, _cluster.Events.Now);
+            faults.ForEach(_cluster.Marks.Add);
+            RecordDisruption(from.Slot, to, _cluster.Events.Now);
             if (_resets[from.Slot, to])
                 Refuse(from, to);
             return;
         }
 
-        if (!_isCalm && _prng.Chance(_cluster.Options.Loss))
+        if (!_faultsStopped && _prng.Chance(_cluster.Options.Loss))
         {
             _cluster.Marks.Add(FaultKind.Loss);
-            NoteSilence(from.Slot, to, _cluster.Events.Now);
+            RecordDisruption(from.Slot, to, _cluster.Events.Now);
             return;
         }
 
         Dispatch(from, to, envelope, extra);
-        if (!_isCalm && _prng.Chance(_cluster.Options.Duplication))
+        if (!_faultsStopped && _prng.Chance(_cluster.Options.Duplication))
         {
             _cluster.Marks.Add(FaultKind.Duplication);
             Dispatch(from, to, envelope, extra);
@@ -77,32 +77,32 @@ internal sealed class SimulatedNetwork
 
     /// <summary>Drops all messages in one direction. If several faults block a link, it stays blocked until all have ended.</summary>
     /// <param name="isReset">Whether the sender is notified, as with a connection reset.</param>
-    public void Cut(int from, int to, FaultKind by, bool isReset = false)
+    public void Cut(int from, int to, FaultKind fault, bool isReset = false)
     {
-        _cuts[from, to].Add(by);
+        _blockedBy[from, to].Add(fault);
         _resets[from, to] = isReset;
     }
 
     /// <returns>False if the end of the fault phase has already healed the link.</returns>
-    public bool Mend(int from, int to, FaultKind cutBy) => _cuts[from, to].Remove(cutBy);
+    public bool Mend(int from, int to, FaultKind fault) => _blockedBy[from, to].Remove(fault);
 
     /// <summary>Delays the link's messages until the given time. Has no effect after the fault phase.</summary>
-    public void Hold(int from, int to, MonotonicTime until, FaultKind by)
+    public void Hold(int from, int to, MonotonicTime until, FaultKind fault)
     {
-        if (!_isCalm)
-            _holds[from, to] = (until, by);
+        if (!_faultsStopped)
+            _holds[from, to] = (until, fault);
     }
 
     /// <summary>Heals all links. Messages in flight still arrive.</summary>
     public void Calm()
     {
-        _isCalm = true;
+        _faultsStopped = true;
         Array.Clear(_holds);
         for (var from = 0; from < _cluster.Options.Nodes; from++)
         {
             for (var to = 0; to < _cluster.Options.Nodes; to++)
             {
-                _cuts[from, to].Clear();
+                _blockedBy[from, to].Clear();
                 _skew[from, to] = 1;
             }
         }
@@ -116,19 +116,19 @@ internal sealed class SimulatedNetwork
         if (_skew[from.Slot, to] > 1)
         {
             _cluster.Marks.Add(FaultKind.SkewedDelay);
-            NoteSilence(from.Slot, to, arrival);
+            RecordDisruption(from.Slot, to, arrival);
         }
 
-        if (_holds[from.Slot, to] is var (until, by) && until > arrival)
+        if (_holds[from.Slot, to] is var (until, fault) && until > arrival)
         {
             arrival = until;
-            _cluster.Marks.Add(by);
-            NoteSilence(from.Slot, to, until);
+            _cluster.Marks.Add(fault);
+            RecordDisruption(from.Slot, to, until);
         }
 
         if (_lastArrival[from.Slot, to] > arrival)
         {
-            if (!_isCalm && Has(FaultKind.Reordering))
+            if (!_faultsStopped && Has(FaultKind.Reordering))
             {
                 _cluster.Marks.Add(FaultKind.Reordering);
             }
@@ -155,12 +155,12 @@ internal sealed class SimulatedNetwork
         if (receivers.Count > 1)
         {
             _cluster.Marks.Add(FaultKind.SharedAddress);
-            _cluster.Silences.Note(slot, _cluster.Events.Now);
+            _cluster.Silences.Record(slot, _cluster.Events.Now);
         }
 
         foreach (var node in receivers)
         {
-            node.Take(envelope.Copy());
+            node.Receive(envelope.Copy());
         }
     }
 
@@ -168,7 +168,7 @@ internal sealed class SimulatedNetwork
     public bool IsPortClosed(SimulatedNode from, string address) =>
         _cluster.Options.RefusesConnections
         && _slots.TryGet(address, out var to)
-        && _cuts[from.Slot, to].Count + _cuts[to, from.Slot].Count + _cluster.At(to).Count == 0;
+        && _blockedBy[from.Slot, to].Count + _blockedBy[to, from.Slot].Count + _cluster.At(to).Count == 0;
 
     /// <summary>Notifies all nodes that their connections to a killed process have closed, as its operating system would.</summary>
     public void CloseConnectionsOf(SimulatedNode ended)
@@ -186,7 +186,7 @@ internal sealed class SimulatedNetwork
         from.Tell(Part.Overlay, new TopologyInput.PeerUnreachable(SimulatedCluster.AddressOf(slot)));
     }
 
-    private void NoteSilence(int from, int to, MonotonicTime until) => _cluster.Silences.Note(from, to, until);
+    private void RecordDisruption(int from, int to, MonotonicTime until) => _cluster.Silences.Record(from, to, until);
 
     private bool Has(FaultKind kind) => _cluster.Options.Faults.Contains(kind);
 }

@@ -21,7 +21,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     private readonly DeliveryPart _part = new(node.Options.Delivery, node.StartedAs);
     private readonly SortedDictionary<ulong, ulong> _joining = [];
     private readonly SortedSet<ulong> _groups = [];
-    private readonly SortedDictionary<ulong, int> _heard = [];
+    private readonly SortedDictionary<ulong, int> _lastReceived = [];
     private readonly Prng _prng = new(node.Options.Seed ^ node.ProcessId ^ ReaderSalt);
     private ulong _lastRequest;
     private int _handledBytes;
@@ -37,10 +37,10 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     public bool IsIn(ulong group) => _groups.Contains(group);
 
     /// <summary>The number of the last message that has come from that node.</summary>
-    public int LastFrom(SimulatedNode sender) => _heard.GetValueOrDefault(sender.ProcessId);
+    public int LastFrom(SimulatedNode sender) => _lastReceived.GetValueOrDefault(sender.ProcessId);
 
     /// <summary>Toggles the membership: a caller joins the group as its only member on this node, or leaves it.</summary>
-    public void Change(ulong group)
+    public void ToggleGroup(ulong group)
     {
         if (_joining.ContainsValue(group))
             return;
@@ -83,10 +83,10 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
             case DeliveryEffect.Deliver(var from, var content):
                 var (number, before) = (
                     BinaryPrimitives.ReadInt32LittleEndian(content.Span),
-                    _heard.GetValueOrDefault(from.Incarnation.ProcessId)
+                    _lastReceived.GetValueOrDefault(from.Incarnation.ProcessId)
                 );
                 Node.Cluster.Check(checker => checker.Delivered(Node, from, number, before));
-                _heard[from.Incarnation.ProcessId] = number;
+                _lastReceived[from.Incarnation.ProcessId] = number;
                 if (_slowBytes is null)
                     _handledBytes += content.Length;
                 else
@@ -123,19 +123,19 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
             message is DeliveryEnvelope envelope ? new DeliveryInput.MessageReceived(envelope.Sender, envelope.Message) : message,
             this
         );
-        TellHandled();
+        ReportHandled();
     }
 
-    private void ReadSlowly(TimeSpan rest) => Node.Schedule(SlowStep, () =>
+    private void ReadSlowly(TimeSpan remaining) => Node.Schedule(SlowStep, () =>
         {
-            var isOver = rest <= SlowStep || Node.Cluster.Workload.IsOver;
+            var isOver = remaining <= SlowStep || Node.Cluster.Workload.IsStopped;
             Read(isOver ? _unreadBytes : Math.Min(_unreadBytes, _slowBytes!.Value));
             if (isOver)
                 _slowBytes = null;
             else
-                ReadSlowly(rest - SlowStep);
+                ReadSlowly(remaining - SlowStep);
 
-            TellHandled();
+            ReportHandled();
         });
 
     private void Read(int bytes)
@@ -144,7 +144,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
         _handledBytes += bytes;
     }
 
-    private void TellHandled()
+    private void ReportHandled()
     {
         if (_handledBytes == 0)
             return;

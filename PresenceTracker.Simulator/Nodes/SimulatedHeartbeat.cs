@@ -33,7 +33,7 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
     {
         message = message is GossipEnvelope envelope ? new GossipInput.MessageReceived(envelope.Sender, envelope.Message) : message;
         if (message is GossipInput input)
-            Node.Cluster.Check(checker => checker.GossipGiven(Node, input));
+            Node.Cluster.Check(checker => checker.GossipReceiving(Node, input));
         _part.Receive(message, this);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions opt
             Node.Cluster.Check(checker => checker.MembershipDecided(Node, decided));
         }
 
-        if (!Node.Options.IsMembershipAlone)
+        if (!Node.Options.IsMembershipOnly)
             base.Tell(part, message);
     }
 
@@ -43,12 +43,12 @@ internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions opt
 
     protected override void Receive(object message)
     {
-        if (Node.Options.IsMembershipGiven)
+        if (Node.Options.IsMembershipInjected)
             return;
 
         if (message is MembershipEnvelope envelope)
         {
-            Node.Cluster.Check(checker => checker.MembershipHandled(Node, envelope.From, envelope.Message));
+            Node.Cluster.Check(checker => checker.MembershipReceiving(Node, envelope.From, envelope.Message));
             message = new MembershipInput.MessageReceived(envelope.From.Address, envelope.Message);
         }
 

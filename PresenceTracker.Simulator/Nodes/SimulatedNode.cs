@@ -12,21 +12,21 @@ internal sealed class SimulatedNode
     private readonly SimulatedPart?[] _parts;
     private readonly Queue<(Action Action, Envelope? Envelope)> _stalled = [];
     private readonly MonotonicTime[] _lastArrival;
-    private readonly MonotonicTime[] _lastTaken;
+    private readonly MonotonicTime[] _lastReceived;
     private MonotonicTime _lastCall;
     private ulong _lastRef;
 
-    public SimulatedNode(SimulatedCluster cluster, int slot, int life, NodeId self, SimulatedClock clock, Prng prng)
+    public SimulatedNode(SimulatedCluster cluster, int slot, int restarts, NodeId self, SimulatedClock clock, Prng prng)
     {
         Cluster = cluster;
         Slot = slot;
-        Name = $"n{slot}.{life}";
+        Name = $"n{slot}.{restarts}";
         StartedAs = self;
         Clock = clock;
         _prng = prng;
         _parts = new SimulatedPart?[(int)Part.Shard0 + Options.Shards];
         _lastArrival = new MonotonicTime[_parts.Length];
-        _lastTaken = new MonotonicTime[_parts.Length];
+        _lastReceived = new MonotonicTime[_parts.Length];
         Directory = new NodeDirectory(self);
         Forwarding = new SimulatedForwarding(this);
         Publisher = new SimulatedPublisher(this);
@@ -136,11 +136,11 @@ internal sealed class SimulatedNode
     public void Settled(Envelope envelope) => CountInFlight(envelope, -1);
 
     /// <summary>Receives a message from another node. A slow node handles its messages later, but in the same order.</summary>
-    public void Take(Envelope envelope)
+    public void Receive(Envelope envelope)
     {
         var now = Cluster.Events.Now;
         var at = now + Cluster.Lateness(this);
-        var last = _lastTaken[(int)envelope.To];
+        var last = _lastReceived[(int)envelope.To];
         if (last > at)
             at = last;
 
@@ -150,7 +150,7 @@ internal sealed class SimulatedNode
             return;
         }
 
-        _lastTaken[(int)envelope.To] = at;
+        _lastReceived[(int)envelope.To] = at;
         envelope.From.Sent(envelope);
         Cluster.Events.At(at, () =>
         {
@@ -164,7 +164,7 @@ internal sealed class SimulatedNode
         Schedule(Clock.RealTime(after) + Cluster.Lateness(this), () => Deliver(part, message));
 
     /// <summary>Runs the action after the delay if the process is still alive. A paused process runs it when it resumes.</summary>
-    public void Schedule(TimeSpan after, Action action) => Cluster.Events.After(after, () => Do(action));
+    public void Schedule(TimeSpan after, Action action) => Cluster.Events.After(after, () => RunOrDefer(action));
 
     public void Pause() => IsPaused = true;
 
@@ -218,9 +218,9 @@ internal sealed class SimulatedNode
         var (waiting, isDone) = (Shards.Count, true);
         for (var shard = 0; shard < Shards.Count; shard++)
         {
-            Tell(Part.Shard0 + shard, new SimulatedOwnerGone(this, owner.Id, shard, isConnectionLost, ofShard =>
+            Tell(Part.Shard0 + shard, new SimulatedOwnerGone(this, owner.Id, shard, isConnectionLost, succeeded =>
                 {
-                    isDone &= ofShard;
+                    isDone &= succeeded;
                     if (--waiting == 0)
                         completed(isDone);
                 }));
@@ -230,7 +230,7 @@ internal sealed class SimulatedNode
     public override string ToString() => Name;
 
     private void Handle(Envelope envelope) =>
-        Do(
+        RunOrDefer(
             () =>
             {
                 Cluster.Trace.Write(this, envelope);
@@ -240,7 +240,7 @@ internal sealed class SimulatedNode
         );
 
     /// <param name="envelope">The message from another node that the action handles; null for a local action.</param>
-    private void Do(Action action, Envelope? envelope = null)
+    private void RunOrDefer(Action action, Envelope? envelope = null)
     {
         if (!IsAlive)
         {
@@ -250,7 +250,7 @@ internal sealed class SimulatedNode
         if (IsPaused)
         {
             Cluster.Marks.Add(FaultKind.Pause);
-            Cluster.Silences.Note(Slot, Cluster.Events.Now);
+            Cluster.Silences.Record(Slot, Cluster.Events.Now);
             _stalled.Enqueue((action, envelope));
             envelope?.From.Sent(envelope);
             return;
@@ -290,6 +290,6 @@ internal sealed class SimulatedNode
     {
         var arrival = Cluster.Events.Now + Cluster.LocalDelay(this);
         last = last > arrival ? last : arrival;
-        Cluster.Events.At(last, () => Do(action));
+        Cluster.Events.At(last, () => RunOrDefer(action));
     }
 }

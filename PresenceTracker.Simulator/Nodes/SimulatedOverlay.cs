@@ -18,7 +18,7 @@ internal sealed class SimulatedOverlay : SimulatedPart
     public IReadOnlyList<NodeId> PassiveView => _part.Core.PassiveView;
 
     /// <summary>Whether the node sends only to its overlay neighbours, instead of to all nodes.</summary>
-    public bool IsPartial { get; private set; }
+    public bool IsActive { get; private set; }
 
     protected override void Receive(object message)
     {
@@ -29,7 +29,7 @@ internal sealed class SimulatedOverlay : SimulatedPart
             _ => message,
         };
         if (message is TopologyInput input)
-            Node.Cluster.Check(checker => checker.OverlayGiven(Node, input));
+            Node.Cluster.Check(checker => checker.OverlayReceiving(Node, input));
         _part.Receive(message, this);
         Node.Cluster.Check(checker => checker.OverlayHandled(Node));
     }
@@ -47,8 +47,8 @@ internal sealed class SimulatedOverlay : SimulatedPart
                 Node.Cluster.Network.Send(Node, to.Address, new BroadcastEnvelope(Node, Self, message));
                 break;
             case TopologyEffect.NeighborsChanged(var neighbors):
-                IsPartial = neighbors is not null;
-                Node.Cluster.Marks.Add(IsPartial ? "switched to the overlay" : "switched back to a full mesh");
+                IsActive = neighbors is not null;
+                Node.Cluster.Marks.Add(IsActive ? "switched to the overlay" : "switched back to a full mesh");
                 Node.Cluster.Trace.Write(Node, $"sends to {(neighbors is { } some ? string.Join(", ", some) : "all")}");
                 break;
             case TopologyEffect.ReportOverlay(var violation, _):
@@ -63,11 +63,11 @@ internal sealed class SimulatedOverlay : SimulatedPart
         }
     }
 
-    private ImmutableArray<byte> Encode(object news)
+    private ImmutableArray<byte> Encode(object message)
     {
-        Envelope envelope = news is Dots dots
+        Envelope envelope = message is Dots dots
             ? new GossipEnvelope(Node, Self, new GossipMessage.Push(0, dots))
-            : new MembershipEnvelope(Node, (MembershipMessage.Announcement)news);
+            : new MembershipEnvelope(Node, (MembershipMessage.Announcement)message);
         Node.Cluster.Marks.Add($"broadcast to {envelope.To}");
         return Node.Cluster.Payloads.Put(envelope);
     }

@@ -38,8 +38,8 @@ internal sealed class SimulatedPublisher(SimulatedNode node) : SimulatedPart(nod
         {
             if (subscriber.Topic == diff.Topic)
             {
-                subscriber.Take(diff);
-                Node.Cluster.Check(checker => checker.SubscriberTold(Node, subscriber, diff));
+                subscriber.Apply(diff);
+                Node.Cluster.Check(checker => checker.SubscriberNotified(Node, subscriber, diff));
             }
         }
     }

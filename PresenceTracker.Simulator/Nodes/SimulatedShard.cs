@@ -11,14 +11,14 @@ internal sealed class SimulatedShard : SimulatedPart
     private readonly List<PresenceId> _replayed = [];
     private ReplicaId? _epoch;
     private MonotonicTime? _crashedAt;
-    private CrashPoint? _mustCrash;
+    private CrashPoint? _plannedCrash;
     private bool _hasReleased;
 
     public SimulatedShard(SimulatedNode node, ShardIdentity identity)
         : base(node, Part.Shard0 + identity.Shard)
     {
         _shard = identity.Shard;
-        _part = new ShardPart(identity, node.Options.Replication, () => View.State) { BatchEnding = NoteBatch };
+        _part = new ShardPart(identity, node.Options.Replication, () => View.State) { BatchEnding = RecordBatch };
     }
 
     public ReplicationCore Core => _part.Core!;
@@ -35,7 +35,7 @@ internal sealed class SimulatedShard : SimulatedPart
 
     public void Stop()
     {
-        _mustCrash = null;
+        _plannedCrash = null;
         _part.Stop(this);
     }
 
@@ -45,11 +45,11 @@ internal sealed class SimulatedShard : SimulatedPart
     /// <returns>False if the shard has crashed a moment ago, or is about to.</returns>
     public bool TryCrash(Prng prng)
     {
-        if (_mustCrash is not null || Node.Cluster.Events.Now - _crashedAt < CrashGap)
+        if (_plannedCrash is not null || Node.Cluster.Events.Now - _crashedAt < CrashGap)
             return false;
 
-        _mustCrash = prng.Pick(Enum.GetValues<CrashPoint>());
-        if (_mustCrash == CrashPoint.Request)
+        _plannedCrash = prng.Pick(Enum.GetValues<CrashPoint>());
+        if (_plannedCrash == CrashPoint.Request)
             Node.Tell(Name, new UnreadableRequest());
         return true;
     }
@@ -96,18 +96,18 @@ internal sealed class SimulatedShard : SimulatedPart
 
     protected override void Receive(object message)
     {
-        if (_mustCrash is not CrashPoint.Message)
-            Note(message);
+        if (_plannedCrash is not CrashPoint.Message)
+            Record(message);
         try
         {
             _part.Receive(message, this);
         }
         catch (Exception crash)
-            when (crash is PlantedCrashException || (crash is NullReferenceException && _mustCrash == CrashPoint.Request))
+            when (crash is PlantedCrashException || (crash is NullReferenceException && _plannedCrash == CrashPoint.Request))
         {
-            Node.Cluster.Marks.Add($"crash of a shard: {_mustCrash}");
+            Node.Cluster.Marks.Add($"crash of a shard: {_plannedCrash}");
             Node.Cluster.Marks.Add(FaultKind.ShardCrash);
-            _mustCrash = null;
+            _plannedCrash = null;
             _crashedAt = Node.Cluster.Events.Now;
             Node.Cluster.Trace.Write(Node, $"{Name} crashes at {message}");
             Suspend();
@@ -124,40 +124,40 @@ internal sealed class SimulatedShard : SimulatedPart
     private void BeginNextEpoch(Exception cause)
     {
         // A planned crash at a request stays planned, because that request waits for the next epoch.
-        if (_mustCrash != CrashPoint.Request)
-            _mustCrash = null;
+        if (_plannedCrash != CrashPoint.Request)
+            _plannedCrash = null;
         _part.Crashed(cause, this);
         _part.Start(this);
     }
 
-    private T CrashesAt<T>(CrashPoint point, T otherwise) => _mustCrash == point ? throw new PlantedCrashException() : otherwise;
+    private T CrashesAt<T>(CrashPoint point, T otherwise) => _plannedCrash == point ? throw new PlantedCrashException() : otherwise;
 
-    private void Note(object message)
+    private void Record(object message)
     {
-        var marks = Node.Cluster.Marks;
+        var coverage = Node.Cluster.Marks;
         switch (message)
         {
             case GossipEffect.DeliverDots { Dots: var dots }:
-                marks.Add(dots.IsDelta ? "delta delivered" : "chunk delivered");
+                coverage.Add(dots.IsDelta ? "delta delivered" : "chunk delivered");
                 if (!dots.IsDelta && Node.Options.Faults.Contains(FaultKind.SmallLog))
-                    marks.Add(FaultKind.SmallLog);
+                    coverage.Add(FaultKind.SmallLog);
                 if (dots.To < dots.Horizon && Node.Options.Faults.Contains(FaultKind.SmallMessages))
-                    marks.Add(FaultKind.SmallMessages);
+                    coverage.Add(FaultKind.SmallMessages);
                 break;
             case GossipEffect:
-                marks.Add($"shard: {message.GetType().Name}");
+                coverage.Add($"shard: {message.GetType().Name}");
                 break;
             case MembershipEffect effect:
-                Node.Cluster.Check(checker => checker.ShardTold(Node, _shard, effect));
+                Node.Cluster.Check(checker => checker.ShardNotified(Node, _shard, effect));
                 break;
             case ReplicationInput.Replayed replayed when replayed.Epoch == Core.Self.Epoch:
-                Note(replayed);
+                Record(replayed);
                 break;
         }
     }
 
     /// <summary>A presence that is not replayed to the new epoch has ended, because its owner is gone.</summary>
-    private void Note(ReplicationInput.Replayed replayed)
+    private void Record(ReplicationInput.Replayed replayed)
     {
         var truth = Node.Cluster.Truth;
         foreach (var (presence, _, isDisconnected) in replayed.Presences)
@@ -181,9 +181,9 @@ internal sealed class SimulatedShard : SimulatedPart
     }
 
     // Updates the ground truth before the effects run, because the checkers compare the published batch with it.
-    private void NoteBatch(IReadOnlyList<ReplicationEffect> effects)
+    private void RecordBatch(IReadOnlyList<ReplicationEffect> effects)
     {
-        effects = CrashesAt(CrashPoint.Turn, effects);
+        effects = CrashesAt(CrashPoint.Batch, effects);
         if (_epoch != Core.Self)
         {
             _epoch = Core.Self;
@@ -243,7 +243,7 @@ internal sealed class SimulatedShard : SimulatedPart
     {
         Message,
         Request,
-        Turn,
+        Batch,
     }
 
     /// <summary>A request that crashes the core. The other requests in its batch are valid.</summary>

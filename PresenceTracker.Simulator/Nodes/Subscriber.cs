@@ -7,7 +7,7 @@ internal sealed class Subscriber(string topic)
 
     // The same presences, by reference. This speeds up the comparison with the list after each diff, because the list mostly holds the same
     // objects.
-    private readonly LookupSet<Presence> _folded = new(ReferenceEqualityComparer.Instance);
+    private readonly LookupSet<Presence> _instances = new(ReferenceEqualityComparer.Instance);
 
     public string Topic { get; } = topic;
 
@@ -16,17 +16,17 @@ internal sealed class Subscriber(string topic)
     /// <summary>Whether the shard crashed before it took the subscription.</summary>
     public bool HasFailed { get; private set; }
 
-    public int FoldedCount => _fold.Count;
+    public int Count => _fold.Count;
 
     /// <summary>The presences that the reader believes to be present, by ref.</summary>
-    public IEnumerable<Presence> Folded => _fold.Present.Select(entry => entry.Value);
+    public IEnumerable<Presence> Presences => _fold.Present.Select(entry => entry.Value);
 
     /// <summary>
     /// Whether the reader holds this presence or an equal one. After a crash of the shard the object may differ,
     /// because a new epoch changes the dot without an event.
     /// </summary>
-    public bool Reads(Presence presence) =>
-        _folded.TryGet(presence, out _)
+    public bool Contains(Presence presence) =>
+        _instances.TryGet(presence, out _)
         || (
             _fold.TryGet(presence.Ref, out var folded)
             && folded.Id == presence.Id
@@ -44,20 +44,20 @@ internal sealed class Subscriber(string topic)
         }
     }
 
-    public void Take(TopicDiff diff)
+    public void Apply(TopicDiff diff)
     {
         foreach (var change in diff.Events)
         {
-            Take(change);
+            Apply(change);
         }
     }
 
-    public void Take(PresenceEvent change)
+    public void Apply(PresenceEvent change)
     {
         if (change.Kind != PresenceEventKind.Joined)
         {
             // After a crash of the shard, the leaving presence may be a different object from the one that joined.
-            _folded.Remove(_fold.Leave((change.Previous ?? change.Presence).Ref));
+            _instances.Remove(_fold.Leave((change.Previous ?? change.Presence).Ref));
         }
 
         if (change.Kind != PresenceEventKind.Left)
@@ -69,6 +69,6 @@ internal sealed class Subscriber(string topic)
     private void Join(Presence presence)
     {
         _fold.Join(presence.Ref, presence);
-        _folded.Add(presence);
+        _instances.Add(presence);
     }
 }

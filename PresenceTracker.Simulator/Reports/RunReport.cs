@@ -13,7 +13,7 @@ internal sealed record RunReport(
     TimeSpan? ConvergedAfter,
     TimeSpan NodeTime,
     long Events,
-    Marks Marks,
+    CoverageCounters Coverage,
     ulong TraceHash
 )
 {
@@ -28,7 +28,7 @@ internal sealed record RunReport(
 
 /// <summary>The reason why a run failed.</summary>
 /// <param name="FoundBy">The name of the checker, rule or exception type.</param>
-internal sealed record RunFailure(string What, string FoundBy)
+internal sealed record RunFailure(string Message, string FoundBy)
 {
     /// <summary>Runs the action, and returns its failure, or null if it succeeds.</summary>
     public static RunFailure? Of(Action run)
@@ -38,9 +38,9 @@ internal sealed record RunFailure(string What, string FoundBy)
             run();
             return null;
         }
-        catch (CheckFailedException breach)
+        catch (CheckFailedException violation)
         {
-            return new RunFailure(breach.Message, breach.By);
+            return new RunFailure(violation.Message, violation.FoundBy);
         }
         catch (Exception thrown) when (thrown is not OutOfMemoryException)
         {

@@ -8,9 +8,9 @@ namespace PresenceTracker.Simulator.Reports;
 internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan convergenceMax)
 {
     // With this many runs, every kind of fault occurs many times, and the p99 is meaningful.
-    private const int RunsEnough = 300;
+    private const int RunsForStatistics = 300;
 
-    private readonly Marks _marks = new();
+    private readonly CoverageCounters _coverage = new();
     private readonly List<(TimeSpan After, ulong Seed)> _convergence = [];
     private TimeSpan _nodeTime;
     private long _events;
@@ -24,22 +24,22 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
     public int Failed { get; private set; }
 
     /// <summary>The kinds of fault that had no effect in any run.</summary>
-    public IReadOnlyList<string> Missed => [.. faults.Where(fault => _marks.Of(fault) == 0)];
+    public IReadOnlyList<string> Missed => [.. faults.Where(fault => _coverage.Of(fault) == 0)];
 
     /// <summary>Whether 99% of the runs converged within the limit.</summary>
-    public bool IsSoonEqual =>
+    public bool ConvergesInTime =>
         _convergence.Count == 0 || _convergence.Order().ElementAt((int)((_convergence.Count - 1) * 0.99)).After <= convergenceMax;
 
     /// <summary>
     /// Whether all runs passed. With enough runs, every kind of fault must also have occurred, and convergence must be fast enough.
     /// </summary>
-    public bool HasPassed => Failed == 0 && (Runs < RunsEnough || (Missed.Count == 0 && IsSoonEqual));
+    public bool HasPassed => Failed == 0 && (Runs < RunsForStatistics || (Missed.Count == 0 && ConvergesInTime));
 
     public void Add(RunReport report)
     {
         Runs++;
         Failed += report.HasPassed ? 0 : 1;
-        _marks.Add(report.Marks);
+        _coverage.Add(report.Coverage);
         _nodeTime += report.NodeTime;
         _events += report.Events;
         if (report.ConvergedAfter is { } after)
@@ -52,10 +52,10 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
     {
         foreach (var fault in faults)
         {
-            output.WriteLine(Row(_marks.Of(fault), fault));
+            output.WriteLine(Row(_coverage.Of(fault), fault));
         }
 
-        foreach (var (what, count) in _marks.Counts.Where(entry => !faults.Contains(entry.Key)))
+        foreach (var (what, count) in _coverage.Counts.Where(entry => !faults.Contains(entry.Key)))
         {
             output.WriteLine(Row(count, what));
         }
@@ -66,13 +66,13 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
             output.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"convergence after the last fault: median {At(0.5):f2} s, p99 {At(0.99):f2} s, max {At(1):f2} s with "
+                    $"convergence after the last fault: median {Quantile(0.5):f2} s, p99 {Quantile(0.99):f2} s, max {Quantile(1):f2} s with "
                         + $"seed {_convergence[^1].Seed}"
                 )
             );
         }
 
-        if (!IsSoonEqual)
+        if (!ConvergesInTime)
         {
             output.WriteLine($"Fewer than 99% of the runs converged within {convergenceMax.TotalSeconds} s");
         }
@@ -92,5 +92,5 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
 
     private static string Row(long count, string what) => string.Create(CultureInfo.InvariantCulture, $"{count, 12} {what}");
 
-    private double At(double share) => _convergence[(int)((_convergence.Count - 1) * share)].After.TotalSeconds;
+    private double Quantile(double share) => _convergence[(int)((_convergence.Count - 1) * share)].After.TotalSeconds;
 }

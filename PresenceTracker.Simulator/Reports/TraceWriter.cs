@@ -12,11 +12,11 @@ internal sealed class TraceWriter(EventQueue events, bool isOn, TextWriter? outp
     /// <summary>The hash of all lines so far, for checking that two runs are identical.</summary>
     public ulong Hash => _hash.GetCurrentHashAsUInt64();
 
-    public void Write(SimulatedNode node, object what)
+    public void Write(SimulatedNode node, object entry)
     {
         if (isOn)
         {
-            Append(node.Name, $"{what}");
+            Append(node.Name, $"{entry}");
         }
     }
 
@@ -28,17 +28,17 @@ internal sealed class TraceWriter(EventQueue events, bool isOn, TextWriter? outp
         }
     }
 
-    public void Write(string what)
+    public void Write(string entry)
     {
         if (isOn)
         {
-            Append("-", what);
+            Append("-", entry);
         }
     }
 
-    private void Append(string who, string what)
+    private void Append(string source, string entry)
     {
-        var line = string.Create(CultureInfo.InvariantCulture, $"{events.Now.Ticks / 10_000_000.0, 12:f7} {who, -6} {what}\n");
+        var line = string.Create(CultureInfo.InvariantCulture, $"{events.Now.Ticks / 10_000_000.0, 12:f7} {source, -6} {entry}\n");
         _hash.Append(Encoding.UTF8.GetBytes(line));
         output?.Write(line);
     }

@@ -36,20 +36,20 @@ internal sealed class EventQueue
     /// <summary>Runs until the condition is true.</summary>
     /// <returns>The elapsed virtual time.</returns>
     /// <exception cref="InvalidOperationException">The wait timed out.</exception>
-    public TimeSpan RunUntil(Func<bool> holds, TimeSpan atMost, string what) => RunUntil(holds, atMost, () => what);
+    public TimeSpan RunUntil(Func<bool> condition, TimeSpan atMost, string description) => RunUntil(condition, atMost, () => description);
 
-    /// <param name="what">Describes the condition for the timeout error.</param>
+    /// <param name="description">Describes the condition for the timeout error.</param>
     /// <param name="step">The interval between checks of the condition, or null to check after each event.</param>
-    public TimeSpan RunUntil(Func<bool> holds, TimeSpan atMost, Func<string> what, TimeSpan? step = null)
+    public TimeSpan RunUntil(Func<bool> condition, TimeSpan atMost, Func<string> description, TimeSpan? step = null)
     {
         var start = Now;
-        while (!holds())
+        while (!condition())
         {
             if (step is { } span)
                 Pass(span);
             if ((step is null && !RunNext()) || Now - start > atMost)
             {
-                throw new InvalidOperationException($"Timed out after {atMost} waiting until {what()}.");
+                throw new InvalidOperationException($"Timed out after {atMost} waiting until {description()}.");
             }
         }
 

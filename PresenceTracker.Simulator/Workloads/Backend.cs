@@ -11,18 +11,18 @@ internal sealed class Backend(History history, string topic, string name, int ke
     private const int PerTopic = 8;
 
     // The first backend of each topic has several keys, and tracks them in one bulk request.
-    private const int KeysOfFirst = 8;
+    private const int BulkKeys = 8;
 
-    private const double Ends = 0.15;
-    private const double Updates = 0.45;
+    private const double EndProbability = 0.15;
+    private const double UpdateProbability = 0.45;
     private const int TriesMax = 100;
 
-    private static readonly TimeSpan ShortestRest = TimeSpan.FromMilliseconds(1);
-    private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
 
     private readonly List<string> _unknownOutcomes = [];
     private int _generation;
-    private int[]? _numbers;
+    private int[]? _metaNumbers;
     private bool _hasUnknownOutcome;
     private int _tries;
     private TimeSpan? _refusedSince;
@@ -36,7 +36,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
         [
             .. from topic in Topics
             from number in Enumerable.Range(0, PerTopic)
-            select new Backend(history, topic, $"{topic}-{number}", number == 0 ? KeysOfFirst : 1, nodes, prng.Fork()),
+            select new Backend(history, topic, $"{topic}-{number}", number == 0 ? BulkKeys : 1, nodes, prng.Fork()),
         ];
 
     /// <summary>Returns the expected list of a topic: one line per key, with its meta's number. No step may be in progress.</summary>
@@ -44,12 +44,12 @@ internal sealed class Backend(History history, string topic, string name, int ke
         new(
             backends
                 .Where(backend => backend.Topic == topic)
-                .SelectMany(backend => backend.Keys.Zip(backend._numbers ?? [], (key, number) => $"{key}: {number}")),
+                .SelectMany(backend => backend.Keys.Zip(backend._metaNumbers ?? [], (key, number) => $"{key}: {number}")),
             StringComparer.Ordinal
         );
 
     /// <summary>Returns a random delay before the next step.</summary>
-    public TimeSpan NextRest() => prng.Between(ShortestRest, LongestRest);
+    public TimeSpan NextRest() => prng.Between(PauseMin, PauseMax);
 
     /// <summary>Picks the node for the next request.</summary>
     public int NextNode() => prng.Next(nodes);
@@ -61,7 +61,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
     public IEnumerable<ImmutableArray<LeaseChange>> Step()
     {
         var choice = prng.NextDouble();
-        if (_numbers is not null && choice < Ends)
+        if (_metaNumbers is not null && choice < EndProbability)
         {
             var keys = Keys.ToList();
             foreach (var key in keys)
@@ -69,7 +69,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
                 yield return [new LeaseChange(key, null)];
             }
 
-            _numbers = null;
+            _metaNumbers = null;
             if (_hasUnknownOutcome)
             {
                 // An unacknowledged request may take effect later, so the state of these keys is unknown. Switch to new keys.
@@ -81,12 +81,12 @@ internal sealed class Backend(History history, string topic, string name, int ke
             yield break;
         }
 
-        if (_numbers is null || choice < Ends + Updates)
+        if (_metaNumbers is null || choice < EndProbability + UpdateProbability)
         {
-            _numbers = [.. Keys.Select(_ => history.NextNumber())];
+            _metaNumbers = [.. Keys.Select(_ => history.NextNumber())];
         }
 
-        yield return Tracked(_numbers);
+        yield return Tracked(_metaNumbers);
     }
 
     /// <summary>Returns the final requests, which end the keys whose state is unknown and renew the current keys.</summary>
@@ -97,9 +97,9 @@ internal sealed class Backend(History history, string topic, string name, int ke
             yield return [new LeaseChange(key, null)];
         }
 
-        if (_numbers is not null)
+        if (_metaNumbers is not null)
         {
-            yield return Tracked(_numbers);
+            yield return Tracked(_metaNumbers);
         }
     }
 
@@ -107,14 +107,14 @@ internal sealed class Backend(History history, string topic, string name, int ke
     /// <param name="text">The node's response.</param>
     /// <returns>True if the request is complete, or false if it must be retried.</returns>
     /// <exception cref="TimeoutException">The retry limit is reached.</exception>
-    public bool Take(ImmutableArray<LeaseChange> changes, int through, Span span, WriteAnswer answer, string text)
+    public bool Take(ImmutableArray<LeaseChange> changes, int node, Span span, WriteAnswer answer, string text)
     {
         foreach (var (key, number) in changes)
         {
-            history.Add(new LeaseWrite(Topic, key, number, through, span.From, span.To, answer == WriteAnswer.Done));
+            history.Add(new LeaseWrite(Topic, key, number, node, span.From, span.To, answer == WriteAnswer.Done));
         }
 
-        NoteRefusal(through, span, answer, text);
+        RecordRefusal(node, span, answer, text);
         _hasUnknownOutcome |= answer != WriteAnswer.Done;
         if (answer is WriteAnswer.Done or WriteAnswer.NotTracked)
         {
@@ -128,11 +128,11 @@ internal sealed class Backend(History history, string topic, string name, int ke
     private ImmutableArray<LeaseChange> Tracked(int[] numbers) => [.. Keys.Zip(numbers, (key, number) => new LeaseChange(key, number))];
 
     /// <summary>Records only repeated rejections, because a busy machine can cause a single timeout of the lease's holder.</summary>
-    private void NoteRefusal(int through, Span span, WriteAnswer answer, string text)
+    private void RecordRefusal(int node, Span span, WriteAnswer answer, string text)
     {
         if (answer == WriteAnswer.Refused && _refusedSince is { } since)
         {
-            history.Add(new Refusal(through, IsOfStream: false, new Span(since, span.To), text));
+            history.Add(new Refusal(node, IsOfStream: false, new Span(since, span.To), text));
         }
         else
         {

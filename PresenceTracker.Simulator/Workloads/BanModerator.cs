@@ -23,7 +23,7 @@ internal sealed class BanModerator(SimulatedCluster cluster)
     {
         for (var left = _prng.Next(DecisionsMax + 1); left > 0; left--)
         {
-            cluster.Events.After(cluster.Options.FaultyTime * _prng.NextDouble(), Decide);
+            cluster.Events.After(cluster.Options.FaultPhaseDuration * _prng.NextDouble(), Decide);
         }
     }
 

@@ -7,7 +7,7 @@ namespace PresenceTracker.Simulator.Workloads;
 internal sealed class Client(SimulatedNode node, SimulatedOwner owner, ImmutableArray<PresenceId> ids, TimeSpan leaveGrace)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan InsistsAfterMin = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RepeatIntervalMin = TimeSpan.FromMilliseconds(200);
 
     private readonly SortedDictionary<PresenceId, Meta> _live = new(PresenceIdOrder.Instance);
 
@@ -31,7 +31,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
     public void TrackAll(Func<Meta> meta)
     {
         var metas = ids.Select(_ => meta()).ToList();
-        Ask(
+        Send(
             () => [.. ids.Select((id, i) => Track(id, metas[i], orUpdate: true))],
             results =>
             {
@@ -44,7 +44,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
     }
 
     public void Update(PresenceId id, Meta meta) =>
-        Ask(
+        Send(
             () =>
                 Owner.Kind == OwnerKind.Lease
                     ? [Track(id, meta, orUpdate: true)]
@@ -59,7 +59,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
         );
 
     public void UntrackAll() =>
-        Ask(() => [.. ids.Select(id => new WriteOperation.Untrack(id, RemovalCause.Untracked))], _ => _live.Clear());
+        Send(() => [.. ids.Select(id => new WriteOperation.Untrack(id, RemovalCause.Untracked))], _ => _live.Clear());
 
     /// <summary>Like <see cref="UntrackAll"/>, but untracks by owner id.</summary>
     public void UntrackOwner()
@@ -78,32 +78,32 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
         });
     }
 
-    public void Untrack(PresenceId id) => Ask(() => [new WriteOperation.Untrack(id, RemovalCause.Untracked)], _ => _live.Remove(id));
+    public void Untrack(PresenceId id) => Send(() => [new WriteOperation.Untrack(id, RemovalCause.Untracked)], _ => _live.Remove(id));
 
     /// <summary>Renews the leases of all current presences.</summary>
     public void Renew()
     {
         IsRenewing = true;
-        Ask(() => [.. _live.Select(entry => Track(entry.Key, entry.Value, orUpdate: false))], _ => IsRenewing = false);
+        Send(() => [.. _live.Select(entry => Track(entry.Key, entry.Value, orUpdate: false))], _ => IsRenewing = false);
     }
 
     /// <summary>Reports a lost connection, and immediately tracks its presences again.</summary>
     public void Reconnect()
     {
         node.OwnerGone(Owner, isConnectionLost: true, _ => { });
-        Ask(() => [.. _live.Select(entry => Track(entry.Key, entry.Value, orUpdate: false))], _ => { });
+        Send(() => [.. _live.Select(entry => Track(entry.Key, entry.Value, orUpdate: false))], _ => { });
     }
 
     /// <summary>Records that a moderator is removing the client's presences.</summary>
-    public void GiveUp() => IsEnded = true;
+    public void MarkRemoved() => IsEnded = true;
 
     /// <summary>Ends the client, even if a request is pending.</summary>
-    /// <param name="isToldAgain">Whether a lost connection is reported repeatedly.</param>
+    /// <param name="repeatsLoss">Whether a lost connection is reported repeatedly.</param>
     /// <param name="isUntracked">Whether to untrack the presences explicitly, instead of losing their owner.</param>
-    public void End(bool isToldAgain = false, bool isUntracked = false)
+    public void End(bool repeatsLoss = false, bool isUntracked = false)
     {
         IsEnded = true;
-        if (isUntracked || leaveGrace == Workload.LastingGrace)
+        if (isUntracked || leaveGrace == Workload.LongGrace)
         {
             UntrackOwner();
             return;
@@ -115,7 +115,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
                 node.Owners.Stopped(Owner);
                 break;
             case OwnerKind.Connection:
-                TellLost(isToldAgain);
+                ReportConnectionLost(repeatsLoss);
                 break;
             default:
                 // A lease expires because it is no longer renewed.
@@ -124,12 +124,12 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
     }
 
     /// <summary>Reports the lost connection. Repeats stop when the client has no presences left.</summary>
-    private void TellLost(bool isToldAgain)
+    private void ReportConnectionLost(bool repeatsLoss)
     {
         node.OwnerGone(Owner, isConnectionLost: true, _ => { });
-        if (isToldAgain && ids.Any(id => node.Cluster.Truth.RefOf(node, id) is not null))
+        if (repeatsLoss && ids.Any(id => node.Cluster.Truth.RefOf(node, id) is not null))
         {
-            node.Schedule(leaveGrace / 2 > InsistsAfterMin ? leaveGrace / 2 : InsistsAfterMin, () => TellLost(isToldAgain));
+            node.Schedule(leaveGrace / 2 > RepeatIntervalMin ? leaveGrace / 2 : RepeatIntervalMin, () => ReportConnectionLost(repeatsLoss));
         }
     }
 
@@ -145,7 +145,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
             Actor: Owner.Kind == OwnerKind.Actor ? Owner : null
         );
 
-    private void Ask(Func<ImmutableArray<WriteOperation>> operations, Action<ImmutableArray<WriteResult>> completed)
+    private void Send(Func<ImmutableArray<WriteOperation>> operations, Action<ImmutableArray<WriteResult>> completed)
     {
         IsBusy = true;
         node.Tell(node.ShardOf(ids[0].Topic).Name, new SimulatedRequest(node, operations(), results =>
@@ -157,7 +157,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
                 }
                 else if (!IsEnded)
                 {
-                    node.Schedule(RetryAfter, () => Ask(operations, completed));
+                    node.Schedule(RetryAfter, () => Send(operations, completed));
                 }
             }));
     }

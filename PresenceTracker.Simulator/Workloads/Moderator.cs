@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Workloads;
 /// <summary>Removes or refreshes clients' presences through random nodes, which forward the request to the holders.</summary>
 internal sealed class Moderator(SimulatedCluster cluster, Prng prng)
 {
-    private static readonly TimeSpan AgainAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Announces the client's presences again.</summary>
     public void Refresh(Client client) => Ask(client, HolderAction.Refresh);
@@ -13,7 +13,7 @@ internal sealed class Moderator(SimulatedCluster cluster, Prng prng)
     /// </summary>
     public void Remove(Client client)
     {
-        client.GiveUp();
+        client.MarkRemoved();
         AskToRemove(client, prng.Chance(0.5) ? HolderAction.Remove : HolderAction.Disconnect);
     }
 
@@ -23,7 +23,7 @@ internal sealed class Moderator(SimulatedCluster cluster, Prng prng)
             return;
 
         Ask(client, action);
-        cluster.Events.After(AgainAfter, () => AskToRemove(client, action));
+        cluster.Events.After(RetryInterval, () => AskToRemove(client, action));
     }
 
     private void Ask(Client client, HolderAction action) => cluster.Workload.AnyNode()?.Forwarding.Order(action, client.Owner.Id);

@@ -11,9 +11,9 @@ internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RefusedAfter = TimeSpan.FromMilliseconds(1);
 
-    private SimulatedNode? _asked;
-    private Action _breakOff = () => { };
-    private bool _isOver;
+    private SimulatedNode? _target;
+    private Action _abort = () => { };
+    private bool _isStopped;
 
     /// <summary>Whether a step is in progress.</summary>
     public bool IsBusy { get; private set; }
@@ -21,17 +21,17 @@ internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend
     public void Start() => Begin(backend.Step());
 
     /// <summary>Lets the current step finish, and starts no more.</summary>
-    public void Stop() => _isOver = true;
+    public void Stop() => _isStopped = true;
 
     /// <summary>Sends the final requests. The backend must be stopped and not busy.</summary>
-    public void Settle() => Begin(backend.Settle());
+    public void Reconcile() => Begin(backend.Settle());
 
     /// <summary>Aborts the pending request if it was sent to this node.</summary>
     public void Ended(SimulatedNode node)
     {
-        if (node == _asked)
+        if (node == _target)
         {
-            _breakOff();
+            _abort();
         }
     }
 
@@ -45,47 +45,47 @@ internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend
     {
         if (requests.MoveNext())
         {
-            Ask(requests);
+            SendCurrent(requests);
             return;
         }
 
         IsBusy = false;
         cluster.Events.After(backend.NextRest(), () =>
         {
-            if (!_isOver)
+            if (!_isStopped)
             {
                 Start();
             }
         });
     }
 
-    private void Ask(IEnumerator<ImmutableArray<LeaseChange>> requests)
+    private void SendCurrent(IEnumerator<ImmutableArray<LeaseChange>> requests)
     {
-        var (changes, through, began) = (requests.Current, backend.NextNode(), cluster.Events.Elapsed);
-        var isOver = false;
-        _breakOff = () => Complete(WriteAnswer.None);
-        _asked = cluster.At(through).Find(node => node.Shards.Count > 0);
-        cluster.Events.After(_asked is null ? RefusedAfter : WaitTimeout, _breakOff);
-        if (_asked is not null)
+        var (changes, slot, began) = (requests.Current, backend.NextNode(), cluster.Events.Elapsed);
+        var isCompleted = false;
+        _abort = () => Complete(WriteAnswer.None);
+        _target = cluster.At(slot).Find(node => node.Shards.Count > 0);
+        cluster.Events.After(_target is null ? RefusedAfter : WaitTimeout, _abort);
+        if (_target is not null)
         {
-            Send(_asked, changes, Complete);
+            Send(_target, changes, Complete);
         }
 
         void Complete(WriteAnswer answer)
         {
-            if (isOver)
+            if (isCompleted)
             {
                 return;
             }
 
-            isOver = true;
-            if (backend.Take(changes, through, new Span(began, cluster.Events.Elapsed), answer, $"{answer}"))
+            isCompleted = true;
+            if (backend.Take(changes, slot, new Span(began, cluster.Events.Elapsed), answer, $"{answer}"))
             {
                 Next(requests);
             }
             else
             {
-                Ask(requests);
+                SendCurrent(requests);
             }
         }
     }

@@ -7,12 +7,12 @@ namespace PresenceTracker.Simulator.Workloads;
 internal sealed class SimulatedClients(History history, Prng prng) : Checker
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan RestOfReader = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReadInterval = TimeSpan.FromMilliseconds(100);
 
-    private ImmutableArray<Backend> _decisions = [];
+    private ImmutableArray<Backend> _models = [];
     private ImmutableArray<SimulatedBackend> _backends = [];
     private ImmutableArray<SimulatedWatch> _watches = [];
-    private bool _isOver;
+    private bool _isStopped;
 
     public override string Rule => "none: only records the history";
 
@@ -22,8 +22,8 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
     public void Start(SimulatedCluster cluster)
     {
         var nodes = cluster.Options.Nodes;
-        _decisions = Backend.All(history, nodes, prng);
-        _backends = [.. _decisions.Select(backend => new SimulatedBackend(cluster, backend))];
+        _models = Backend.All(history, nodes, prng);
+        _backends = [.. _models.Select(backend => new SimulatedBackend(cluster, backend))];
         _watches =
         [
             .. from slot in Enumerable.Range(0, nodes)
@@ -46,7 +46,7 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
     /// <summary>Stops new writes and reads. Subscriptions continue.</summary>
     public void Stop()
     {
-        _isOver = true;
+        _isStopped = true;
         foreach (var backend in _backends)
         {
             backend.Stop();
@@ -54,11 +54,11 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
     }
 
     /// <summary>Sends the backends' final requests. They must not be busy.</summary>
-    public void Settle()
+    public void Reconcile()
     {
         foreach (var backend in _backends)
         {
-            backend.Settle();
+            backend.Reconcile();
         }
     }
 
@@ -67,14 +67,14 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
     {
         foreach (var topic in Backend.Topics)
         {
-            var kept = Backend.KeptIn(topic, _decisions);
+            var expected = Backend.KeptIn(topic, _models);
             foreach (var node in cluster.Running)
             {
                 List<string> listed =
                 [
                     .. ViewOf(node, topic).Select(presence => $"{presence.Key}: {SimulatedWatch.NumberOf(presence.Meta)}"),
                 ];
-                if (ListDifference.Of($"in {topic} {node}", kept, listed) is { } difference)
+                if (ListDifference.Of($"in {topic} {node}", expected, listed) is { } difference)
                 {
                     return difference;
                 }
@@ -88,15 +88,15 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
     {
         foreach (var watch in _watches)
         {
-            watch.Began(subscriber, view);
+            watch.OnSnapshot(subscriber, view);
         }
     }
 
-    public override void SubscriberTold(SimulatedNode node, Subscriber subscriber, TopicDiff diff)
+    public override void SubscriberNotified(SimulatedNode node, Subscriber subscriber, TopicDiff diff)
     {
         foreach (var watch in _watches)
         {
-            watch.Told(subscriber, diff);
+            watch.OnDiff(subscriber, diff);
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
 
     private void ReadLists(SimulatedCluster cluster)
     {
-        if (_isOver)
+        if (_isStopped)
         {
             return;
         }
@@ -137,6 +137,6 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
             });
         }
 
-        cluster.Events.After(RestOfReader, () => ReadLists(cluster));
+        cluster.Events.After(ReadInterval, () => ReadLists(cluster));
     }
 }

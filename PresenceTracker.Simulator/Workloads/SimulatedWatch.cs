@@ -6,7 +6,7 @@ namespace PresenceTracker.Simulator.Workloads;
 /// <summary>Subscribes to one topic at one address, and records the events. It resubscribes when the node restarts.</summary>
 internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, int slot, string topic)
 {
-    private static readonly TimeSpan ComeBackAfter = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(50);
 
     private SimulatedNode? _node;
     private Subscriber? _subscriber;
@@ -24,7 +24,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
         if (_node is not { IsReady: true })
         {
             // A stream begins when its node is ready.
-            cluster.Events.After(ComeBackAfter, Start);
+            cluster.Events.After(ReconnectDelay, Start);
             return;
         }
 
@@ -32,7 +32,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
         _node.Tell(_node.ShardOf(topic).Name, new SubscribeRequest(_node, _subscriber));
     }
 
-    public void Began(Subscriber subscriber, TopicView view)
+    public void OnSnapshot(Subscriber subscriber, TopicView view)
     {
         if (subscriber == _subscriber)
         {
@@ -43,7 +43,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
         }
     }
 
-    public void Told(Subscriber subscriber, TopicDiff diff)
+    public void OnDiff(Subscriber subscriber, TopicDiff diff)
     {
         if (subscriber == _subscriber)
         {
@@ -66,7 +66,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
             _session?.End(now);
             history.Add(new Refusal(slot, IsOfStream: true, new Span(now, now), $"{topic}: the process is gone"));
             (_subscriber, _session) = (null, null);
-            cluster.Events.After(ComeBackAfter, Start);
+            cluster.Events.After(ReconnectDelay, Start);
         }
     }
 

@@ -6,7 +6,7 @@ internal sealed class Truth
     private readonly SortedDictionary<string, TruthEntry> _byRef = new(StringComparer.Ordinal);
     private readonly SortedDictionary<PresenceId, List<TruthEntry>> _byId = new(PresenceIdOrder.Instance);
     private readonly SortedDictionary<ulong, SortedDictionary<PresenceId, string>> _current = [];
-    private bool _isOver;
+    private bool _isStopped;
 
     public TruthEntry? Find(string @ref) => _byRef.GetValueOrDefault(@ref);
 
@@ -17,11 +17,11 @@ internal sealed class Truth
     public string? RefOf(SimulatedNode node, PresenceId id) => CurrentOf(node).GetValueOrDefault(id);
 
     /// <summary>Stops recording, to save memory in runs without checkers.</summary>
-    public void Stop() => _isOver = true;
+    public void Stop() => _isStopped = true;
 
     public void Written(SimulatedNode node, WriteOperation operation, WriteResult result)
     {
-        if (_isOver)
+        if (_isStopped)
             return;
 
         if (operation is WriteOperation.Disconnect)
@@ -32,11 +32,11 @@ internal sealed class Truth
         switch (result.Result.Status)
         {
             case TrackStatus.Tracked when operation is WriteOperation.Track:
-                Begun(node, result.Presence!);
+                Add(node, result.Presence!);
                 break;
             case TrackStatus.Updated:
                 var previous = RefOf(node, operation.Id);
-                var next = Begun(node, result.Presence!);
+                var next = Add(node, result.Presence!);
                 if (previous is not null)
                 {
                     _byRef[previous].Next = next;
@@ -78,7 +78,7 @@ internal sealed class Truth
         return own.IsDisconnected || _byId[id].Exists(other => other.Presence.IsNewerThan(own.Presence));
     }
 
-    private TruthEntry Begun(SimulatedNode node, Presence presence)
+    private TruthEntry Add(SimulatedNode node, Presence presence)
     {
         Ended(node, presence.Id);
         var entry = new TruthEntry(node, presence);

@@ -10,13 +10,13 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     private const int MessageBytesMax = 1_000;
     private const int CatchUpMax = 100;
     private const int MovingLeasesMax = 4;
-    private const int LastingLeasesMax = 2;
+    private const int LongLeasesMax = 2;
     private const int LastRequests = 10;
     private static readonly TimeSpan CatchUpWithin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan GraceMax = TimeSpan.FromSeconds(3);
 
     /// <summary>A leave grace that outlasts the run. It exposes presences that are wrongly kept for their grace.</summary>
-    public static readonly TimeSpan LastingGrace = TimeSpan.FromHours(1);
+    public static readonly TimeSpan LongGrace = TimeSpan.FromHours(1);
 
     private readonly SortedDictionary<ulong, List<Client>> _clients = [];
     private readonly List<MovingLease> _leases = [];
@@ -25,7 +25,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     private int _lastMeta;
 
     /// <summary>Whether clients have stopped starting operations.</summary>
-    public bool IsOver { get; private set; }
+    public bool IsStopped { get; private set; }
 
     /// <summary>The active leases that can move between nodes. Exactly one node must hold each.</summary>
     public IEnumerable<MovingLease> Leases => _leases.Where(lease => !lease.IsEnded);
@@ -39,21 +39,21 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
                 NewLeaseId("MovingLease", number),
                 NewMeta(),
                 LeaseDuration(),
-                prng.Chance(0.5) ? LastingGrace : TimeSpan.Zero
+                prng.Chance(0.5) ? LongGrace : TimeSpan.Zero
             );
             _leases.Add(lease);
-            cluster.Events.After(cluster.Options.FaultyTime * prng.NextDouble(), () => Keep(lease));
+            cluster.Events.After(cluster.Options.FaultPhaseDuration * prng.NextDouble(), () => KeepRenewing(lease));
             if (prng.Chance(0.4))
             {
-                cluster.Events.After(cluster.Options.FaultyTime * prng.NextDouble(), () => End(lease));
+                cluster.Events.After(cluster.Options.FaultPhaseDuration * prng.NextDouble(), () => End(lease));
             }
         }
 
-        StartLastingLeases();
+        StartLongLeases();
     }
 
     /// <summary>Stops new operations. Leases are still renewed.</summary>
-    public void Stop() => IsOver = true;
+    public void Stop() => IsStopped = true;
 
     /// <summary>Whether a client of the node is waiting for the result of a change.</summary>
     public bool IsBusy(SimulatedNode node) =>
@@ -98,11 +98,11 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     }
 
     /// <summary>Sends requests that race with the node's graceful leave.</summary>
-    public void Leaves(SimulatedNode node)
+    public void NodeLeaving(SimulatedNode node)
     {
         for (var i = 0; i < LastRequests; i++)
         {
-            node.Schedule(3 * cluster.LocalDelay(node), () => ActUnlessOver(node));
+            node.Schedule(3 * cluster.LocalDelay(node), () => ActUnlessStopped(node));
         }
     }
 
@@ -119,9 +119,9 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     private void CatchUp(SimulatedNode node)
     {
         var tracked = _clients[node.ProcessId].FindAll(client => !client.IsBusy && !client.IsEnded && client.IsTracked);
-        if (IsOver || tracked.Count == 0 || prng.Chance(0.2))
+        if (IsStopped || tracked.Count == 0 || prng.Chance(0.2))
         {
-            ActUnlessOver(node);
+            ActUnlessStopped(node);
             return;
         }
 
@@ -132,26 +132,26 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     private void ScheduleNext(SimulatedNode node) =>
         node.Schedule(prng.Exponential(TimeSpan.FromSeconds(1 / cluster.Options.OperationsPerSecond)), () =>
         {
-            if (ActUnlessOver(node))
+            if (ActUnlessStopped(node))
             {
                 ScheduleNext(node);
             }
         });
 
-    private bool ActUnlessOver(SimulatedNode node)
+    private bool ActUnlessStopped(SimulatedNode node)
     {
-        if (!IsOver)
+        if (!IsStopped)
         {
             Act(node);
         }
 
-        return !IsOver;
+        return !IsStopped;
     }
 
     private void Act(SimulatedNode node)
     {
         if (prng.Chance(0.2))
-            node.Delivery.Change(NextGroup());
+            node.Delivery.ToggleGroup(NextGroup());
         if (prng.Chance(0.5))
             node.Delivery.Send(NextGroup(), prng.Next(MessageBytesMax));
         node.Delivery.MaySlowDown();
@@ -161,7 +161,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         switch (prng.Next(10))
         {
             case 0 or 1 or 2 when clients.Count < cluster.Options.Keys:
-                Begin(node, clients);
+                AddClient(node, clients);
                 break;
             case 3 or 4 or 5 or 6 when free.Find(client => client.IsTracked) is not null:
                 var updated = prng.Pick(free.FindAll(client => client.IsTracked));
@@ -205,7 +205,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
                 ChangeSubscribers(node);
                 break;
             default:
-                Begin(node, clients);
+                AddClient(node, clients);
                 break;
         }
     }
@@ -218,11 +218,11 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         }
         else
         {
-            client.End(isToldAgain: prng.Chance(0.3), isUntracked: prng.Chance(0.2));
+            client.End(repeatsLoss: prng.Chance(0.3), isUntracked: prng.Chance(0.2));
         }
     }
 
-    private void Begin(SimulatedNode node, List<Client> clients)
+    private void AddClient(SimulatedNode node, List<Client> clients)
     {
         var number = ++_lastClient;
         var kind = prng.Pick(Enum.GetValues<OwnerKind>());
@@ -236,7 +236,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         var grace =
             kind == OwnerKind.Connection && prng.Chance(0.7)
                 ? prng.Chance(0.2)
-                    ? LastingGrace
+                    ? LongGrace
                     : GraceMax * prng.NextDouble()
                 : TimeSpan.Zero;
         var keys = prng.Pick(Enumerable.Range(0, Math.Max(count, cluster.Options.Keys)), count);
@@ -269,24 +269,24 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
             ScheduleRenewal(node, client);
         });
 
-    private void StartLastingLeases()
+    private void StartLongLeases()
     {
-        for (var number = prng.Next(LastingLeasesMax + 1); number > 0; number--)
+        for (var number = prng.Next(LongLeasesMax + 1); number > 0; number--)
         {
-            var lease = new LastingLease(
+            var lease = new LongLease(
                 cluster,
-                new MovingLease(NewLeaseId("LastingLease", number), NewMeta(), LastingLease.Duration),
+                new MovingLease(NewLeaseId("LastingLease", number), NewMeta(), LongLease.Duration),
                 prng.Fork()
             );
-            var end = cluster.Options.FaultyTime * prng.NextDouble();
-            cluster.Events.After(end * prng.NextDouble(), () => lease.Keep(until: default(MonotonicTime) + end));
+            var end = cluster.Options.FaultPhaseDuration * prng.NextDouble();
+            cluster.Events.After(end * prng.NextDouble(), () => lease.KeepRenewing(until: default(MonotonicTime) + end));
         }
     }
 
     private PresenceId NewLeaseId(string kind, int number) =>
         new($"topic{prng.Next(cluster.Options.Topics)}", $"key{prng.Next(cluster.Options.Keys)}", $"{kind}:{number}");
 
-    private void Keep(MovingLease lease)
+    private void KeepRenewing(MovingLease lease)
     {
         if (!lease.IsEnded)
         {
@@ -295,7 +295,7 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
                 lease.RenewThrough(node);
             }
 
-            cluster.Events.After(lease.Duration / 3, () => Keep(lease));
+            cluster.Events.After(lease.Duration / 3, () => KeepRenewing(lease));
         }
     }
 

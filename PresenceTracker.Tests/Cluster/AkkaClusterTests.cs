@@ -2,7 +2,7 @@ using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>Nodes that take their membership from an Akka.Cluster. <see cref="CutTests"/> covers recovery from partitions.</summary>
+/// <summary>Nodes that take their membership from an Akka.Cluster. <see cref="ProcessPartitionTests"/> covers healing.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class AkkaClusterTests
@@ -35,7 +35,7 @@ public sealed class AkkaClusterTests
         Assert.Equal("NodeDown", (await witness.AskAsync(it => it.AwaitEvent(Topic, "Left", "key-2"))).Reason);
 
         // The node is removed. If only the tracker had marked it down, it would still be in the node list.
-        await SeesAsync(witness, nodes: 1);
+        await WaitForNodeCountAsync(witness, nodes: 1);
         var next = await cluster.RestartAsync(victim);
         await next.AskAsync(it => it.Track(Topic, "key-3", "{}"));
         await witness.AskAsync(it => it.AwaitEvent(Topic, "Joined", "key-3"));
@@ -48,27 +48,27 @@ public sealed class AkkaClusterTests
         var network = new CutNetwork();
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(3, LongTests.AreOn ? Resolver : "", network);
         await TrackOnEachAsync(cluster);
-        var (givenUp, others) = (cluster.Nodes[2], cluster.Nodes.Take(2).ToArray());
+        var (downed, others) = (cluster.Nodes[2], cluster.Nodes.Take(2).ToArray());
 
         if (LongTests.AreOn)
         {
-            network.Cut(givenUp.Options.PublicPort!.Value, others.Select(other => other.Options.PublicPort!.Value), CutManner.Swallow);
+            network.Cut(downed.Options.PublicPort!.Value, others.Select(other => other.Options.PublicPort!.Value), CutManner.Swallow);
         }
         else
         {
-            await others[0].AskAsync(it => it.Down(givenUp.Address));
+            await others[0].AskAsync(it => it.Down(downed.Address));
         }
 
         Assert.Equal(
-            $"Akka.Cluster has removed {givenUp.Address}; restart the process to rejoin",
-            await givenUp.AskAsync(it => it.AwaitStopped())
+            $"Akka.Cluster has removed {downed.Address}; restart the process to rejoin",
+            await downed.AskAsync(it => it.AwaitStopped())
         );
-        await Task.WhenAll(others.Select(other => SeesAsync(other, nodes: 2)));
+        await Task.WhenAll(others.Select(other => WaitForNodeCountAsync(other, nodes: 2)));
 
         network.Heal();
-        await cluster.RestartAsync(givenUp);
+        await cluster.RestartAsync(downed);
         await cluster.ReadyAsync();
-        await cluster.EqualAsync([Topic], WaitTimeout);
+        await cluster.WaitForEqualListsAsync([Topic], WaitTimeout);
         Assert.Equal(["key-0", "key-1"], (await others[0].AskAsync(it => it.List(Topic))).Select(listed => listed.Key));
     }
 
@@ -79,48 +79,53 @@ public sealed class AkkaClusterTests
             3,
             "presence.cluster.diffs = on, akka.cluster.pub-sub.gossip-interval = 200 ms"
         );
-        await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.HearNews(Topic))));
+        await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.SubscribeToNews(Topic))));
         await cluster.Nodes[0].AskAsync(it => it.Track(Topic, "probe", "{}"));
-        await HaveAllHeardAsync(cluster.Nodes, "Updated", "probe", () =>
+        await WaitUntilAllReceivedAsync(cluster.Nodes, "Updated", "probe", () =>
             cluster.Nodes[0].AskAsync(it => it.Update(Topic, "probe", $"{{\"n\":\"{Guid.NewGuid()}\"}}"))
         );
         await TrackOnEachAsync(cluster);
         for (var number = 0; number < cluster.Nodes.Count; number++)
         {
-            await HaveAllHeardAsync(cluster.Nodes, "Joined", $"key-{number}");
+            await WaitUntilAllReceivedAsync(cluster.Nodes, "Joined", $"key-{number}");
         }
 
         var oldest = (await cluster.Nodes[0].AskAsync(it => it.Nodes())).MinBy(node => node.Incarnation, StringComparer.Ordinal)!.Address;
-        var teller = cluster.Nodes.ToList().FindIndex(node => node.Address == oldest);
+        var publisher = cluster.Nodes.ToList().FindIndex(node => node.Address == oldest);
         var others = cluster.Nodes.Where(node => node.Address != oldest).ToArray();
-        cluster.Nodes[teller].Terminate();
-        await HaveAllHeardAsync(others, "Left", $"key-{teller}");
+        cluster.Nodes[publisher].Terminate();
+        await WaitUntilAllReceivedAsync(others, "Left", $"key-{publisher}");
         await others[0].AskAsync(it => it.Track(Topic, "later", "{}"));
-        await HaveAllHeardAsync(others, "Joined", "later");
+        await WaitUntilAllReceivedAsync(others, "Joined", "later");
         foreach (var node in others)
         {
-            var heard = await node.AskAsync(it => it.News());
-            Assert.Equal(heard.Length, heard.DistinctBy(told => (told.Kind, told.Ref)).Count());
+            var received = await node.AskAsync(it => it.News());
+            Assert.Equal(received.Length, received.DistinctBy(seen => (seen.Kind, seen.Ref)).Count());
         }
     }
 
-    private static Task HaveAllHeardAsync(IReadOnlyList<NodeProcess> nodes, string kind, string key, Func<Task>? meanwhile = null) =>
-        Eventually.HoldsAsync($"{kind} {key} received by all", WaitTimeout, async () =>
+    private static Task WaitUntilAllReceivedAsync(
+        IReadOnlyList<NodeProcess> nodes,
+        string kind,
+        string key,
+        Func<Task>? onEachPoll = null
+    ) => Eventually.HoldsAsync($"{kind} {key} received by all", WaitTimeout, async () =>
         {
-            await (meanwhile?.Invoke() ?? Task.CompletedTask);
-            var heard = await Task.WhenAll(nodes.Select(node => node.AskAsync(it => it.News())));
-            return heard.All(told => told.Any(change => change.Kind == kind && change.Key == key))
+            await (onEachPoll?.Invoke() ?? Task.CompletedTask);
+            var received = await Task.WhenAll(nodes.Select(node => node.AskAsync(it => it.News())));
+            return received.All(seen => seen.Any(change => change.Kind == kind && change.Key == key))
                 ? null
-                : string.Join("; ", heard.Select(told => string.Join(", ", told.Select(change => $"{change.Kind} {change.Key}"))));
+                : string.Join("; ", received.Select(seen => string.Join(", ", seen.Select(change => $"{change.Kind} {change.Key}"))));
         });
 
     private static async Task TrackOnEachAsync(ProcessCluster cluster)
     {
         await Task.WhenAll(cluster.Nodes.Select((node, index) => node.AskAsync(it => it.Track(Topic, $"key-{index}", "{}"))));
-        await cluster.EqualAsync([Topic], WaitTimeout);
+        await cluster.WaitForEqualListsAsync([Topic], WaitTimeout);
     }
 
-    private static Task SeesAsync(NodeProcess node, int nodes) => Eventually.HoldsAsync($"{nodes} nodes", WaitTimeout, async () =>
+    private static Task WaitForNodeCountAsync(NodeProcess node, int nodes) =>
+        Eventually.HoldsAsync($"{nodes} nodes", WaitTimeout, async () =>
         {
             var seen = await node.AskAsync(it => it.Nodes());
             return seen.Length == nodes ? null : string.Join(", ", seen.AsEnumerable());

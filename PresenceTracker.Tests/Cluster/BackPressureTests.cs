@@ -30,7 +30,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         var churned = await writer.AskAsync(it => it.StopChurn());
         var resumedAt = RunningTime.Now;
         reader.Resume();
-        await cluster.EqualAsync(Topics, TimeSpan.FromSeconds(30));
+        await cluster.WaitForEqualListsAsync(Topics, TimeSpan.FromSeconds(30));
 
         var took = RunningTime.Between(resumedAt);
         Figures.Print(
@@ -42,16 +42,16 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         Assert.True(churned.Changes >= 0.95 * ChangesPerSecond * churned.Took.TotalSeconds, $"{churned}");
         Assert.True(peak - before <= BytesMax, $"from {Megabytes(before)} MB to {Megabytes(peak)} MB");
         Assert.True(took <= TimeSpan.FromSeconds(5), $"equal after {took}");
-        await ProcessCluster.FoldsHoldAsync([reader]);
+        await ProcessCluster.AssertDiffsMatchListsAsync([reader]);
     }
 
     /// <returns>The largest working set of the process, in bytes, over that time.</returns>
     private static async Task<long> PeakAsync(NodeProcess process, TimeSpan time)
     {
         var began = Stopwatch.GetTimestamp();
-        using var looking = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         var peak = 0L;
-        while (Stopwatch.GetElapsedTime(began) < time && await looking.WaitForNextTickAsync())
+        while (Stopwatch.GetElapsedTime(began) < time && await timer.WaitForNextTickAsync())
         {
             peak = Math.Max(peak, process.WorkingSetBytes());
         }

@@ -12,14 +12,14 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
     {
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(3, "presence.cluster.gateway = on");
         var contacts = cluster.Nodes.Select(node => node.Address).ToArray();
-        await using var mortal = NodeProcess.Launch(new NodeProcessOptions(0, []));
+        await using var victim = NodeProcess.Launch(new NodeProcessOptions(0, []));
         await using var client = PresenceClient.Start(NodeCommands.ClientOptions(contacts, TimeSpan.FromSeconds(6)));
-        await mortal.AskAsync(it => it.TrackFromOutside(contacts, Topic, "victim", TimeSpan.FromSeconds(2)));
+        await victim.AskAsync(it => it.TrackFromOutside(contacts, Topic, "victim", TimeSpan.FromSeconds(2)));
         await client.TrackOrUpdateAsync(Topic, "client", new { from = "outside" }).InTime();
         await using var subscription = await client.SubscribeAsync(Topic).InTime();
         var fold = new TopicFold(subscription.Snapshot);
 
-        await mortal.KillAsync();
+        await victim.KillAsync();
         var killed = Stopwatch.GetTimestamp();
         await UntilAsync(diff => diff.KeysLeft.Contains("victim"));
         Figures.Print(output, $"a killed client with a lease of 2 s is gone after {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s");
@@ -49,9 +49,9 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
                 return holders.Length == 1 && holders[0] != contact.Address ? null : $"on {string.Join(", ", holders)}";
             });
             var listed = 1;
-            foreach (var told in (await node.AskAsync(it => it.Events())).Where(told => told.Key == "client"))
+            foreach (var change in (await node.AskAsync(it => it.Events())).Where(change => change.Key == "client"))
             {
-                listed += told.Kind switch
+                listed += change.Kind switch
                 {
                     "Joined" => 1,
                     "Left" => -1,
@@ -69,13 +69,13 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         Assert.Equal(new TopicCount(2, 2), await client.CountAsync(Topic).InTime());
         Assert.Empty(fold.Faults);
 
-        async Task UntilAsync(Func<TopicDiff, bool> holds)
+        async Task UntilAsync(Func<TopicDiff, bool> condition)
         {
             using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
             await foreach (var diff in subscription.Diffs(timeout.Token))
             {
                 fold.Apply(diff);
-                if (holds(diff))
+                if (condition(diff))
                 {
                     return;
                 }
@@ -92,7 +92,7 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         await using var client = PresenceClient.Start(NodeCommands.ClientOptions(contacts, TimeSpan.FromMinutes(2)));
         await client.TrackOrUpdateAsync(Topic, "leaver", new { }).InTime();
         await client.TrackOrUpdateAsync(Topic, "stayer", new { }).InTime();
-        await cluster.EqualAsync([Topic], Expect.WaitTimeout);
+        await cluster.WaitForEqualListsAsync([Topic], Expect.WaitTimeout);
         var holder = (await cluster.Nodes[0].AskAsync(it => it.List(Topic)))[0].Node;
         var other = cluster.Nodes.Single(node => node.Address != holder);
 

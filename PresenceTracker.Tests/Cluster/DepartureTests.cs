@@ -39,10 +39,10 @@ public sealed class DepartureTests(ITestOutputHelper output)
         await next.AskAsync(it => it.Track(Topic, "dave", "{}"));
         await Task.WhenAll(others.Select(node => node.AskAsync(it => it.AwaitEvent(Topic, "Joined", "dave"))));
 
-        await cluster.EqualAsync([Topic], WaitTimeout);
+        await cluster.WaitForEqualListsAsync([Topic], WaitTimeout);
 
         Figures.Print(output, $"restart at once: the new incarnation is ready, and the old one removed, after {took.TotalSeconds:F1} s");
-        Assert.All(await GoneAsync(others), seen => Assert.Equal("NodeDown", seen.Reason));
+        Assert.All(await WaitForLeavesAsync(others), seen => Assert.Equal("NodeDown", seen.Reason));
         foreach (var node in cluster.Nodes)
         {
             var listed = await node.AskAsync(it => it.List(Topic));
@@ -52,11 +52,11 @@ public sealed class DepartureTests(ITestOutputHelper output)
         // Each user joined once and left once, so none reappeared even briefly.
         foreach (var node in others)
         {
-            var told = await node.AskAsync(it => it.Events());
-            Assert.All(Users, user => Assert.Equal(["Joined", "Left"], told.Where(seen => seen.Key == user).Select(seen => seen.Kind)));
+            var events = await node.AskAsync(it => it.Events());
+            Assert.All(Users, user => Assert.Equal(["Joined", "Left"], events.Where(seen => seen.Key == user).Select(seen => seen.Kind)));
         }
 
-        await ProcessCluster.FoldsHoldAsync(others);
+        await ProcessCluster.AssertDiffsMatchListsAsync(others);
     }
 
     [Fact]
@@ -66,14 +66,14 @@ public sealed class DepartureTests(ITestOutputHelper output)
         var askedAt = RunningTime.Now;
         cluster.Nodes[0].Terminate();
 
-        var gone = await GoneAsync([cluster.Nodes[1], cluster.Nodes[2]]);
+        var gone = await WaitForLeavesAsync([cluster.Nodes[1], cluster.Nodes[2]]);
 
         Assert.All(gone, seen => Assert.Equal("NodeLeft", seen.Reason));
         var took = RunningTime.Between(askedAt, gone.Max(seen => seen.At));
         Figures.Print(output, $"SIGTERM: gone after {took.TotalMilliseconds:F0} ms");
         Assert.True(took <= TimeSpan.FromSeconds(1), $"it took {took}");
         await cluster.Nodes[0].EndsWellAsync();
-        await ProcessCluster.FoldsHoldAsync(cluster.Nodes.Skip(1));
+        await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes.Skip(1));
     }
 
     /// <returns>The time from the kill until both survivors have reported all leaves.</returns>
@@ -82,9 +82,9 @@ public sealed class DepartureTests(ITestOutputHelper output)
         await using var cluster = await StartAsync();
         var killedAt = RunningTime.Now;
         await cluster.Nodes[0].KillAsync();
-        var gone = await GoneAsync(cluster.Nodes.Skip(1));
+        var gone = await WaitForLeavesAsync(cluster.Nodes.Skip(1));
         Assert.All(gone, seen => Assert.Equal("NodeDown", seen.Reason));
-        await ProcessCluster.FoldsHoldAsync(cluster.Nodes.Skip(1));
+        await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes.Skip(1));
         return RunningTime.Between(killedAt, gone.Max(seen => seen.At));
     }
 
@@ -103,7 +103,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
         return cluster;
     }
 
-    private static async Task<NodeReply.SeenEvent[]> GoneAsync(IEnumerable<NodeProcess> nodes) =>
+    private static async Task<NodeReply.SeenEvent[]> WaitForLeavesAsync(IEnumerable<NodeProcess> nodes) =>
         await Task.WhenAll(
             from node in nodes
             from user in Users

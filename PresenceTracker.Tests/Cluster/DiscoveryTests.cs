@@ -11,7 +11,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 
     private static readonly int NodesAtOnce = LongTests.AreOn ? 10 : 4;
     private static readonly int Rounds = LongTests.AreOn ? 20 : 1;
-    private static readonly TimeSpan Bar = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("presence-discovery-");
     private readonly List<PresenceNode> _nodes = [];
@@ -30,13 +30,13 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     [InlineData("file")]
     [InlineData("multicast")]
     [InlineData("akka")]
-    public async Task Nodes_that_start_simultaneously_form_one_cluster_within_10_s(string way)
+    public async Task Nodes_that_start_simultaneously_form_one_cluster_within_10_s(string method)
     {
         var took = new List<TimeSpan>();
         for (var round = 0; round < Rounds; round++)
         {
             var ports = Ports(NodesAtOnce);
-            var settings = Way(way, ports);
+            var settings = SettingsFor(method, ports);
             using var together = new Barrier(NodesAtOnce);
             var starts = ports
                 .Select(port =>
@@ -54,7 +54,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
                 .ToList();
             _nodes.AddRange(await Task.WhenAll(starts).InTime());
             var listening = Stopwatch.GetTimestamp();
-            await OneClusterAsync(Bar);
+            await OneClusterAsync(JoinTimeout);
             took.Add(Stopwatch.GetElapsedTime(listening));
             await Task.WhenAll(_nodes.Select(node => node.Tracker.Ready)).InTime();
             await StopAsync();
@@ -62,7 +62,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 
         Figures.Print(
             output,
-            $"discovery by {way}: {NodesAtOnce} nodes started at once were one cluster {took.Count(time => time <= Bar)} times "
+            $"discovery by {method}: {NodesAtOnce} nodes started at once were one cluster {took.Count(time => time <= JoinTimeout)} times "
                 + $"of {Rounds}, "
                 + $"{took.Order().ElementAt(Rounds / 2).TotalSeconds:F2} s after the last one listened at the median and "
                 + $"{took.Max().TotalSeconds:F2} s at worst"
@@ -75,15 +75,15 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     [InlineData("file", false)]
     [InlineData("names", false)]
     [InlineData("multicast", true)]
-    public async Task Nodes_that_start_in_reverse_order_form_one_cluster(string way, bool isQuick)
+    public async Task Nodes_that_start_in_reverse_order_form_one_cluster(string method, bool isQuick)
     {
         var ports = Ports(isQuick || LongTests.AreOn ? 3 : 2);
-        var settings = Way(way, ports);
+        var settings = SettingsFor(method, ports);
         foreach (var port in ports.Reverse())
         {
             _nodes.Add(Start(port, settings));
             await _nodes[^1].Tracker.TrackAsync(Room, $"user-{port}", Owner.Connection("c1")).InTime();
-            await OneClusterAsync(Bar);
+            await OneClusterAsync(JoinTimeout);
         }
 
         await SameListAsync(ports.Length);
@@ -93,7 +93,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task Two_clusters_that_learn_of_each_other_become_one()
     {
         var ports = Ports(4);
-        var (left, right) = (Way("file", ports[..2], "left"), Way("file", ports[2..], "right"));
+        var (left, right) = (SettingsFor("file", ports[..2], "left"), SettingsFor("file", ports[2..], "right"));
         _nodes.AddRange(ports.Select((port, index) => Start(port, index < 2 ? left : right)));
         await Task.WhenAll(_nodes.Select(node => node.Tracker.TrackAsync(Room, node.Tracker.Self.Address, Owner.Connection("c1"))))
             .InTime();
@@ -103,7 +103,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         // Give the left cluster the address of one node of the right cluster.
         await File.AppendAllTextAsync(PathOf("left"), $"\n{Address(ports[3])}");
 
-        await OneClusterAsync(Bar);
+        await OneClusterAsync(JoinTimeout);
         await SameListAsync(ports.Length);
     }
 
@@ -111,7 +111,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task Node_without_peers_delays_readiness_and_discovers_a_peer_later()
     {
         var ports = Ports(2);
-        var settings = Way("file", []);
+        var settings = SettingsFor("file", []);
         File.Delete(PathOf("file"));
         _nodes.Add(Start(ports[0], settings));
         await _nodes[0].Tracker.TrackAsync(Room, "alice", Owner.Connection("c1")).InTime();
@@ -121,7 +121,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         await File.WriteAllTextAsync(PathOf("file"), $"{Address(ports[1])}");
         _nodes.Add(Start(ports[1], settings));
 
-        await OneClusterAsync(Bar);
+        await OneClusterAsync(JoinTimeout);
     }
 
     private static int[] Ports(int count) => [.. Enumerable.Range(0, count).Select(_ => FreePorts.Take())];
@@ -134,9 +134,9 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         );
 
     /// <summary>Returns the HOCON with which nodes at these ports discover each other.</summary>
-    private string Way(string way, int[] ports, string name = "file")
+    private string SettingsFor(string method, int[] ports, string name = "file")
     {
-        switch (way)
+        switch (method)
         {
             case "seeds":
                 return $"presence.seeds = {JsonSerializer.Serialize(ports.Select(Address))}";
@@ -158,8 +158,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
                     """;
             default:
                 throw new ArgumentOutOfRangeException(
-                    nameof(way),
-                    way,
+                    nameof(method),
+                    method,
                     $"one of {string.Join(", ", Enum.GetNames<DiscoverySource>())}, or seeds"
                 );
         }

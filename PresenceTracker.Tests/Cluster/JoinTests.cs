@@ -19,7 +19,7 @@ public sealed class JoinTests(ITestOutputHelper output)
         await Task.WhenAll(
             cluster.Nodes.Select((node, index) => node.AskAsync(it => it.TrackMany(Topics, $"user-{index}", Presences / 2)))
         );
-        await cluster.EqualAsync(Topics, WaitTimeout);
+        await cluster.WaitForEqualListsAsync(Topics, WaitTimeout);
         var all = await cluster.Nodes[0].AskAsync(it => it.Digest(Topics));
         Assert.Equal(Presences, all.Presences);
 

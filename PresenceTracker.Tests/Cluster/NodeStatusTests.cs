@@ -17,14 +17,14 @@ public sealed class NodeStatusTests() : SeveralNodesTest(count: 2)
         foreach (var tracker in (Tracker[])[A, B])
         {
             await Expect.UntilAsync(
-                () => Seen(tracker, A) == (299, 300 + 2, 0) && Seen(tracker, B) == (1, 1, 0),
+                () => CountsOf(tracker, A) == (299, 300 + 2, 0) && CountsOf(tracker, B) == (1, 1, 0),
                 $"299 presences of A after 302 operations and one of B at {tracker.Self.Address}",
                 () => string.Join('\n', tracker.Nodes)
             );
             Assert.Equal((default, default), (tracker.Nodes[0].Sent, tracker.Nodes[0].Received));
         }
 
-        var (fromA, fromB) = (Of(A, B), Of(B, A));
+        var (fromA, fromB) = (StatusOf(A, B), StatusOf(B, A));
         Assert.All((NodeTraffic[])[fromA.Sent, fromA.Received, fromB.Sent, fromB.Received], traffic =>
             Assert.InRange(traffic.Bytes, traffic.Messages, traffic.Messages * 65_536)
         );
@@ -36,11 +36,11 @@ public sealed class NodeStatusTests() : SeveralNodesTest(count: 2)
         Assert.Equal((B.Self, 1L), (B.Nodes[0].Node, B.Nodes[0].PresenceCount));
     }
 
-    private static NodeStatus Of(Tracker tracker, Tracker node) => tracker.Nodes.Single(status => status.Node == node.Self);
+    private static NodeStatus StatusOf(Tracker tracker, Tracker node) => tracker.Nodes.Single(status => status.Node == node.Self);
 
-    private static (long Presences, ulong Operations, ulong Lag) Seen(Tracker tracker, Tracker node)
+    private static (long Presences, ulong Operations, ulong Lag) CountsOf(Tracker tracker, Tracker node)
     {
-        var status = Of(tracker, node);
+        var status = StatusOf(tracker, node);
         return (status.PresenceCount, status.Contexts.Aggregate(0UL, (sum, context) => sum + context), status.Lag);
     }
 }

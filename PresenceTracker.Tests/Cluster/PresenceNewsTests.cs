@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>Tests <see cref="PresenceNews"/> on an Akka.Cluster member that has no tracker.</summary>
+/// <summary>Tests <c>PresenceNews</c> on an Akka.Cluster member that has no tracker.</summary>
 public sealed class PresenceNewsTests
 {
     private const string Room = "room:1";
@@ -25,18 +25,18 @@ public sealed class PresenceNewsTests
         var other = ActorSystem.Create("presence", ConfigurationFactory.ParseString($"{settings}\nakka.remote.dot-netty.tcp.port = 0"));
         try
         {
-            var heard = new ConcurrentQueue<NodeReply.SeenEvent>();
-            other.ActorOf(Props.Create(() => new NewsListener(Room, heard)));
+            var received = new ConcurrentQueue<NodeReply.SeenEvent>();
+            other.ActorOf(Props.Create(() => new NewsListener(Room, received)));
 
             // Keep making changes, because they are lost until the subscription has spread between the pub-sub mediators.
             var changes = 0;
             await Eventually.HoldsAsync("news at the node without a tracker", Expect.WaitTimeout, async () =>
             {
                 await node.Tracker.TrackAsync(Room, $"user {changes++}", Owner.Connection("c1"));
-                return heard.IsEmpty ? $"nothing after {changes} changes" : null;
+                return received.IsEmpty ? $"nothing after {changes} changes" : null;
             });
 
-            Assert.All(heard, told => Assert.Equal((Room, "Joined"), (told.Topic, told.Kind)));
+            Assert.All(received, change => Assert.Equal((Room, "Joined"), (change.Topic, change.Kind)));
         }
         finally
         {

@@ -21,13 +21,13 @@ public sealed class PropagationTests(ITestOutputHelper output)
         await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.Subscribe(Topic))));
         for (var change = 0; change < WarmUp; change++)
         {
-            await cluster.TimeAsync(Topic, $"warm-{change}", writer: change % 3);
+            await cluster.MeasurePropagationAsync(Topic, $"warm-{change}", writer: change % 3);
         }
 
         var times = new List<TimeSpan>();
         for (var change = 0; change < Changes; change++)
         {
-            times.Add(await cluster.TimeAsync(Topic, $"user-{change}", writer: change % 3));
+            times.Add(await cluster.MeasurePropagationAsync(Topic, $"user-{change}", writer: change % 3));
         }
 
         times.Sort();

@@ -12,8 +12,8 @@ public sealed class RefusedStartTests
     public async Task A_joiner_whose_settings_differ_stops_and_names_both_values_and_the_option(
         string hocon,
         string setting,
-        string there,
-        string here,
+        string clusterValue,
+        string joinerValue,
         string option
     )
     {
@@ -30,7 +30,7 @@ public sealed class RefusedStartTests
         var reason = await joiner.Tracker.Stopped.InTime();
 
         Assert.Equal(
-            $"rejected by {node.Tracker.Self.Address}: the {setting} is {there} in the cluster, but {here} on this node (option: {option})",
+            $"rejected by {node.Tracker.Self.Address}: the {setting} is {clusterValue} in the cluster, but {joinerValue} on this node (option: {option})",
             reason
         );
         Assert.Equal(reason, (await Assert.ThrowsAsync<ClusterMismatchException>(() => joiner.Tracker.Ready.InTime())).Reason);

@@ -15,28 +15,28 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
     {
         Tracker[] nodes = [.. Nodes.Select(node => node.Tracker)];
         var folds = await Task.WhenAll(from node in nodes from room in Rooms2014.Rooms select FoldedTopic.SubscribeAsync(node, room));
-        var expected = new RoomsFold();
+        var expected = new ExpectedRooms();
         var began = Stopwatch.GetTimestamp();
-        var (events, days, inQuiet) = (0, 0, TimeSpan.Zero);
+        var (events, days, convergenceTime) = (0, 0, TimeSpan.Zero);
         var operations = new ulong[nodes.Length];
 
         foreach (var day in Rooms2014.Days())
         {
             await ApplyAsync(nodes, day, operations);
-            inQuiet += await QuietAsync(nodes, operations);
+            convergenceTime += await WaitForConvergenceAsync(nodes, operations);
             events += day.Count;
             days++;
             day.ForEach(expected.Apply);
             AssertLists(nodes, expected, day[0].Day);
-            Assert.Empty((await Task.WhenAll(folds.Select(fold => fold.FaultsAsync(WaitTimeout)))).SelectMany(faults => faults));
+            Assert.Empty((await Task.WhenAll(folds.Select(fold => fold.ErrorsAsync(WaitTimeout)))).SelectMany(errors => errors));
         }
 
         var took = Stopwatch.GetElapsedTime(began);
         Figures.Print(
             output,
             $"rooms: {events} events of {days} days in {took.TotalSeconds:F1} s, {events / took.TotalSeconds:F0} events/s in all, "
-                + $"{events / (took - inQuiet).TotalSeconds:F0} without the waits for convergence; "
-                + $"after a day's last event all are equal within {inQuiet.TotalMilliseconds / days:F1} ms on average"
+                + $"{events / (took - convergenceTime).TotalSeconds:F0} without the waits for convergence; "
+                + $"after a day's last event all are equal within {convergenceTime.TotalMilliseconds / days:F1} ms on average"
         );
         Assert.Equal((171_169, 365), (events, days));
         Assert.Equal([39, 366, 219, 48, 334, 39, 41], Rooms2014.Rooms.Select(room => A.Count(room).Keys));
@@ -71,20 +71,20 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
     }
 
     /// <summary>Waits until every node has applied every operation of every node.</summary>
-    private static Task<TimeSpan> QuietAsync(Tracker[] nodes, ulong[] operations) =>
+    private static Task<TimeSpan> WaitForConvergenceAsync(Tracker[] nodes, ulong[] operations) =>
         Eventually.HoldsAsync($"{string.Join(' ', operations)} operations applied by all", WaitTimeout, () =>
         {
-            var applied = nodes.Select(by => nodes.Select(of => AppliedBy(by, of.Self)).ToArray()).ToList();
+            var applied = nodes.Select(observer => nodes.Select(writer => AppliedBy(observer, writer.Self)).ToArray()).ToList();
             return Task.FromResult(
-                applied.All(operations.SequenceEqual) ? null : string.Join("; ", applied.Select(by => string.Join(' ', by)))
+                applied.All(operations.SequenceEqual) ? null : string.Join("; ", applied.Select(observer => string.Join(' ', observer)))
             );
         });
 
     // The writer may still be unknown, because two joining nodes can meet shortly after both are ready.
-    private static ulong AppliedBy(Tracker by, NodeId of) =>
-        by.Nodes.Where(node => node.Node == of).SelectMany(node => node.Contexts).Aggregate(0UL, (sum, context) => sum + context);
+    private static ulong AppliedBy(Tracker observer, NodeId writer) =>
+        observer.Nodes.Where(node => node.Node == writer).SelectMany(node => node.Contexts).Aggregate(0UL, (sum, context) => sum + context);
 
-    private static void AssertLists(Tracker[] nodes, RoomsFold expected, int day)
+    private static void AssertLists(Tracker[] nodes, ExpectedRooms expected, int day)
     {
         foreach (var node in nodes)
         {

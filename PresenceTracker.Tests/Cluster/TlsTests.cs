@@ -87,22 +87,22 @@ public sealed class TlsTests : IAsyncLifetime
     [Trait(Suite.Name, Suite.Integration)]
     public async Task Certificate_script_fails_if_the_CA_has_expired()
     {
-        using var ended = new TestAuthority(until: DateTimeOffset.UtcNow.AddHours(-1));
-        ended.WriteKey();
+        using var expired = new TestAuthority(until: DateTimeOffset.UtcNow.AddHours(-1));
+        expired.WriteKey();
         await using var script = new ConsoleProcess(
             Path.Combine(Repository.Root, "config", "make-certificates"),
-            [Path.GetDirectoryName(ended.AuthorityFile)!, "127.0.0.1"]
+            [Path.GetDirectoryName(expired.AuthorityFile)!, "127.0.0.1"]
         );
 
         Assert.Contains("ca.crt has expired", await script.RestAsync(), StringComparison.Ordinal);
         Assert.Equal(1, await script.ExitedAsync());
-        Assert.False(File.Exists(ended.PathOf("127.0.0.1.crt")));
+        Assert.False(File.Exists(expired.PathOf("127.0.0.1.crt")));
     }
 
     [Fact]
     public async Task Incoming_node_with_a_certificate_from_another_CA_is_rejected()
     {
-        var a = Start(_authority.Settings(), out var faults);
+        var a = Start(_authority.Settings(), out var warnings);
         using var certificate = _other.Sign(DateTimeOffset.UtcNow.AddDays(1));
         var b = Start(
             "akka.remote.dot-netty.tcp.enable-ssl = on",
@@ -111,7 +111,7 @@ public sealed class TlsTests : IAsyncLifetime
             tls: new DotNettySslSetup(certificate, suppressValidation: true)
         );
 
-        await faults.SaidAsync("TLS handshake fail");
+        await warnings.SaidAsync("TLS handshake fail");
 
         Assert.Single(a.Nodes);
         Assert.Single(b.Nodes);
@@ -124,18 +124,18 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task Node_rejects_an_untrusted_seed_and_keeps_running(bool hasCertificate)
     {
         using var certificate = _other.Sign(DateTimeOffset.UtcNow.AddDays(1));
-        var stranger = hasCertificate
+        var untrusted = hasCertificate
             ? Start("akka.remote.dot-netty.tcp.enable-ssl = on", out _, tls: new DotNettySslSetup(certificate, suppressValidation: true))
             : Start("", out _);
-        var a = Start(_authority.Settings(), out var faults, seed: stranger.Self.Address);
+        var a = Start(_authority.Settings(), out var warnings, seed: untrusted.Self.Address);
 
-        await faults.SaidAsync("TLS handshake failed");
+        await warnings.SaidAsync("TLS handshake failed");
         var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
 
         Assert.Equal(2, a.Nodes.Count);
         Assert.Equal(2, b.Nodes.Count);
-        Assert.Single(stranger.Nodes);
+        Assert.Single(untrusted.Nodes);
     }
 
     /// <summary>
@@ -146,10 +146,10 @@ public sealed class TlsTests : IAsyncLifetime
     {
         using var both = new TestAuthority();
         File.WriteAllText(both.AuthorityFile, $"{File.ReadAllText(_authority.AuthorityFile)}\n{File.ReadAllText(_other.AuthorityFile)}");
-        var early = Start(_other.Settings(), out _);
-        var a = Start(_authority.Settings(trusted: both), out var faults, seed: early.Self.Address);
+        var distrustful = Start(_other.Settings(), out _);
+        var a = Start(_authority.Settings(trusted: both), out var warnings, seed: distrustful.Self.Address);
 
-        await faults.SaidAsync("does not trust the certificate of this node: CN=node, signed by CN=authority");
+        await warnings.SaidAsync("does not trust the certificate of this node: CN=node, signed by CN=authority");
 
         var b = Start(_authority.Settings(trusted: both), out _, seed: a.Self.Address);
         await b.Ready.InTime();
@@ -159,28 +159,28 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task Expired_peer_certificate_is_named_in_the_log()
     {
-        using var ended = _authority.Sign(DateTimeOffset.UtcNow.AddHours(-1));
-        var stranger = Start(
+        using var expired = _authority.Sign(DateTimeOffset.UtcNow.AddHours(-1));
+        var untrusted = Start(
             "akka.remote.dot-netty.tcp.enable-ssl = on",
             out _,
-            tls: new DotNettySslSetup(ended, suppressValidation: true)
+            tls: new DotNettySslSetup(expired, suppressValidation: true)
         );
-        Start(_authority.Settings(), out var faults, seed: stranger.Self.Address);
+        Start(_authority.Settings(), out var warnings, seed: untrusted.Self.Address);
 
-        await faults.SaidAsync(": NotTimeValid");
+        await warnings.SaidAsync(": NotTimeValid");
     }
 
     [Fact]
     public async Task Join_and_leave_over_TLS_log_no_warnings()
     {
-        var a = Start(_authority.Settings(), out var faults);
+        var a = Start(_authority.Settings(), out var warnings);
         var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
         await b.LeaveAsync().InTime();
 
         Logging.GetLogger(_systems[0], this).Warning("the end");
 
-        await faults.SaidFirstAsync("the end");
+        await warnings.SaidFirstAsync("the end");
     }
 
     /// <summary>Each node's certificate file includes the intermediate certificate. The authority file contains only the root.</summary>
@@ -198,10 +198,10 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task A_node_without_TLS_is_refused()
     {
-        var a = Start(_authority.Settings(), out var faults);
+        var a = Start(_authority.Settings(), out var warnings);
         var b = Start("", out _, seed: a.Self.Address);
 
-        await faults.SaidAsync("TLS handshake fail");
+        await warnings.SaidAsync("TLS handshake fail");
 
         Assert.Single(a.Nodes);
         Assert.Single(b.Nodes);
@@ -219,12 +219,14 @@ public sealed class TlsTests : IAsyncLifetime
                 $"presence.tls.certificate = {missing} ({notFound.Message}): expected a readable file",
                 $"presence.tls.authority = {text}: expected a PEM file with certificate authority certificates",
             ],
-            FaultsOf($"presence.tls {{ certificate = \"{missing}\", key = \"{text}\", authority = \"{text}\" }}")
+            StartupErrorsOf($"presence.tls {{ certificate = \"{missing}\", key = \"{text}\", authority = \"{text}\" }}")
         );
         Assert.StartsWith(
             $"presence.tls.certificate = {text} with {text} (",
             Assert.Single(
-                FaultsOf($"presence.tls {{ certificate = \"{text}\", key = \"{text}\", authority = \"{_authority.AuthorityFile}\" }}")
+                StartupErrorsOf(
+                    $"presence.tls {{ certificate = \"{text}\", key = \"{text}\", authority = \"{_authority.AuthorityFile}\" }}"
+                )
             ),
             StringComparison.Ordinal
         );
@@ -233,17 +235,17 @@ public sealed class TlsTests : IAsyncLifetime
                 "presence.tls.key = : expected an absolute file path, because presence.tls.certificate is set",
                 "presence.tls.authority = : expected an absolute file path, because presence.tls.certificate is set",
             ],
-            FaultsOf($"presence.tls.certificate = \"{missing}\"")
+            StartupErrorsOf($"presence.tls.certificate = \"{missing}\"")
         );
     }
 
     [Fact]
     public void Untrusted_or_expired_own_certificate_fails_startup()
     {
-        Assert.Contains("PartialChain", Assert.Single(FaultsOf(_authority.Settings(trusted: _other))), StringComparison.Ordinal);
+        Assert.Contains("PartialChain", Assert.Single(StartupErrorsOf(_authority.Settings(trusted: _other))), StringComparison.Ordinal);
         Assert.Contains(
             "NotTimeValid",
-            Assert.Single(FaultsOf(_authority.Settings(until: DateTimeOffset.UtcNow.AddHours(-1)))),
+            Assert.Single(StartupErrorsOf(_authority.Settings(until: DateTimeOffset.UtcNow.AddHours(-1)))),
             StringComparison.Ordinal
         );
     }
@@ -251,12 +253,12 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public void Startup_error_for_an_expired_CA_names_the_CA_and_not_the_node_certificate()
     {
-        using var ended = new TestAuthority(until: DateTimeOffset.UtcNow.AddHours(-1));
+        using var expired = new TestAuthority(until: DateTimeOffset.UtcNow.AddHours(-1));
 
-        var fault = Assert.Single(FaultsOf(ended.Settings()));
+        var error = Assert.Single(StartupErrorsOf(expired.Settings()));
 
-        Assert.Matches(@"CN=authority \S+, signed by CN=authority \S+, valid from \S+ \S+ until \S+ \S+: NotTimeValid", fault);
-        Assert.DoesNotContain("CN=node", fault, StringComparison.Ordinal);
+        Assert.Matches(@"CN=authority \S+, signed by CN=authority \S+, valid from \S+ \S+ until \S+ \S+: NotTimeValid", error);
+        Assert.DoesNotContain("CN=node", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -265,13 +267,13 @@ public sealed class TlsTests : IAsyncLifetime
         var log = new RecordingLoggerProvider("PresenceTracker.Security");
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log));
         var inYears = DateTimeOffset.UtcNow.AddYears(2);
-        using var lasting = new TestAuthority(until: inYears);
+        using var longLived = new TestAuthority(until: inYears);
         foreach (
             var hocon in new[]
             {
-                lasting.Settings(until: inYears),
+                longLived.Settings(until: inYears),
                 _authority.Settings(until: inYears),
-                lasting.Settings(until: DateTimeOffset.UtcNow.AddDays(5)),
+                longLived.Settings(until: DateTimeOffset.UtcNow.AddDays(5)),
             }
         )
         {
@@ -296,7 +298,7 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task Akka_TLS_settings_accept_a_certificate_folder()
     {
         await using var node = PresenceNode.Start(
-            new PresenceTrackerOptions { NodePort = 0, Hocon = AkkasSettings($"path = \"{_authority.Pkcs12Folder()}\"") }
+            new PresenceTrackerOptions { NodePort = 0, Hocon = AkkaTlsSettings($"path = \"{_authority.Pkcs12Folder()}\"") }
         );
 
         Assert.Equal("akka.ssl.tcp", ((ExtendedActorSystem)node.System).Provider.DefaultAddress.Protocol);
@@ -306,14 +308,14 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("common-name = node")]
     [InlineData("use-thumbprint-over-file = on")]
     [InlineData("use-thumprint-over-file = on")]
-    public void Akka_certificate_path_is_ignored_if_the_certificate_is_selected_by_name_or_thumbprint(string way) =>
-        Assert.Empty(new PresenceTrackerOptions { Hocon = AkkasSettings($"path = /no/such.pfx, {way}") }.Faults());
+    public void Akka_certificate_path_is_ignored_if_the_certificate_is_selected_by_name_or_thumbprint(string selector) =>
+        Assert.Empty(new PresenceTrackerOptions { Hocon = AkkaTlsSettings($"path = /no/such.pfx, {selector}") }.Faults());
 
     [Fact]
     public void Unreadable_certificate_in_Akka_TLS_settings_fails_startup() =>
         Assert.StartsWith(
             "akka.remote.dot-netty.tcp.ssl.certificate.path = /no/such.pfx (",
-            Assert.Single(FaultsOf("akka.remote.dot-netty.tcp { enable-ssl = on, ssl.certificate.path = /no/such.pfx }")),
+            Assert.Single(StartupErrorsOf("akka.remote.dot-netty.tcp { enable-ssl = on, ssl.certificate.path = /no/such.pfx }")),
             StringComparison.Ordinal
         );
 
@@ -330,23 +332,23 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.Equal("presence.tls.certificate", Assert.Single(refused.Faults).Key);
     }
 
-    private static string AkkasSettings(string certificate) =>
+    private static string AkkaTlsSettings(string certificate) =>
         $"akka.remote.dot-netty.tcp {{ enable-ssl = on, ssl.certificate {{ {certificate} }} }}";
 
-    private static IEnumerable<string> FaultsOf(string hocon) =>
+    private static IEnumerable<string> StartupErrorsOf(string hocon) =>
         Assert
             .Throws<PresenceConfigurationException>(() => PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Hocon = hocon }))
-            .Faults.Select(fault => fault.ToString());
+            .Faults.Select(error => error.ToString());
 
-    private Tracker Start(string own, out WarningLog faults, string? seed = null, DotNettySslSetup? tls = null)
+    private Tracker Start(string hocon, out WarningLog warnings, string? seed = null, DotNettySslSetup? tls = null)
     {
         // A distinct cluster name keeps the hosts of other tests from reporting this tracker as a duplicate of their own.
         var system = TestAuthority.CreateSystem(
-            $"presence.cluster-name = tls\n{(seed is null ? "" : $"presence.seeds = [\"{seed}\"]")}\n{own}",
+            $"presence.cluster-name = tls\n{(seed is null ? "" : $"presence.seeds = [\"{seed}\"]")}\n{hocon}",
             tls
         );
         _systems.Add(system);
-        faults = new WarningLog(system);
+        warnings = new WarningLog(system);
         return PresenceTrackerExtension.For(system).Tracker;
     }
 }

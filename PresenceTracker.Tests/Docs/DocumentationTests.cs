@@ -110,7 +110,7 @@ public sealed class DocumentationTests
 
     [Fact]
     public void Documented_protocol_version_matches_the_code() =>
-        Assert.Equal($"{ProtocolVersions.Own.Newest}", Figure(@"^Version (\d+)\.", "docs", "internals", "protocol.md"));
+        Assert.Equal($"{ProtocolVersions.Own.Newest}", SingleMatch(@"^Version (\d+)\.", "docs", "internals", "protocol.md"));
 
     [Fact]
     public void Every_node_message_is_documented()
@@ -176,7 +176,7 @@ public sealed class DocumentationTests
         Assert.Equal([], named.Where(path => !Directory.Exists(Path.Combine(Root, path))));
     }
 
-    private static string Figure(string pattern, params string[] page) =>
+    private static string SingleMatch(string pattern, params string[] page) =>
         Assert.Single(Regex.Matches(Repository.Read(page), pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value));
 
     /// <summary>Returns a page's anchors as GitHub generates them: lowercase, without punctuation, and with hyphens for spaces.</summary>

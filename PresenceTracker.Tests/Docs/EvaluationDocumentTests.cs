@@ -7,19 +7,20 @@ namespace PresenceTracker.Tests.Docs;
 /// <summary>Checks that the generated evaluation.md in the repository is up to date.</summary>
 public sealed class EvaluationDocumentTests
 {
-    private const string Advice = "dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals";
+    private const string RegenerateCommand =
+        "dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals";
 
     private const string Simulator = "--project PresenceTracker.Simulator";
 
-    private static readonly string[] GoalsOfTheCores =
+    private static readonly string[] ProtocolGoals =
     [
         .. new[] { 1, 2, 3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30 }.Select(number => $"G{number}"),
     ];
 
-    private static readonly List<string[]> Elsewhere =
+    private static readonly List<string[]> OtherResults =
     [
         .. EvaluationPage
-            .Elsewhere.Split('\n')
+            .OtherResults.Split('\n')
             .Where(line => line.StartsWith("| G", StringComparison.Ordinal))
             .Select(line => line.Trim('|', ' ').Split(" | ")),
     ];
@@ -36,7 +37,10 @@ public sealed class EvaluationDocumentTests
             .Select(measurement => measurement.Name)
             .ToList();
 
-        Assert.True(missing.Count == 0, $"{string.Join(", ", missing)}: no section, or an old one; regenerate the page: {Advice}");
+        Assert.True(
+            missing.Count == 0,
+            $"{string.Join(", ", missing)}: no section, or an old one; regenerate the page: {RegenerateCommand}"
+        );
     }
 
     [Fact]
@@ -45,17 +49,18 @@ public sealed class EvaluationDocumentTests
             Assert.True(
                 Regex.IsMatch(
                     Page,
-                    Regex.Escape($"| {figure.What} | {figure.Measured} | {figure.Bar} | ") + $"({Regex.Escape(figure.Anchor)}|same) \\|"
+                    Regex.Escape($"| {figure.Description} | {figure.Measured} | {figure.Target} | ")
+                        + $"({Regex.Escape(figure.Reference)}|same) \\|"
                 ),
-                $"{figure} has no row; regenerate the page: {Advice}"
+                $"{figure} has no row; regenerate the page: {RegenerateCommand}"
             )
         );
 
     [Fact]
     public void Page_includes_the_current_results_from_other_commands() =>
         Assert.True(
-            Page.Contains($"\n\n{EvaluationPage.Elsewhere}\n", StringComparison.Ordinal),
-            $"Elsewhere.md has changed; regenerate the page: {Advice}"
+            Page.Contains($"\n\n{EvaluationPage.OtherResults}\n", StringComparison.Ordinal),
+            $"Elsewhere.md has changed; regenerate the page: {RegenerateCommand}"
         );
 
     [Fact]
@@ -64,16 +69,16 @@ public sealed class EvaluationDocumentTests
         var shown = Regex
             .Matches(Page, @"^\| (G\d+): ", RegexOptions.Multiline)
             .Select(row => row.Groups[1].Value)
-            .Concat(Elsewhere.SelectMany(row => row[0].Split(", ")));
+            .Concat(OtherResults.SelectMany(row => row[0].Split(", ")));
 
-        Assert.Equal([], GoalsOfTheCores.Except(shown));
+        Assert.Equal([], ProtocolGoals.Except(shown));
     }
 
     [Fact]
     public void Each_result_from_another_command_names_an_existing_command()
     {
         var names = typeof(EvaluationDocumentTests).Assembly.GetTypes().Select(type => type.FullName!).ToList();
-        Assert.All(Elsewhere, row =>
+        Assert.All(OtherResults, row =>
         {
             Assert.Equal(5, row.Length);
             var filter = Regex.Match(row[2], @"^`.*--filter (?:FullyQualifiedName~)?(\S+)`$");
@@ -96,12 +101,12 @@ public sealed class EvaluationDocumentTests
             .Select(match => match.Groups[1].Value)
             .Order(StringComparer.Ordinal)
             .ToList();
-        var kept = Directory
+        var files = Directory
             .EnumerateFiles(Path.Combine(folder, "evaluation"))
             .Select(path => $"evaluation/{Path.GetFileName(path)}")
             .Order(StringComparer.Ordinal);
 
-        Assert.Equal(kept, linked);
+        Assert.Equal(files, linked);
         Assert.NotEmpty(linked);
         Assert.All(linked, path => Assert.Equal("svg", XDocument.Load(Path.Combine(folder, path)).Root!.Name.LocalName));
     }

@@ -13,12 +13,12 @@ public sealed partial record Example(string Page, int Line, string Language, str
     /// <summary>The examples of all user-facing pages.</summary>
     public static IReadOnlyList<Example> All { get; } = [.. Manual.Pages.SelectMany(In)];
 
-    private static string[] Outputs => ["text", "json"];
+    private static string[] OutputLanguages => ["text", "json"];
 
-    private static string[] ProgramSigns => [".CreateBuilder(", "args[", "import "];
+    private static string[] ProgramMarkers => [".CreateBuilder(", "args[", "import "];
 
     /// <summary>Whether the example is a complete program instead of a snippet.</summary>
-    public bool IsProgram => Printed.Count > 0 || ProgramSigns.Any(sign => Text.Contains(sign, StringComparison.Ordinal));
+    public bool IsProgram => Printed.Count > 0 || ProgramMarkers.Any(sign => Text.Contains(sign, StringComparison.Ordinal));
 
     public override string ToString() => $"{Page}:{Line}";
 
@@ -30,10 +30,10 @@ public sealed partial record Example(string Page, int Line, string Language, str
         var text = Repository.Read(page).ReplaceLineEndings("\n");
         var blocks = Block().Matches(text);
         return from block in blocks
-            where !Outputs.Contains(block.Groups["language"].Value)
+            where !OutputLanguages.Contains(block.Groups["language"].Value)
             let next = block.NextMatch()
             let isPrinted = next.Success
-                && Outputs.Contains(next.Groups["language"].Value)
+                && OutputLanguages.Contains(next.Groups["language"].Value)
                 && text[(block.Index + block.Length)..next.Index].Trim().Length == 0
             select new Example(
                 page,

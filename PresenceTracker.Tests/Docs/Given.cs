@@ -57,7 +57,7 @@ public abstract class Given
         await page.ConnectAsync();
         circuit = page.Presence;
         (system, session) = (cluster.System, cluster.System.ActorOf(Props.Empty));
-        return new End(page);
+        return new Cleanup(page);
     }
 
     public sealed record User(string Id, string Name);
@@ -81,7 +81,7 @@ public abstract class Given
         public abstract Task EndAllAsync(DateTimeOffset before, CancellationToken cancellationToken);
     }
 
-    private sealed class End(BlazorPage page) : IAsyncDisposable
+    private sealed class Cleanup(BlazorPage page) : IAsyncDisposable
     {
         public async ValueTask DisposeAsync()
         {

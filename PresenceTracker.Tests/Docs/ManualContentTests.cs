@@ -26,13 +26,13 @@ public sealed class ManualContentTests
             .Where(parts => parts.Length == 2)
             .Select(parts => parts[1])
             .ToList();
-        List<string> faults = [];
+        List<string> errors = [];
 
         Assert.All(settings, example => new PresenceTrackerOptions { Hocon = example.Text }.Read());
-        Assert.All(commands, command => HostArguments.Parse(command.Split(' ', StringSplitOptions.RemoveEmptyEntries), faults));
+        Assert.All(commands, command => HostArguments.Parse(command.Split(' ', StringSplitOptions.RemoveEmptyEntries), errors));
         Assert.NotEmpty(settings);
         Assert.NotEmpty(commands);
-        Assert.Equal([], faults);
+        Assert.Equal([], errors);
     }
 
     /// <summary><see cref="QuickStartTests"/> builds these programs from the packages and runs them.</summary>

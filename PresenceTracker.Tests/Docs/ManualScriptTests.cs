@@ -8,10 +8,10 @@ namespace PresenceTracker.Tests.Docs;
 public sealed class ManualScriptTests : IDisposable
 {
     private const string Server = "http://127.0.0.1:5000";
-    private const string End = "[the end]";
+    private const string EndMarker = "[the end]";
 
     // Browser APIs that some Node.js versions lack. Relative URLs resolve against the test server.
-    private const string Browser = """
+    private const string BrowserShims = """
         import WebSocket from "ws";
         import { createRequire } from "node:module";
         const EventSource = createRequire(createRequire(import.meta.url).resolve("@microsoft/signalr"))("eventsource");
@@ -21,7 +21,7 @@ public sealed class ManualScriptTests : IDisposable
         """;
 
     // Prepended to each snippet. It provides a client that has not joined a room yet.
-    private const string Given = """
+    private const string SnippetPrelude = """
         import { HttpTransportType, HubConnectionBuilder } from "@microsoft/signalr";
         import { Presence, PresenceClient } from "presence-tracker-client";
         const client = new PresenceClient(new HubConnectionBuilder()
@@ -45,7 +45,7 @@ public sealed class ManualScriptTests : IDisposable
             Link(package, ForeignClients.Folder, "node_modules", package);
         }
 
-        _folder.Write("browser.mjs", Browser);
+        _folder.Write("browser.mjs", BrowserShims);
         await using var host = await HostNode.StartAsync();
         var examples = Example.All.Where(example => example.Language == "js").ToList();
         Assert.NotEmpty(examples);
@@ -59,7 +59,7 @@ public sealed class ManualScriptTests : IDisposable
 
     private async Task RunAsync(Example example, string server)
     {
-        var text = (example.IsProgram ? "" : Given) + example.Text + $"\nconsole.log(\"{End}\");\n";
+        var text = (example.IsProgram ? "" : SnippetPrelude) + example.Text + $"\nconsole.log(\"{EndMarker}\");\n";
         var file = _folder.Write(
             $"{Path.GetFileNameWithoutExtension(example.Page)}-{example.Line}.mjs",
             text.Replace(Server, server, StringComparison.Ordinal)
@@ -77,7 +77,7 @@ public sealed class ManualScriptTests : IDisposable
             new Uri(Path.Combine(_folder.FullName, "browser.mjs")).AbsoluteUri,
             file
         );
-        await node.PrintsAllAsync(example.Printed.Append(End).Select(Example.PatternOf));
+        await node.PrintsAllAsync(example.Printed.Append(EndMarker).Select(Example.PatternOf));
     }
 
     private void Link(string package, params string[] target) =>

@@ -31,7 +31,7 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
         var programs = await UserPrograms.WithPackagesAsync(folder.FullName, await packages.PackedAsync());
         await programs.AddAutoAsync(FollowManual);
         var (server, url, _) = await programs.ServeAsync("Online/Online");
-        await using var endOfServer = server;
+        await using var serverCleanup = server;
 
         // The first visit uses the server while the runtime downloads.
         var ann = await OpenAsync(url, "ann");

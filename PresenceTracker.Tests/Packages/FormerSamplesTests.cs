@@ -22,11 +22,11 @@ public sealed class FormerSamplesTests(PackageFolder packages, ClusterOfOne clus
 
         var url = (await chat.PrintsAsync(@"^Chat on (\S+), node \S+")).Groups[1].Value;
         await using var alice = new HubConnectionBuilder().WithUrl($"{url}/chat").Build();
-        var heard = new TaskCompletionSource<string>();
-        alice.On<string, string>("said", (name, text) => heard.TrySetResult($"{name}: {text}"));
+        var received = new TaskCompletionSource<string>();
+        alice.On<string, string>("said", (name, text) => received.TrySetResult($"{name}: {text}"));
         await alice.StartAsync().InTime();
         await alice.InvokeAsync("Enter", "lobby", "alice", "phone").InTime();
         await alice.InvokeAsync("Say", "hello").InTime();
-        Assert.Equal("alice: hello", await heard.Task.InTime());
+        Assert.Equal("alice: hello", await received.Task.InTime());
     }
 }

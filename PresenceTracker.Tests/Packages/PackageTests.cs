@@ -92,7 +92,7 @@ public sealed class PackageTests(PackageFolder packages)
         var program = ProgramOf("PresenceTracker.SignalR");
         await programs.AddAsync("Web", "web", "PresenceTracker.SignalR", ("Program.cs", program));
         var (web, url, _) = await programs.ServeAsync("Web");
-        await using var endOfWeb = web;
+        await using var webCleanup = web;
         using var http = new HttpClient { BaseAddress = new Uri(url) };
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", program.Split("ApiKey = \"")[1].Split('"')[0]);
         using var put = await http.PutAsJsonAsync("/api/topics/room/presences/alice", new { status = "online" });
@@ -116,7 +116,7 @@ public sealed class PackageTests(PackageFolder packages)
             ("App.razor", ProgramOf("PresenceTracker.Blazor", "razor"))
         );
         var (pages, address, _) = await programs.ServeAsync("Pages");
-        await using var endOfPages = pages;
+        await using var pagesCleanup = pages;
         using var browser = new HttpClient { BaseAddress = new Uri(address) };
         Assert.Contains("Who is here?", await browser.GetStringAsync("/"), StringComparison.Ordinal);
         Assert.Contains(

@@ -48,7 +48,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     private async Task ReadmeAsync(UserPrograms programs)
     {
         var (server, url, _) = await programs.ServeAsync("Hello");
-        await using var endOfServer = server;
+        await using var serverCleanup = server;
         var ann = await OpenAsync($"{url}/?name=ann");
         var bob = await OpenAsync($"{url}/?name=bob");
         await Expect(ann.Locator("#users")).ToHaveTextAsync("ann, bob");
@@ -59,9 +59,9 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     private async Task ChatAsync(UserPrograms programs)
     {
         var (first, url, node) = await programs.ServeAsync("Chat");
-        await using var endOfFirst = first;
+        await using var firstCleanup = first;
         var (second, otherUrl, _) = await programs.ServeAsync("Chat", node);
-        await using var endOfSecond = second;
+        await using var secondCleanup = second;
         await using var bot = programs.Start("Bot", url);
         await bot.PrintsAsync("^The bot is in the room");
 
@@ -70,9 +70,9 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         var bob = await OpenAsync($"{otherUrl}/?name=bob");
         await Expect(bob.Locator("#log")).ToContainTextAsync("bot: Hello bob!");
         await Expect(bob.Locator("#people")).ToHaveTextAsync("ann, bob, bot");
-        var isSeen = Expect(ann.Locator("#typing")).ToHaveTextAsync("bob is typing");
+        var typingShown = Expect(ann.Locator("#typing")).ToHaveTextAsync("bob is typing");
         await bob.Locator("input").PressSequentiallyAsync("hi");
-        await isSeen;
+        await typingShown;
         await Expect(bob.Locator("#typing")).ToBeEmptyAsync();
         await bob.Locator("button").ClickAsync();
         await Expect(ann.Locator("#log")).ToContainTextAsync("bob: hi");
@@ -88,7 +88,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await phil.SendAsync("""["1","2","lobby","new_msg",{"text":"hello from Phoenix"}]""");
         await Expect(bob.Locator("#log")).ToContainTextAsync("phil: hello from Phoenix");
 
-        await LeftAsync(url);
+        await AssertLeaveEndsMessagesAsync(url);
 
         // The typing indicator must disappear even if the user disconnects while typing.
         await bob.Locator("input").PressSequentiallyAsync("well");
@@ -116,24 +116,24 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     }
 
     /// <summary>A user who has left a room can neither send nor receive its messages.</summary>
-    private static async Task LeftAsync(string url)
+    private static async Task AssertLeaveEndsMessagesAsync(string url)
     {
         const string room = "games";
         await using var carl = new HubConnectionBuilder().WithUrl($"{url}/hubs/presence").Build();
         await using var dora = new HubConnectionBuilder().WithUrl($"{url}/hubs/presence").Build();
-        var heard = new TaskCompletionSource<string>();
-        carl.On<string, JsonElement>("presence_message", (_, message) => heard.TrySetResult($"{message.GetProperty("payload")}"));
+        var received = new TaskCompletionSource<string>();
+        carl.On<string, JsonElement>("presence_message", (_, message) => received.TrySetResult($"{message.GetProperty("payload")}"));
         await Task.WhenAll(carl.StartAsync(), dora.StartAsync()).InTime();
         await dora.InvokeAsync("Join", room, "dora", null).InTime();
         await EnterAsync();
         await carl.InvokeAsync("Leave", room).InTime();
 
-        var refused = await Assert.ThrowsAsync<HubException>(() => SayAsync(carl, "hello"));
+        var refused = await Assert.ThrowsAsync<HubException>(() => SendAsync(carl, "hello"));
         Assert.Contains("Join the topic before you send messages", refused.Message, StringComparison.Ordinal);
-        await SayAsync(dora, "to nobody");
+        await SendAsync(dora, "to nobody");
         await EnterAsync();
-        await SayAsync(dora, "to carl");
-        Assert.Equal("to carl", await heard.Task.InTime());
+        await SendAsync(dora, "to carl");
+        Assert.Equal("to carl", await received.Task.InTime());
 
         async Task EnterAsync()
         {
@@ -141,15 +141,15 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
             await carl.InvokeAsync("Join", room, "carl", null).InTime();
         }
 
-        Task SayAsync(HubConnection who, string text) => who.InvokeAsync("SendToTopic", room, "new_msg", text).InTime();
+        Task SendAsync(HubConnection sender, string text) => sender.InvokeAsync("SendToTopic", room, "new_msg", text).InTime();
     }
 
     private async Task BlazorAsync(UserPrograms programs)
     {
         var (first, url, node) = await programs.ServeAsync("Online");
-        await using var endOfFirst = first;
+        await using var firstCleanup = first;
         var (second, otherUrl, _) = await programs.ServeAsync("Online", node);
-        await using var endOfSecond = second;
+        await using var secondCleanup = second;
         var ann = await OpenAsync($"{url}/?name=ann");
         var bob = await OpenAsync($"{otherUrl}/?name=bob");
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann", "bob"]);
@@ -162,7 +162,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     private async Task ComponentsAsync(UserPrograms programs)
     {
         var (server, url, _) = await programs.ServeAsync(UserPrograms.Components);
-        await using var endOfServer = server;
+        await using var serverCleanup = server;
         var ann = await OpenAsync($"{url}/?name=ann");
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann here", "ann"]);
         await ann.Locator("button").ClickAsync();

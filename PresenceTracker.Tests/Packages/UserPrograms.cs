@@ -32,7 +32,7 @@ internal sealed partial class UserPrograms
         var version = Path.GetFileNameWithoutExtension(Directory.GetFiles(packages, "PresenceTracker.Protocol.*.nupkg").Single())[
             "PresenceTracker.Protocol.".Length..
         ];
-        var present = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+        var globalPackages = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
 
         // Restore our packages into a private folder. In the global cache, they would hide later builds with the same version.
@@ -41,7 +41,7 @@ internal sealed partial class UserPrograms
             $"""
             <configuration>
               <config><add key="globalPackagesFolder" value="{folder}/packages" /></config>
-              <fallbackPackageFolders><add key="present" value="{present}" /></fallbackPackageFolders>
+              <fallbackPackageFolders><add key="present" value="{globalPackages}" /></fallbackPackageFolders>
               <packageSources><add key="packed" value="{packages}" /></packageSources>
             </configuration>
             """
@@ -173,12 +173,12 @@ internal sealed partial class UserPrograms
         var razor = Example.All.Where(example => example.Language == "razor").ToLookup(example => example.File is null);
         foreach (var component in razor[false])
             Write(Path.Combine(Components, Path.GetFileName(component.File!)), component.Text);
-        var later =
+        var snippets =
             string.Concat(razor[true].Select(piece => piece.Text))
             + """<PresenceTracker.PresenceView Topic="all" Key="@Name" @rendermode="InteractiveServer" />""";
         Write(
             Path.Combine(Components, "App.razor"),
-            ListOfPage().Replace(program.Files["App.razor"], later.Replace("$", "$$", StringComparison.Ordinal))
+            PresenceListElement().Replace(program.Files["App.razor"], snippets.Replace("$", "$$", StringComparison.Ordinal))
         );
         Write(
             Path.Combine(Components, "Program.cs"),
@@ -294,7 +294,7 @@ internal sealed partial class UserPrograms
     }
 
     [GeneratedRegex("<PresenceList [^>]*/>")]
-    private static partial Regex ListOfPage();
+    private static partial Regex PresenceListElement();
 
     [GeneratedRegex("""<ProjectReference Include="[^"]*/([\w.]+)\.csproj" />""")]
     private static partial Regex ReferenceToProject();

@@ -16,33 +16,33 @@ public sealed class ChatServerTests
         Assert.Contains("HubConnectionBuilder", await http.GetStringAsync("/lib/signalr.min.js"), StringComparison.Ordinal);
 
         await using var alice = Connect(chat.Groups[1].Value);
-        var bobCame = new TaskCompletionSource();
-        var heard = new TaskCompletionSource<string>();
+        var bobJoined = new TaskCompletionSource();
+        var aliceReceived = new TaskCompletionSource<string>();
         alice.On<string, JsonElement>("presence_diff", (_, diff) =>
         {
             if (diff.GetProperty("joins").TryGetProperty("bob", out JsonElement _))
             {
-                bobCame.TrySetResult();
+                bobJoined.TrySetResult();
             }
         });
-        alice.On<string, string>("said", (name, text) => heard.TrySetResult($"{name}: {text}"));
+        alice.On<string, string>("said", (name, text) => aliceReceived.TrySetResult($"{name}: {text}"));
         await alice.StartAsync();
         await alice.InvokeAsync("Enter", "lobby", "alice", "phone");
 
         // On the other server.
         await using var bob = Connect(other.Groups[1].Value);
-        var heardThere = new TaskCompletionSource<string>();
+        var bobReceived = new TaskCompletionSource<string>();
         var typing = new TaskCompletionSource<string>();
-        bob.On<string, string>("said", (name, text) => heardThere.TrySetResult($"{name}: {text}"));
+        bob.On<string, string>("said", (name, text) => bobReceived.TrySetResult($"{name}: {text}"));
         bob.On<string>("typing", name => typing.TrySetResult(name));
         await bob.StartAsync();
         await bob.InvokeAsync("Enter", "lobby", "bob", "computer");
-        await bobCame.Task.InTime();
+        await bobJoined.Task.InTime();
 
         await alice.InvokeAsync("Say", "hello");
-        Assert.Equal("alice: hello", await heard.Task.InTime());
+        Assert.Equal("alice: hello", await aliceReceived.Task.InTime());
 
-        Assert.Equal("alice: hello", await heardThere.Task.InTime());
+        Assert.Equal("alice: hello", await bobReceived.Task.InTime());
         await alice.InvokeAsync("Typing");
         Assert.Equal("alice", await typing.Task.InTime());
     }
@@ -54,8 +54,8 @@ public sealed class ChatServerTests
         var url = (await server.PrintsAsync(@"^Chat on (\S+), node")).Groups[1].Value;
         await using var alice = Connect(url);
         await using var bob = Connect(url);
-        var heard = new TaskCompletionSource<string>();
-        alice.On<string, string>("said", (name, text) => heard.TrySetResult($"{name}: {text}"));
+        var aliceReceived = new TaskCompletionSource<string>();
+        alice.On<string, string>("said", (name, text) => aliceReceived.TrySetResult($"{name}: {text}"));
         await Task.WhenAll(alice.StartAsync(), bob.StartAsync()).InTime();
         await EnterAsync(alice, "lobby");
         await EnterAsync(bob, "lobby");
@@ -63,17 +63,18 @@ public sealed class ChatServerTests
         await EnterAsync(alice, "games");
         await bob.InvokeAsync("Say", "who is in the lobby?").InTime();
         await alice.InvokeAsync("Say", "who plays?").InTime();
-        Assert.Equal("alice: who plays?", await heard.Task.InTime());
+        Assert.Equal("alice: who plays?", await aliceReceived.Task.InTime());
 
-        foreach (var way in new[] { "Leave", "Watch" })
+        foreach (var method in new[] { "Leave", "Watch" })
         {
             await EnterAsync(alice, "games");
-            await alice.InvokeAsync(way, "games").InTime();
+            await alice.InvokeAsync(method, "games").InTime();
             var refused = await Assert.ThrowsAsync<HubException>(() => alice.InvokeAsync("Say", "hello").InTime());
             Assert.Contains("Enter a room first.", refused.Message, StringComparison.Ordinal);
         }
 
-        Task EnterAsync(HubConnection who, string room) => who.InvokeAsync("Enter", room, who == alice ? "alice" : "bob", "phone").InTime();
+        Task EnterAsync(HubConnection client, string room) =>
+            client.InvokeAsync("Enter", room, client == alice ? "alice" : "bob", "phone").InTime();
     }
 
     private static HubConnection Connect(string server) => new HubConnectionBuilder().WithUrl($"{server}/chat").Build();

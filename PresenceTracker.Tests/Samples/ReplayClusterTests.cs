@@ -11,7 +11,7 @@ namespace PresenceTracker.Tests.Samples;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ReplayClusterTests(ITestOutputHelper output)
 {
-    private const int SeenEvents = 500;
+    private const int StayEventsMin = 500;
 
     private static readonly int Days = LongTests.AreOn ? 365 : 21;
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(LongTests.AreOn ? 10 : 2);
@@ -23,7 +23,7 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
 
         await PlayAsync(cluster);
 
-        await AssertFoldedAsync(cluster);
+        await AssertListsMatchTraceAsync(cluster);
     }
 
     [Fact]
@@ -37,13 +37,13 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
 
         await cluster.Hosts[1].KillAsync();
         Assert.False(replay.IsCompleted, "the replay ended before the Host did");
-        var again = await cluster.RestartAsync(cluster.Hosts[1]);
+        var restarted = await cluster.RestartAsync(cluster.Hosts[1]);
         await replay;
 
-        await AssertFoldedAsync(cluster);
-        var fold = Fold().UsersOf(halfWay.Room).ToList();
+        await AssertListsMatchTraceAsync(cluster);
+        var expected = Expected().UsersOf(halfWay.Room).ToList();
         await Expect.UntilAsync(
-            () => events.Refs.Keys.SequenceEqual(fold),
+            () => events.Refs.Keys.SequenceEqual(expected),
             "a client has applied every diff",
             () => string.Join(", ", events.Refs.Keys)
         );
@@ -52,7 +52,7 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
         foreach (var room in Rooms2014.Rooms)
         {
             var listed = await cluster.Hosts[2].Http.GetStringAsync($"api/topics/{room}/presences?nodes=true");
-            Assert.DoesNotContain(again.NodeAddress, listed, StringComparison.Ordinal);
+            Assert.DoesNotContain(restarted.NodeAddress, listed, StringComparison.Ordinal);
         }
     }
 
@@ -60,21 +60,21 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
     private async Task PlayAsync(HostCluster cluster)
     {
         var options = new ReplayOptions([.. cluster.Hosts.Select(host => host.Url)], Speed: null, Days);
-        using var said = new StringWriter();
-        var isEqual = await new Player(options, said).RunAsync().WaitAsync(WaitTimeout);
-        Assert.True(isEqual, said.ToString());
-        var lines = said.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        using var log = new StringWriter();
+        var isEqual = await new Player(options, log).RunAsync().WaitAsync(WaitTimeout);
+        Assert.True(isEqual, log.ToString());
+        var lines = log.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Figures.Print(output, $"Replay of {Days} days into three Hosts: {lines[^2]}. {lines[^1]}");
     }
 
-    private static async Task AssertFoldedAsync(HostCluster cluster)
+    private static async Task AssertListsMatchTraceAsync(HostCluster cluster)
     {
-        var fold = Fold();
+        var expected = Expected();
         foreach (var host in cluster.Hosts)
         {
             foreach (var room in Rooms2014.Rooms)
             {
-                Assert.Equal(fold.UsersOf(room), (await host.ListAsync(room)).Keys);
+                Assert.Equal(expected.UsersOf(room), (await host.ListAsync(room)).Keys);
             }
         }
     }
@@ -89,12 +89,12 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
             .First(index =>
                 events[index].Joined is { } user
                 && !known.Contains(user)
-                && !events.Skip(index + 1).Take(SeenEvents).Any(e => e.Left == user)
+                && !events.Skip(index + 1).Take(StayEventsMin).Any(e => e.Left == user)
             );
         return events[index];
     }
 
-    private static RoomsFold Fold() => RoomsFold.Of(Events());
+    private static ExpectedRooms Expected() => ExpectedRooms.Of(Events());
 
     private static IEnumerable<RoomEvent> Events() => Rooms2014.Events().TakeWhile(e => e.Day < Days);
 }

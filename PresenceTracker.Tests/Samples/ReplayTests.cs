@@ -16,12 +16,12 @@ public sealed class ReplayTests
         using var output = new StringWriter();
 
         Assert.True(await new Player(options, output).RunAsync().WaitAsync(WaitTimeout), output.ToString());
-        AssertFolded(a, options.Days);
-        AssertFolded(b, options.Days);
+        AssertListsMatchTrace(a, options.Days);
+        AssertListsMatchTrace(b, options.Days);
         Assert.Equal(2, Rooms2014.Rooms.SelectMany(room => a.Tracker.List(room)).Select(presence => presence.Node).Distinct().Count());
 
         Assert.True(await new Player(options with { Days = 1 }, output).RunAsync().WaitAsync(WaitTimeout), output.ToString());
-        AssertFolded(b, days: 1);
+        AssertListsMatchTrace(b, days: 1);
     }
 
     [Fact]
@@ -58,13 +58,13 @@ public sealed class ReplayTests
     public void Duplicate_join_or_unmatched_leave_is_an_error()
     {
         var alice = Json("""{"alice":{"metas":[{"device":"irc","phx_ref":"1"}]}}""");
-        var nobody = Json("{}");
+        var empty = Json("{}");
         var state = RoomState.Of(alice);
 
-        Assert.Equal("reported a duplicate join of alice (1)", state.Apply(Diff(alice, nobody)));
-        Assert.Null(state.Apply(Diff(nobody, alice)));
-        Assert.Equal("reported a leave of alice, who was not present (1)", state.Apply(Diff(nobody, alice)));
-        Assert.True(state.IsEqualTo(RoomState.Of(nobody)));
+        Assert.Equal("reported a duplicate join of alice (1)", state.Apply(Diff(alice, empty)));
+        Assert.Null(state.Apply(Diff(empty, alice)));
+        Assert.Equal("reported a leave of alice, who was not present (1)", state.Apply(Diff(empty, alice)));
+        Assert.True(state.IsEqualTo(RoomState.Of(empty)));
     }
 
     [Fact]
@@ -72,9 +72,9 @@ public sealed class ReplayTests
     {
         var options = new ReplayOptions([new Uri($"http://127.0.0.1:{FreePorts.Take()}")], Speed: null, Days: 1);
 
-        var fault = await Assert.ThrowsAsync<ReplayException>(() => new Player(options, TextWriter.Null).RunAsync());
+        var error = await Assert.ThrowsAsync<ReplayException>(() => new Player(options, TextWriter.Null).RunAsync());
 
-        Assert.Contains("is not responding", fault.Message, StringComparison.Ordinal);
+        Assert.Contains("is not responding", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -87,10 +87,10 @@ public sealed class ReplayTests
     public void Invalid_argument_is_rejected_by_name(string name, string value) =>
         Assert.Contains(name, Assert.Throws<ReplayException>(() => ReplayOptions.Parse([name, value])).Message, StringComparison.Ordinal);
 
-    private static void AssertFolded(HubApp app, int days)
+    private static void AssertListsMatchTrace(HubApp app, int days)
     {
-        var fold = RoomsFold.Of(Rooms2014.Events().TakeWhile(e => e.Day < days));
-        Assert.All(Rooms2014.Rooms, room => Assert.Equal(fold.UsersOf(room), app.Tracker.List(room).Keys));
+        var expected = ExpectedRooms.Of(Rooms2014.Events().TakeWhile(e => e.Day < days));
+        Assert.All(Rooms2014.Rooms, room => Assert.Equal(expected.UsersOf(room), app.Tracker.List(room).Keys));
     }
 
     private static JsonElement Diff(JsonElement joins, JsonElement leaves) => JsonSerializer.SerializeToElement(new { joins, leaves });

@@ -9,8 +9,8 @@ namespace PresenceTracker.Tests.Simulation;
 /// <summary>Verifies that the simulator's checkers detect violations.</summary>
 public sealed class CheckerTests
 {
-    private static readonly TopicView Nobody = TopicView.Empty("room");
-    private static readonly TopicView Alice = Nobody.With(Presence("r1"), version: 1);
+    private static readonly TopicView Empty = TopicView.Empty("room");
+    private static readonly TopicView Alice = Empty.With(Presence("r1"), version: 1);
 
     [Fact]
     public void Duplicate_join_is_detected()
@@ -18,17 +18,17 @@ public sealed class CheckerTests
         var subscriber = new Subscriber("room");
         subscriber.Begin(Alice);
 
-        Assert.Throws<CheckFailedException>(() => subscriber.Take(Diff(Alice, Alice, PresenceEvent.Joined(Presence("r1")))));
+        Assert.Throws<CheckFailedException>(() => subscriber.Apply(Diff(Alice, Alice, PresenceEvent.Joined(Presence("r1")))));
     }
 
     [Fact]
     public void Leave_of_an_absent_presence_is_detected()
     {
         var subscriber = new Subscriber("room");
-        subscriber.Begin(Nobody);
+        subscriber.Begin(Empty);
 
         Assert.Throws<CheckFailedException>(() =>
-            subscriber.Take(Diff(Nobody, Nobody, PresenceEvent.Left(Presence("r1"), LeaveReason.Untracked)))
+            subscriber.Apply(Diff(Empty, Empty, PresenceEvent.Left(Presence("r1"), LeaveReason.Untracked)))
         );
     }
 
@@ -37,22 +37,22 @@ public sealed class CheckerTests
     {
         var node = Node();
         var subscriber = new Subscriber("room");
-        subscriber.Begin(Nobody);
-        var diff = Diff(Nobody, Alice);
-        subscriber.Take(diff);
+        subscriber.Begin(Empty);
+        var diff = Diff(Empty, Alice);
+        subscriber.Apply(diff);
 
-        Assert.Throws<CheckFailedException>(() => new DiffChecker().SubscriberTold(node, subscriber, diff));
+        Assert.Throws<CheckFailedException>(() => new DiffChecker().SubscriberNotified(node, subscriber, diff));
     }
 
     [Fact]
     public void Presence_that_was_never_tracked_is_detected()
     {
         var node = Node();
-        var turn = new Turn(1, [Diff(Nobody, Alice, PresenceEvent.Joined(Presence("r1")))]);
+        var batch = new Turn(1, [Diff(Empty, Alice, PresenceEvent.Joined(Presence("r1")))]);
         var checker = new GhostChecker();
         checker.EpochBegan(node, new ReplicaId(node.StartedAs, 0, 0));
 
-        Assert.Throws<CheckFailedException>(() => checker.Published(node, 0, new PublishedView(), turn, isRelease: false));
+        Assert.Throws<CheckFailedException>(() => checker.Published(node, 0, new PublishedView(), batch, isRelease: false));
     }
 
     [Fact]

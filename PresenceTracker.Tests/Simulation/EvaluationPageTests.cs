@@ -19,8 +19,8 @@ public sealed class EvaluationPageTests : IDisposable
         new PlotAxis("nodes", IsLogarithmic: true),
         new PlotAxis("rounds", IsLogarithmic: false),
         [
-            new PlotLine("measured", 0, IsAnchor: false, [(3, 1.1), (50, 3.2), (1_000, 4.1)]),
-            new PlotLine("theory", 1, IsAnchor: true, [(3, 2), (1_000, 7)]),
+            new PlotLine("measured", 0, IsReference: false, [(3, 1.1), (50, 3.2), (1_000, 4.1)]),
+            new PlotLine("theory", 1, IsReference: true, [(3, 2), (1_000, 7)]),
         ]
     );
 
@@ -38,10 +38,10 @@ public sealed class EvaluationPageTests : IDisposable
 
         Assert.Contains($"\n{report.Figures.Length} of {report.Figures.Length} targets are met.\n", page, StringComparison.Ordinal);
         Assert.NotEmpty(report.Figures);
-        Assert.Single(report.Figures.Select(figure => figure.Anchor).Distinct());
+        Assert.Single(report.Figures.Select(figure => figure.Reference).Distinct());
         Assert.All(report.Figures, figure =>
             Assert.Contains(
-                $"| {figure.What} | {figure.Measured} | {figure.Bar} | {(figure == report.Figures[0] ? figure.Anchor : "same")} |\n",
+                $"| {figure.Description} | {figure.Measured} | {figure.Target} | {(figure == report.Figures[0] ? figure.Reference : "same")} |\n",
                 page,
                 StringComparison.Ordinal
             )
@@ -128,7 +128,7 @@ public sealed class EvaluationPageTests : IDisposable
     [Fact]
     public void Results_from_other_commands_are_included_verbatim() =>
         Assert.Contains(
-            $"\n\n{EvaluationPage.Elsewhere}\n## clocks\n",
+            $"\n\n{EvaluationPage.OtherResults}\n## clocks\n",
             Write((new ClockMeasurement(), new MeasurementReport([]))),
             StringComparison.Ordinal
         );

@@ -13,12 +13,12 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Tracked_key_that_disappears_is_reported_as_lost()
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(15, "alice", 1).Joins(20, "alice", 1);
 
         Assert.Contains(
             "alice is lost on node 1 for 15.00–20.00",
-            Assert.Single(LostRule.Judge(_history, End).Breaches),
+            Assert.Single(LostRule.Check(_history, End).Breaches),
             StringComparison.Ordinal
         );
     }
@@ -26,45 +26,45 @@ public sealed class HistoryRulesTests
     [Theory]
     [InlineData(0, false)]
     [InlineData(2, true)]
-    public void Brief_gap_is_allowed_only_when_the_holder_changes(int next, bool isExcused)
+    public void Brief_gap_is_allowed_only_when_the_holder_changes(int next, bool isExempt)
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(15, "alice", 1).Joins(15.5, "alice", 2, holder: next);
 
-        Assert.Equal(isExcused ? 0 : 1, LostRule.Judge(_history, End).Breaches.Count);
+        Assert.Equal(isExempt ? 0 : 1, LostRule.Check(_history, End).Breaches.Count);
     }
 
     [Fact]
     public void Tracked_key_that_a_node_never_lists_is_reported_as_lost()
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 1);
         Watch(node: 2);
 
-        Assert.Contains("lost on node 2 for 12.", Assert.Single(LostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("lost on node 2 for 12.", Assert.Single(LostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Later_fault_does_not_exempt_an_earlier_violation()
     {
-        Keep("alice", 1, At(10), through: 0);
-        Write("alice", null, At(20), through: 0, isAcknowledged: true);
+        Track("alice", 1, At(10), node: 0);
+        Write("alice", null, At(20), node: 0, isAcknowledged: true);
         Watch(node: 1).Joins(30, "alice", 1).Leaves(32, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 1, null, new Span(At(50), At(60))));
 
-        Assert.Contains("for 12.00–20.00", Assert.Single(LostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
-        Assert.Contains("for 30.00–32.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("for 12.00–20.00", Assert.Single(LostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("for 30.00–32.00", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Key_may_leave_after_an_end_request_or_lease_expiry()
     {
-        Keep("alice", 1, At(10), through: 0);
-        Write("alice", null, At(15), through: 0, isAcknowledged: false);
-        Keep("bob", 2, At(10), through: 0);
-        Keep("carol", 3, At(10), through: 0);
-        Keep("carol", 3, At(15), through: 0);
-        Write("carol", null, At(15.5), through: 0, isAcknowledged: true);
+        Track("alice", 1, At(10), node: 0);
+        Write("alice", null, At(15), node: 0, isAcknowledged: false);
+        Track("bob", 2, At(10), node: 0);
+        Track("carol", 3, At(10), node: 0);
+        Track("carol", 3, At(15), node: 0);
+        Write("carol", null, At(15.5), node: 0, isAcknowledged: true);
         Watch(node: 1)
             .Joins(10, "alice", 1)
             .Joins(10, "bob", 2)
@@ -73,7 +73,7 @@ public sealed class HistoryRulesTests
             .Leaves(16, "alice", 1)
             .Leaves(40.5, "bob", 2);
 
-        Assert.Empty(LostRule.Judge(_history, End).Breaches);
+        Assert.Empty(LostRule.Check(_history, End).Breaches);
     }
 
     [Theory]
@@ -81,49 +81,49 @@ public sealed class HistoryRulesTests
     [InlineData(DisturbanceKind.Suspend, 1, null, true)]
     [InlineData(DisturbanceKind.CutByReset, 0, 1, true)]
     [InlineData(DisturbanceKind.Suspend, 2, null, false)]
-    [InlineData(DisturbanceKind.CutBySwallowing, 0, 2, false)]
+    [InlineData(DisturbanceKind.BlackholeLink, 0, 2, false)]
     public void Loss_is_exempt_only_during_a_fault_of_the_holder_the_viewer_or_their_link(
         DisturbanceKind kind,
         int node,
         int? other,
-        bool isExcused
+        bool isExempt
     )
     {
-        Keep("alice", 1, At(10), through: 0);
-        Keep("alice", 1, At(35), through: 0);
+        Track("alice", 1, At(10), node: 0);
+        Track("alice", 1, At(35), node: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(14, "alice", 1).Joins(20, "alice", 1);
         _history.Add(new Disturbance(kind, node, other, new Span(At(12), At(15))));
 
-        Assert.Equal(isExcused, !LostRule.Judge(_history, End).Breaches.Any());
+        Assert.Equal(isExempt, !LostRule.Check(_history, End).Breaches.Any());
     }
 
     [Fact]
     public void Key_that_stays_missing_after_a_fault_is_reported_as_lost()
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(14, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 0, null, new Span(At(12), At(15))));
 
-        Assert.Contains("for 20.00–40.00", Assert.Single(LostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("for 20.00–40.00", Assert.Single(LostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Key_of_a_killed_holder_may_be_missing_until_it_is_renewed()
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(21, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 0, null, new Span(At(12), At(14))));
-        Assert.Empty(LostRule.Judge(_history, End).Breaches);
+        Assert.Empty(LostRule.Check(_history, End).Breaches);
 
-        Keep("alice", 1, At(25), through: 2);
-        Assert.Contains("for 27.00–55.00", Assert.Single(LostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Track("alice", 1, At(25), node: 2);
+        Assert.Contains("for 27.00–55.00", Assert.Single(LostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Crash_of_a_former_holder_does_not_exempt_a_later_loss()
     {
-        Keep("alice", 1, At(10), through: 0);
-        Keep("alice", 2, At(15), through: 2);
+        Track("alice", 1, At(10), node: 0);
+        Track("alice", 2, At(15), node: 2);
         Watch(node: 1)
             .Joins(10, "alice", 1)
             .Joins(15, "alice", 2, holder: 2)
@@ -132,49 +132,49 @@ public sealed class HistoryRulesTests
             .Joins(22, "alice", 2, holder: 2);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestartLate, 0, null, new Span(At(12), At(20))));
 
-        Assert.Contains("for 19.00–22.00", Assert.Single(LostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("for 19.00–22.00", Assert.Single(LostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Presence_that_was_never_tracked_is_a_ghost()
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 2);
 
-        Assert.Contains("which was never tracked", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("which was never tracked", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Ended_presence_that_reappears_without_a_fault_is_a_ghost()
     {
-        Keep("alice", 1, At(10), through: 0);
-        Write("alice", null, At(15), through: 2, isAcknowledged: true);
+        Track("alice", 1, At(10), node: 0);
+        Write("alice", null, At(15), node: 2, isAcknowledged: true);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(15.1, "alice", 1).Joins(50, "alice", 1).Leaves(52, "alice", 1);
-        Assert.Contains("for 50.00–52.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("for 50.00–52.00", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
 
         _history.Add(new Disturbance(DisturbanceKind.CutByReset, 0, 1, new Span(At(14), At(48))));
-        Assert.Empty(GhostRule.Judge(_history, End).Breaches);
+        Assert.Empty(GhostRule.Check(_history, End).Breaches);
     }
 
     [Theory]
     [InlineData(1, true)]
     [InlineData(2, false)]
-    public void Stale_meta_is_exempt_during_a_fault_of_the_new_holder(int holder, bool isExcused)
+    public void Stale_meta_is_exempt_during_a_fault_of_the_new_holder(int holder, bool isExempt)
     {
-        Keep("alice", 1, At(10), through: 0);
-        Keep("alice", 2, At(15), through: 0);
+        Track("alice", 1, At(10), node: 0);
+        Track("alice", 2, At(15), node: 0);
         Watch(node: 0).Joins(10, "alice", 1).Joins(15, "alice", 2, holder: holder).Leaves(30, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 1, null, new Span(At(16), At(26))));
 
-        Assert.Equal(isExcused, GhostRule.Judge(_history, End).Breaches.Count == 0);
+        Assert.Equal(isExempt, GhostRule.Check(_history, End).Breaches.Count == 0);
     }
 
     [Fact]
     public void Fault_of_a_future_holder_does_not_exempt_a_stale_meta()
     {
-        Keep("alice", 1, At(10), through: 0);
-        Keep("alice", 2, At(15), through: 0);
-        Keep("alice", 3, At(40), through: 2);
+        Track("alice", 1, At(10), node: 0);
+        Track("alice", 2, At(15), node: 0);
+        Track("alice", 3, At(40), node: 2);
         Watch(node: 0)
             .Joins(10, "alice", 1)
             .Joins(15, "alice", 2)
@@ -183,30 +183,34 @@ public sealed class HistoryRulesTests
             .Leaves(40, "alice", 2);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 2, null, new Span(At(16), At(26))));
 
-        Assert.Contains("for 20.00–30.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("for 20.00–30.00", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(2, 22, 27)]
     [InlineData(null, 22, 21)]
     [InlineData(null, 18, 45)]
-    public void Meta_of_a_partitioned_holder_may_stay_until_the_next_write_unless_the_lease_was_ended(int? then, int next, int ghostFrom)
+    public void Meta_of_a_partitioned_holder_may_stay_until_the_next_write_unless_the_lease_was_ended(
+        int? secondMeta,
+        int next,
+        int ghostFrom
+    )
     {
-        Keep("alice", 1, At(14), through: 1);
-        Write("alice", then, At(15), through: 0, isAcknowledged: true);
-        Keep("alice", 3, At(next), through: 0);
-        Keep("alice", 4, At(40), through: 0);
+        Track("alice", 1, At(14), node: 1);
+        Write("alice", secondMeta, At(15), node: 0, isAcknowledged: true);
+        Track("alice", 3, At(next), node: 0);
+        Track("alice", 4, At(40), node: 0);
         Watch(node: 2).Joins(19, "alice", 1, holder: 1).Leaves(50, "alice", 1);
-        _history.Add(new Disturbance(DisturbanceKind.CutOff, 1, null, new Span(At(12), At(16))));
+        _history.Add(new Disturbance(DisturbanceKind.Isolate, 1, null, new Span(At(12), At(16))));
 
-        Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Lease_may_stay_until_expiry_if_its_holder_missed_the_end_and_the_ending_node_crashed()
     {
-        Keep("alice", 1, At(10), through: 0);
-        Write("alice", null, At(15), through: 2, isAcknowledged: true);
+        Track("alice", 1, At(10), node: 0);
+        Write("alice", null, At(15), node: 2, isAcknowledged: true);
         Watch(node: 1)
             .Joins(10, "alice", 1)
             .Leaves(15.1, "alice", 1)
@@ -215,10 +219,10 @@ public sealed class HistoryRulesTests
             .Joins(50, "alice", 1)
             .Leaves(52, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 2, null, new Span(At(16), At(20))));
-        Assert.Equal(2, GhostRule.Judge(_history, End).Breaches.Count);
+        Assert.Equal(2, GhostRule.Check(_history, End).Breaches.Count);
 
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 0, null, new Span(At(14), At(30))));
-        Assert.Contains("for 50.00–52.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("for 50.00–52.00", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -226,14 +230,14 @@ public sealed class HistoryRulesTests
     [InlineData(1, 25)]
     public void Ended_lease_may_stay_until_expiry_if_an_earlier_track_waited_on_a_paused_node(int suspended, int ghostFrom)
     {
-        Keep("alice", 1, At(10), through: 0);
-        Write("alice", 2, At(11), through: 2, isAcknowledged: false);
-        Write("alice", null, At(12), through: 1, isAcknowledged: true);
+        Track("alice", 1, At(10), node: 0);
+        Write("alice", 2, At(11), node: 2, isAcknowledged: false);
+        Write("alice", null, At(12), node: 1, isAcknowledged: true);
         Watch(node: 3).Joins(10, "alice", 1).Leaves(12, "alice", 1).Joins(21, "alice", 1).Leaves(50, "alice", 1);
-        _history.Add(new Disturbance(DisturbanceKind.CutOff, 0, null, new Span(At(8), At(20))));
+        _history.Add(new Disturbance(DisturbanceKind.Isolate, 0, null, new Span(At(8), At(20))));
         _history.Add(new Disturbance(DisturbanceKind.Suspend, suspended, null, new Span(At(9), At(18))));
 
-        Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -244,51 +248,51 @@ public sealed class HistoryRulesTests
     [InlineData(0.034, 23)]
     public void Ended_lease_may_stay_until_expiry_if_its_last_renewal_is_too_close_to_a_delayed_end(double before, int ghostFrom)
     {
-        Keep("alice", 1, At(10), through: 0);
-        Write("alice", null, At(10 + before), through: 1, isAcknowledged: true);
+        Track("alice", 1, At(10), node: 0);
+        Write("alice", null, At(10 + before), node: 1, isAcknowledged: true);
         Watch(node: 2).Joins(10, "alice", 1).Leaves(10.1, "alice", 1).Joins(21, "alice", 1).Leaves(50, "alice", 1);
-        _history.Add(new Disturbance(DisturbanceKind.CutOff, 0, null, new Span(At(8), At(18))));
+        _history.Add(new Disturbance(DisturbanceKind.Isolate, 0, null, new Span(At(8), At(18))));
 
-        Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Checked_time_excludes_exempt_periods()
     {
-        Keep("alice", 1, At(8), through: 0);
-        Write("alice", null, At(30), through: 0, isAcknowledged: true);
+        Track("alice", 1, At(8), node: 0);
+        Write("alice", null, At(30), node: 0, isAcknowledged: true);
         Watch(node: 1).Joins(9, "alice", 1).Leaves(30, "alice", 1);
         Watch(node: 2).Joins(9, "alice", 1).Leaves(30, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 2, null, new Span(At(15), At(20))));
 
-        var lost = LostRule.Judge(_history, End);
-        Assert.Equal((At(40), At(30)), (lost.Required, lost.Judged));
-        var ghosts = GhostRule.Judge(_history, End);
-        Assert.Equal((At(130), At(130)), (ghosts.Required, ghosts.Judged));
+        var lost = LostRule.Check(_history, End);
+        Assert.Equal((At(40), At(30)), (lost.Required, lost.Checked));
+        var ghosts = GhostRule.Check(_history, End);
+        Assert.Equal((At(130), At(130)), (ghosts.Required, ghosts.Checked));
     }
 
     [Fact]
     public void Replaced_meta_that_stays_is_a_ghost_unless_one_of_its_writes_was_unacknowledged()
     {
-        Keep("alice", 1, At(10), through: 0);
-        Keep("alice", 2, At(15), through: 0);
+        Track("alice", 1, At(10), node: 0);
+        Track("alice", 2, At(15), node: 0);
         Watch(node: 1).Joins(10, "alice", 1).Joins(15, "alice", 2).Leaves(30, "alice", 1);
-        Assert.Contains("alice ref1", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("alice ref1", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
 
-        Write("alice", 1, At(12), through: 1, isAcknowledged: false);
-        Assert.Empty(GhostRule.Judge(_history, End).Breaches);
+        Write("alice", 1, At(12), node: 1, isAcknowledged: false);
+        Assert.Empty(GhostRule.Check(_history, End).Breaches);
     }
 
     [Fact]
     public void Presence_of_a_killed_node_is_a_ghost_after_the_detection_deadline()
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 1).Leaves(40, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 0, null, new Span(At(12), At(14))));
 
         Assert.Contains(
             "for 27.00–40.00 s, after KillAndRestart",
-            Assert.Single(GhostRule.Judge(_history, End).Breaches),
+            Assert.Single(GhostRule.Check(_history, End).Breaches),
             StringComparison.Ordinal
         );
     }
@@ -296,11 +300,11 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Same_ref_with_different_holders_is_a_violation()
     {
-        Keep("alice", 1, At(10), through: 0);
+        Track("alice", 1, At(10), node: 0);
         Watch(node: 1).Joins(10, "alice", 1);
         Watch(node: 2).Joins(10, "alice", 1, holder: 1);
 
-        Assert.Contains("one ref is shown as", Assert.Single(GhostRule.Judge(_history, End).Breaches), StringComparison.Ordinal);
+        Assert.Contains("one ref is shown as", Assert.Single(GhostRule.Check(_history, End).Breaches), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -312,18 +316,18 @@ public sealed class HistoryRulesTests
         Read(12, "ref1");
         Read(19, "ref1", "ref2");
         Read(40, "ref2");
-        Assert.Empty(ListRule.Breaches(_history, End));
+        Assert.Empty(ListRule.Violations(_history, End));
 
         Read(40, "ref1", "ref2");
-        Assert.Single(ListRule.Breaches(_history, End));
+        Assert.Single(ListRule.Violations(_history, End));
     }
 
     private static TimeSpan At(double seconds) => TimeSpan.FromSeconds(seconds);
 
-    private void Keep(string key, int number, TimeSpan at, int through) => Write(key, number, at, through, isAcknowledged: true);
+    private void Track(string key, int number, TimeSpan at, int node) => Write(key, number, at, node, isAcknowledged: true);
 
-    private void Write(string key, int? number, TimeSpan at, int through, bool isAcknowledged) =>
-        _history.Add(new LeaseWrite(Topic, key, number, through, at, at, isAcknowledged));
+    private void Write(string key, int? number, TimeSpan at, int node, bool isAcknowledged) =>
+        _history.Add(new LeaseWrite(Topic, key, number, node, at, at, isAcknowledged));
 
     private Stream Watch(int node)
     {

@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.Simulation;
 public sealed class MutantTests
 {
     private const int SeedsMax = 20;
-    private const int SoundSeeds = 2;
+    private const int BaselineSeeds = 2;
 
     private static readonly SourceTree Sources = SourceTree.Find()!;
 
@@ -34,9 +34,9 @@ public sealed class MutantTests
     {
         var hunt = new MutantHunt(Sources, typeof(PresenceTracker.Simulator.Simulation));
 
-        Assert.Null(hunt.RunSound(SoundSeeds));
+        Assert.Null(hunt.RunSound(BaselineSeeds));
         var finding = hunt.Run(Named("dead-replicas-kept"), SeedsMax, _ => { });
-        Assert.Equal("RestChecker", finding?.By);
+        Assert.Equal("IdleChecker", finding?.By);
     }
 
     private static Mutant Named(string name) => All.Single(mutant => mutant.Name == name);

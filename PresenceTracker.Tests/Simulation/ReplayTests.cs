@@ -62,7 +62,7 @@ public sealed class ReplayTests
             null,
             TimeSpan.Zero,
             0,
-            new Marks(),
+            new CoverageCounters(),
             0
         );
 

@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.Simulation;
 public sealed class RestartHeapTests(ITestOutputHelper output)
 {
     // The heap size when this test runs alone. Other tests can make the real heap so large that 1% of it would hide a leak.
-    private const long HeapAlone = 26_000_000;
+    private const long IsolatedHeapBytes = 26_000_000;
 
     [Fact]
     public void Heap_grows_less_than_1_percent_over_1000_restarts_of_a_peer()
@@ -20,7 +20,7 @@ public sealed class RestartHeapTests(ITestOutputHelper output)
         var after = HeapAfterRestarts(cluster);
 
         Figures.Print(output, $"heap after 1,000 restarts of a peer {before:n0} B, after as many more {after:n0} B");
-        Assert.InRange(after - before, long.MinValue, HeapAlone / 100);
+        Assert.InRange(after - before, long.MinValue, IsolatedHeapBytes / 100);
     }
 
     private static long HeapAfterRestarts(MeasuredGossip cluster)

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Simulation;
 /// <summary>Runs a random test for consecutive seeds, and prints the replay command if one fails.</summary>
 internal static class SeededRuns
 {
-    /// <param name="variables">
+    /// <param name="variablePrefix">
     /// The prefix of two environment variables: PREFIX_SEED sets the first seed (default 1), and PREFIX_RUNS the number of runs.
     /// </param>
     /// <param name="wanted">Situations that at least half of the runs must cover, unless a seed is set.</param>
@@ -14,17 +14,18 @@ internal static class SeededRuns
     /// <returns>The number of runs per situation and in total, or null if a seed is set.</returns>
     public static (IReadOnlyDictionary<string, int> Coverage, int Runs)? Play(
         ITestOutputHelper output,
-        string variables,
+        string variablePrefix,
         string test,
         IEnumerable<string> wanted,
         Func<ulong, IEnumerable<string>> run,
         int runsByDefault = 100
     )
     {
-        var given = Environment.GetEnvironmentVariable($"{variables}_SEED");
-        var first = given is null ? 1 : ulong.Parse(given, CultureInfo.InvariantCulture);
-        var asked = Environment.GetEnvironmentVariable($"{variables}_RUNS") ?? (given is null ? $"{Suite.SampleSize(runsByDefault)}" : "1");
-        var runs = int.Parse(asked, CultureInfo.InvariantCulture);
+        var seedText = Environment.GetEnvironmentVariable($"{variablePrefix}_SEED");
+        var first = seedText is null ? 1 : ulong.Parse(seedText, CultureInfo.InvariantCulture);
+        var runsText = Environment.GetEnvironmentVariable($"{variablePrefix}_RUNS")
+            ?? (seedText is null ? $"{Suite.SampleSize(runsByDefault)}" : "1");
+        var runs = int.Parse(runsText, CultureInfo.InvariantCulture);
         var coverage = new SortedDictionary<string, int>(StringComparer.Ordinal);
         for (var seed = first; seed < first + (ulong)runs; seed++)
         {
@@ -37,13 +38,13 @@ internal static class SeededRuns
             }
             catch
             {
-                output.WriteLine($"{variables}_SEED={seed} dotnet test --filter FullyQualifiedName~{test}");
+                output.WriteLine($"{variablePrefix}_SEED={seed} dotnet test --filter FullyQualifiedName~{test}");
                 throw;
             }
         }
 
         output.WriteLine(string.Join(", ", coverage.Select(entry => $"{entry.Key}: {entry.Value} of {runs} runs")));
-        if (given is not null)
+        if (seedText is not null)
         {
             return null;
         }

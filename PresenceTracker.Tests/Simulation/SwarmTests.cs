@@ -22,7 +22,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
 
         Figures.Print(output, $"{seeds} simulated seeds in {watch.Elapsed.TotalSeconds:f1} s");
         Assert.Equal([], summary.Missed);
-        Assert.True(summary.IsSoonEqual, "More than 1% of the runs converged too slowly.");
+        Assert.True(summary.ConvergesInTime, "More than 1% of the runs converged too slowly.");
     }
 
     [Fact]

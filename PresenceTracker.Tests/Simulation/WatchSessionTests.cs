@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Simulation;
 public sealed class WatchSessionTests
 {
     private static readonly TimeSpan Begin = TimeSpan.Zero;
-    private static readonly TimeSpan Again = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Later = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan End = TimeSpan.FromSeconds(2);
 
     [Fact]
@@ -15,14 +15,14 @@ public sealed class WatchSessionTests
     {
         var session = new WatchSession(0, "room");
         session.State(Shown(Begin, "ref1", "ref2"), Begin);
-        session.State(Shown(Again, "ref2", "ref3"), Again);
+        session.State(Shown(Later, "ref2", "ref3"), Later);
 
         Assert.Equal(
             [
-                ("ref1", new Span(Begin, Again)),
-                ("ref2", new Span(Begin, Again)),
-                ("ref2", new Span(Again, End)),
-                ("ref3", new Span(Again, End)),
+                ("ref1", new Span(Begin, Later)),
+                ("ref2", new Span(Begin, Later)),
+                ("ref2", new Span(Later, End)),
+                ("ref3", new Span(Later, End)),
             ],
             session.Shown.Select(shown => (shown.Ref, session.SpanOf(shown, End)))
         );
@@ -38,9 +38,9 @@ public sealed class WatchSessionTests
         var session = new WatchSession(0, "room");
         session.State(Shown(Begin, "ref1"), Begin);
 
-        Assert.Throws<CheckFailedException>(() => session.Diff(Shown(Again, "ref1"), [], Again));
-        Assert.Throws<CheckFailedException>(() => session.Diff([], [("alice", "ref2")], Again));
-        Assert.Throws<CheckFailedException>(() => session.Diff([], [("bob", "ref1")], Again));
+        Assert.Throws<CheckFailedException>(() => session.Diff(Shown(Later, "ref1"), [], Later));
+        Assert.Throws<CheckFailedException>(() => session.Diff([], [("alice", "ref2")], Later));
+        Assert.Throws<CheckFailedException>(() => session.Diff([], [("bob", "ref1")], Later));
     }
 
     private static IEnumerable<ShownPresence> Shown(TimeSpan at, params string[] refs) =>

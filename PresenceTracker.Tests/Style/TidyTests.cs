@@ -7,7 +7,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace PresenceTracker.Tests.Style;
 
-/// <summary>What a reader relies on, and a reviewer should not have to look for.</summary>
+/// <summary>Source conventions that the compiler and the formatter do not enforce.</summary>
 public sealed partial class TidyTests
 {
     private const int WidthMax = 140;
@@ -25,7 +25,7 @@ public sealed partial class TidyTests
     ];
 
     [Fact]
-    public void The_files_are_found()
+    public void Source_scan_finds_the_known_files()
     {
         Assert.Contains("PresenceTracker/Tracker.cs", Files);
         Assert.Contains("PresenceTracker.Protocol/Replication/PresenceSet.cs", Files);
@@ -69,16 +69,16 @@ public sealed partial class TidyTests
         );
 
     [Fact]
-    public void Nothing_is_left_for_later() =>
+    public void Sources_contain_no_unfinished_work_markers() =>
         None(
             from file in Files
             let words = Unfinished().Matches(Repository.Read(file))
             where words.Count > 0
-            select $"{file} says {words[0].Value}"
+            select $"{file} contains {words[0].Value}"
         );
 
     [Fact]
-    public void The_core_stands_on_the_base_library_and_a_hash_alone()
+    public void Protocol_references_only_the_base_library_and_hashing()
     {
         var baseLibrary = Path.GetDirectoryName(typeof(object).Assembly.Location)!;
         var references = typeof(PresenceSet).Assembly.GetReferencedAssemblies().Select(name => name.Name!).ToList();
@@ -90,9 +90,9 @@ public sealed partial class TidyTests
         Assert.DoesNotContain(references, name => name.StartsWith("System.Net", StringComparison.Ordinal));
     }
 
-    /// <summary>Its users meet presences, nodes and what their calls return.</summary>
+    /// <summary>Users need only the presence model, node identities and call results.</summary>
     [Fact]
-    public void Completion_shows_no_type_of_the_core_that_no_user_needs() =>
+    public void Protocol_implementation_types_are_hidden_from_IntelliSense() =>
         None(
             from type in typeof(PresenceSet).Assembly.GetExportedTypes()
             where
@@ -112,7 +112,7 @@ public sealed partial class TidyTests
 
     private static CompilationUnitSyntax Parse(string file) => CSharpSyntaxTree.ParseText(Repository.Read(file)).GetCompilationUnitRoot();
 
-    // Written so that this file does not find itself.
+    // The brackets keep the pattern from matching its own source.
     [GeneratedRegex("TO[D]O|TB[D]|FIXM[E]|HAC[K]")]
     private static partial Regex Unfinished();
 }

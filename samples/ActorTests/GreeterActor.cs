@@ -11,14 +11,14 @@ namespace ActorTests;
 /// <summary>The actor under test. It joins a room and greets each user who joins.</summary>
 public sealed class GreeterActor : ReceiveActor
 {
-    public GreeterActor(string room, IRequiredActor<Tracker> presence, IActorRef door)
+    public GreeterActor(string room, IRequiredActor<Tracker> presence, IActorRef recipient)
     {
         // Subscribe before joining, so that the actor misses no user who has seen it in the room.
         Receive<TopicView>(_ => presence.ActorRef.Tell(new TrackerMessage.Track(room, "greeter"), Self));
         Receive<TopicDiff>(diff =>
         {
             foreach (var key in diff.KeysJoined.Where(key => key != "greeter"))
-                door.Tell($"Hello, {key}!");
+                recipient.Tell($"Hello, {key}!");
         });
         Receive<TrackResult>(_ => { });
         Receive<Status.Failure>(failure =>

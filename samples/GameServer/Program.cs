@@ -6,12 +6,12 @@ using PresenceTracker.Configuration;
 
 // The arguments are nodes of a running cluster to join, as host:port; without arguments, this node starts a new cluster.
 var seeds = string.Join(", ", args.Select(seed => $"\"{seed}\""));
-var own = ConfigurationFactory.ParseString($"presence.seeds = [{seeds}], akka.loglevel = WARNING, akka.stdout-loglevel = WARNING");
+var config = ConfigurationFactory.ParseString($"presence.seeds = [{seeds}], akka.loglevel = WARNING, akka.stdout-loglevel = WARNING");
 
 // Set NODE_HOST to this machine's address so that other machines can connect.
 // Port 0 selects a free port, so that several game servers can run on one machine.
 var host = Environment.GetEnvironmentVariable("NODE_HOST") ?? "127.0.0.1";
-using var system = ActorSystem.Create("presence", PresenceConfig.ForNewSystem(new RemotingAddress(host, 0), own));
+using var system = ActorSystem.Create("presence", PresenceConfig.ForNewSystem(new RemotingAddress(host, 0), config));
 var tracker = PresenceTrackerExtension.For(system).Tracker;
 await tracker.Ready;
 Console.WriteLine(

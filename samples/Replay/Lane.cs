@@ -6,13 +6,13 @@ namespace Replay;
 /// Sends the changes of a subset of the users to one node, in order. Several lanes write concurrently. If its node is lost, the lane fails
 /// over to the next node and tracks its present users there.
 /// </summary>
-internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
+internal sealed class Lane(int initialNode, IReadOnlyList<Node> nodes)
 {
     private const int BatchMax = 256;
 
     private readonly Channel<Change> _changes = Channel.CreateBounded<Change>(BatchMax);
     private readonly HashSet<RoomUser> _present = [];
-    private int _node = home;
+    private int _node = initialNode;
 
     /// <summary>Queues a change. Waits while the queue is full.</summary>
     public async ValueTask AddAsync(Change change)
@@ -21,9 +21,9 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
         {
             await _changes.Writer.WriteAsync(change);
         }
-        catch (ChannelClosedException closed) when (closed.InnerException is ReplayException fault)
+        catch (ChannelClosedException closed) when (closed.InnerException is ReplayException error)
         {
-            throw new ReplayException(fault.Message);
+            throw new ReplayException(error.Message);
         }
     }
 
@@ -46,10 +46,10 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
                 batch.Clear();
             }
         }
-        catch (Exception fault)
+        catch (Exception error)
         {
             // Fail the producer too, so that it does not wait forever.
-            _changes.Writer.TryComplete(fault);
+            _changes.Writer.TryComplete(error);
             throw;
         }
     }
@@ -65,7 +65,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
             {
                 if (nodes[_node].IsLost)
                 {
-                    await MoveAsync();
+                    await FailOverAsync();
                 }
 
                 await WriteAsync(nodes[_node], batch);
@@ -79,7 +79,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
 
         foreach (var change in batch)
         {
-            _ = change.IsJoin ? _present.Add(change.Who) : _present.Remove(change.Who);
+            _ = change.IsJoin ? _present.Add(change.Member) : _present.Remove(change.Member);
         }
     }
 
@@ -87,21 +87,21 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
     private static async Task WriteAsync(Node node, IReadOnlyCollection<Change> batch)
     {
         HashSet<RoomUser> joins = [];
-        foreach (var (_, who, isJoin) in batch)
+        foreach (var (_, member, isJoin) in batch)
         {
             if (isJoin)
             {
-                joins.Add(who);
+                joins.Add(member);
                 continue;
             }
 
-            if (joins.Contains(who))
+            if (joins.Contains(member))
             {
                 await node.TrackAsync(joins);
                 joins.Clear();
             }
 
-            await node.UntrackAsync(who);
+            await node.UntrackAsync(member);
         }
 
         if (joins.Count > 0)
@@ -110,7 +110,7 @@ internal sealed class Lane(int home, IReadOnlyList<Node> nodes)
         }
     }
 
-    private async Task MoveAsync()
+    private async Task FailOverAsync()
     {
         if (nodes.All(node => node.IsLost))
         {

@@ -19,7 +19,7 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
     private static readonly TimeSpan UnavailableMax = TimeSpan.FromSeconds(30);
 
     // Used if the response has no Retry-After header.
-    private static readonly TimeSpan RepeatAfter = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly HttpClient _http = new()
     {
@@ -44,7 +44,7 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
     {
         if (!_isLost && await IncarnationAsync() != _incarnation)
         {
-            throw Lost("was restarted", null);
+            throw MarkLost("was restarted", null);
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
         while (true)
         {
             using var request = newRequest();
-            using var response = await AnswerAsync(request);
+            using var response = await SendOnceAsync(request);
             var body = await response.Content.ReadAsStringAsync();
             if (response.IsSuccessStatusCode || response.StatusCode == alsoAllowed)
             {
@@ -137,26 +137,26 @@ internal sealed class Node(Uri url, string? apiKey) : IDisposable
                 throw new ReplayException($"{Name} answered {request.Method} {request.RequestUri} with {(int)response.StatusCode}: {body}");
             }
 
-            await Task.Delay(response.Headers.RetryAfter?.Delta ?? RepeatAfter);
+            await Task.Delay(response.Headers.RetryAfter?.Delta ?? RetryDelay);
         }
     }
 
-    private async Task<HttpResponseMessage> AnswerAsync(HttpRequestMessage request)
+    private async Task<HttpResponseMessage> SendOnceAsync(HttpRequestMessage request)
     {
         try
         {
             return await _http.SendAsync(request);
         }
         // HttpClient does not wrap the SocketException if the node dies just after accepting the connection.
-        catch (Exception silent) when (silent is HttpRequestException or SocketException or TaskCanceledException)
+        catch (Exception error) when (error is HttpRequestException or SocketException or TaskCanceledException)
         {
-            throw Lost($"is not responding: {silent.Message}", silent);
+            throw MarkLost($"is not responding: {error.Message}", error);
         }
     }
 
-    private NodeLostException Lost(string what, Exception? cause)
+    private NodeLostException MarkLost(string reason, Exception? cause)
     {
         _isLost = true;
-        return new NodeLostException($"{Name} {what}", cause);
+        return new NodeLostException($"{Name} {reason}", cause);
     }
 }

@@ -14,17 +14,17 @@ internal sealed class Outcome(
     /// <returns>The difference that remains after the timeout, or null if there is none.</returns>
     public async Task<string?> DifferenceAsync(ILookup<string, string> expected)
     {
-        using var enough = new CancellationTokenSource(timeout);
-        using var asking = new PeriodicTimer(PollInterval);
+        using var deadline = new CancellationTokenSource(timeout);
+        using var timer = new PeriodicTimer(PollInterval);
         while (true)
         {
             var difference = await DifferenceNowAsync(expected);
-            if (difference is null || enough.IsCancellationRequested)
+            if (difference is null || deadline.IsCancellationRequested)
             {
                 return difference;
             }
 
-            await asking.WaitForNextTickAsync();
+            await timer.WaitForNextTickAsync();
         }
     }
 
@@ -55,16 +55,18 @@ internal sealed class Outcome(
     private string? Difference(Node node, string room, RoomState list, string[] expected)
     {
         var stream = streams[(node, room)];
-        return Named("wrongly lists", list.Users.Except(expected))
-            ?? Named("does not list", expected.Except(list.Users))
-            ?? Named("lists more than once", list.Doubles)
+        return Describe("wrongly lists", list.Users.Except(expected))
+            ?? Describe("does not list", expected.Except(list.Users))
+            ?? Describe("lists more than once", list.Duplicates)
             ?? (stream.IsEqualTo(list) ? null : $"{node.Name}, {room}: applying the event stream's diffs does not produce the node's list")
-            ?? (stream.Fault is { } fault ? $"{node.Name}, {room}: the event stream {fault}" : null);
+            ?? (stream.Error is { } error ? $"{node.Name}, {room}: the event stream {error}" : null);
 
-        string? Named(string what, IEnumerable<string> users)
+        string? Describe(string problem, IEnumerable<string> users)
         {
             var all = users.ToList();
-            return all.Count == 0 ? null : $"{node.Name}, {room}: {what} {all.Count} users: {string.Join(", ", all.Take(UsersShownMax))}";
+            return all.Count == 0
+                ? null
+                : $"{node.Name}, {room}: {problem} {all.Count} users: {string.Join(", ", all.Take(UsersShownMax))}";
         }
     }
 }

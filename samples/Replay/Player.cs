@@ -28,9 +28,9 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
         {
             return await RunAsync(nodes);
         }
-        catch (NodeLostException absent)
+        catch (NodeLostException lost)
         {
-            throw new ReplayException(absent.Message);
+            throw new ReplayException(lost.Message);
         }
         finally
         {
@@ -41,14 +41,14 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
     private async Task<bool> RunAsync(List<Node> nodes)
     {
         await Task.WhenAll(nodes.Select(node => node.StartAsync()));
-        await EmptyAsync(nodes);
+        await ClearRoomsAsync(nodes);
 
         using var end = new CancellationTokenSource();
         var streams = nodes
             .SelectMany(_ => Trace.Rooms, (node, room) => (node, room))
             .ToDictionary(at => at, at => new RoomStream(at.node, at.room));
         var following = streams.Values.Select(stream => stream.FollowAsync(end.Token)).ToList();
-        await BeginAsync(streams.Values);
+        await WaitForStatesAsync(streams.Values);
 
         var lanes = Enumerable.Range(0, LanesPerNode * nodes.Count).Select(lane => new Lane(lane % nodes.Count, nodes)).ToList();
         var writing = lanes.Select(lane => lane.RunAsync()).ToList();
@@ -62,7 +62,7 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
 
         var written = Stopwatch.GetTimestamp();
         var difference = await new Outcome(nodes, streams, WaitTimeout).DifferenceAsync(
-            _present.ToLookup(who => who.Room, who => who.User)
+            _present.ToLookup(member => member.Room, member => member.User)
         );
         output.WriteLine(
             difference is null
@@ -77,7 +77,7 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
         return difference is null;
     }
 
-    private static async Task BeginAsync(IEnumerable<RoomStream> streams)
+    private static async Task WaitForStatesAsync(IEnumerable<RoomStream> streams)
     {
         try
         {
@@ -90,7 +90,7 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
     }
 
     // Removes any presences that an earlier replay left behind.
-    private static async Task EmptyAsync(List<Node> nodes)
+    private static async Task ClearRoomsAsync(List<Node> nodes)
     {
         foreach (var (node, room) in nodes.SelectMany(_ => Trace.Rooms, (node, room) => (node, room)))
         {
@@ -117,7 +117,7 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
             if (progress.Elapsed - renewed > RenewAfter)
             {
                 renewed = progress.Elapsed;
-                await AddAsync(lanes, [.. _present.Select(who => new Change(changes[0].Minute, who, IsJoin: true))]);
+                await AddAsync(lanes, [.. _present.Select(member => new Change(changes[0].Minute, member, IsJoin: true))]);
             }
 
             await AddAsync(lanes, changes);
@@ -131,8 +131,8 @@ internal sealed class Player(ReplayOptions options, TextWriter output)
     {
         foreach (var change in changes)
         {
-            _ = change.IsJoin ? _present.Add(change.Who) : _present.Remove(change.Who);
-            await lanes[LaneOf(change.Who.User, lanes.Count)].AddAsync(change);
+            _ = change.IsJoin ? _present.Add(change.Member) : _present.Remove(change.Member);
+            await lanes[LaneOf(change.Member.User, lanes.Count)].AddAsync(change);
         }
     }
 

@@ -4,9 +4,9 @@ try
 {
     return await new Player(ReplayOptions.Parse(args), Console.Out).RunAsync() ? 0 : 1;
 }
-catch (ReplayException fault)
+catch (ReplayException error)
 {
     Console.Error.WriteLine();
-    Console.Error.WriteLine(fault.Message);
+    Console.Error.WriteLine(error.Message);
     return 2;
 }

@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Replay;
 
 /// <summary>Shows the replay's progress on one line. If the output is redirected, prints a new line every few seconds.</summary>
-internal sealed class ProgressBar(TextWriter output, int eventsInAll)
+internal sealed class ProgressBar(TextWriter output, int totalEvents)
 {
     private const int Width = 30;
     private static readonly TimeSpan Period = Console.IsOutputRedirected ? TimeSpan.FromSeconds(5) : TimeSpan.FromMilliseconds(100);
@@ -21,17 +21,17 @@ internal sealed class ProgressBar(TextWriter output, int eventsInAll)
     public void Step(int minute, string note)
     {
         Events++;
-        if (Events < eventsInAll && Elapsed < _next)
+        if (Events < totalEvents && Elapsed < _next)
         {
             return;
         }
 
         _next = Elapsed + Period;
-        var part = (double)Events / eventsInAll;
-        var bar = new string('#', (int)(Width * part)).PadRight(Width, '-');
+        var fraction = (double)Events / totalEvents;
+        var bar = new string('#', (int)(Width * fraction)).PadRight(Width, '-');
         var line = string.Create(
             CultureInfo.InvariantCulture,
-            $"[{bar}] {100 * part, 5:F1} %  {EventsPerSecond, 7:N0} events/s  {Trace.DateOf(minute):yyyy-MM-dd HH:mm}  {note}"
+            $"[{bar}] {100 * fraction, 5:F1} %  {EventsPerSecond, 7:N0} events/s  {Trace.DateOf(minute):yyyy-MM-dd HH:mm}  {note}"
         );
         if (Console.IsOutputRedirected)
         {

@@ -15,7 +15,7 @@ internal sealed class RoomState
     public IEnumerable<string> Users => _users.Keys;
 
     /// <summary>Users who are listed more than once. This is an error, because the replay tracks each user on one node.</summary>
-    public IEnumerable<string> Doubles => _users.Where(user => user.Value.Count > 1).Select(user => user.Key);
+    public IEnumerable<string> Duplicates => _users.Where(user => user.Value.Count > 1).Select(user => user.Key);
 
     public static RoomState Of(JsonElement presenceState)
     {
@@ -32,18 +32,18 @@ internal sealed class RoomState
     /// <returns>An error for a duplicate join or a leave of an absent user; otherwise null.</returns>
     public string? Apply(JsonElement presenceDiff)
     {
-        string? fault = null;
+        string? error = null;
         foreach (var (user, @ref) in Refs(presenceDiff.GetProperty("joins")))
         {
-            fault = Join(user, @ref) ? fault : $"reported a duplicate join of {user} ({@ref})";
+            error = Join(user, @ref) ? error : $"reported a duplicate join of {user} ({@ref})";
         }
 
         foreach (var (user, @ref) in Refs(presenceDiff.GetProperty("leaves")))
         {
-            fault = Leave(user, @ref) ? fault : $"reported a leave of {user}, who was not present ({@ref})";
+            error = Leave(user, @ref) ? error : $"reported a leave of {user}, who was not present ({@ref})";
         }
 
-        return fault;
+        return error;
     }
 
     public bool IsEqualTo(RoomState other) =>

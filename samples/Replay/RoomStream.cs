@@ -17,7 +17,7 @@ internal sealed class RoomStream(Node node, string room)
     public Task Began => _began.Task;
 
     /// <summary>The first error in the stream; null if there was none.</summary>
-    public string? Fault { get; private set; }
+    public string? Error { get; private set; }
 
     public int DiffCount { get; private set; }
 
@@ -77,7 +77,7 @@ internal sealed class RoomStream(Node node, string room)
             else
             {
                 DiffCount++;
-                Fault ??= _state!.Apply(data.RootElement);
+                Error ??= _state!.Apply(data.RootElement);
             }
         }
     }

@@ -27,12 +27,12 @@ internal static class Trace
                 yield break;
             }
 
-            var who = new RoomUser(room, user);
+            var member = new RoomUser(room, user);
             yield return action switch
             {
-                "join" => [new Change(minute, who, IsJoin: true)],
-                "leave" => [new Change(minute, who, IsJoin: false)],
-                "rename" => [new Change(minute, who, IsJoin: false), new Change(minute, new RoomUser(room, newUser), IsJoin: true)],
+                "join" => [new Change(minute, member, IsJoin: true)],
+                "leave" => [new Change(minute, member, IsJoin: false)],
+                "rename" => [new Change(minute, member, IsJoin: false), new Change(minute, new RoomUser(room, newUser), IsJoin: true)],
                 _ => throw new InvalidDataException($"Unknown action '{action}'."),
             };
         }

@@ -12,14 +12,14 @@ public sealed class AkkaApplicationTests
     [InlineData(AkkaProgramKind.Remoting, 30)]
     public async Task Pause_has_the_same_outcome_with_and_without_a_tracker(AkkaProgramKind kind, int seconds)
     {
-        var (alone, beside) = await PauseAsync(kind, seconds);
+        var (withoutTracker, withTracker) = await PauseAsync(kind, seconds);
 
         Assert.True(
-            Described(alone) == Described(beside),
-            $"without a tracker:\n{Described(alone)}\nwith one:\n{Described(beside)}\n{beside.Log}"
+            Describe(withoutTracker) == Describe(withTracker),
+            $"without a tracker:\n{Describe(withoutTracker)}\nwith one:\n{Describe(withTracker)}\n{withTracker.Log}"
         );
-        AssertNoMoreQuarantines(alone, beside);
-        AssertLists(beside);
+        AssertNoMoreQuarantines(withoutTracker, withTracker);
+        AssertLists(withTracker);
     }
 
     [Fact]
@@ -32,14 +32,14 @@ public sealed class AkkaApplicationTests
                 .Select(setting => $"{setting.Key} = \"{setting.Value}\"")
         );
 
-        var (alone, beside) = await PauseAsync(AkkaProgramKind.Clustering, 12, advised);
+        var (withoutTracker, withTracker) = await PauseAsync(AkkaProgramKind.Clustering, 12, advised);
 
         Assert.True(
-            Described(alone) == Described(beside),
-            $"without a tracker:\n{Described(alone)}\nwith one, and its settings:\n{Described(beside)}\n{beside.Log}"
+            Describe(withoutTracker) == Describe(withTracker),
+            $"without a tracker:\n{Describe(withoutTracker)}\nwith one, and its settings:\n{Describe(withTracker)}\n{withTracker.Log}"
         );
-        AssertNoMoreQuarantines(alone, beside);
-        AssertLists(beside);
+        AssertNoMoreQuarantines(withoutTracker, withTracker);
+        AssertLists(withTracker);
     }
 
     /// <summary>
@@ -48,9 +48,9 @@ public sealed class AkkaApplicationTests
     [Fact]
     public async Task Borderline_pause_causes_a_quarantine_only_through_Akka_death_watch()
     {
-        var (alone, beside) = await PauseAsync(AkkaProgramKind.Remoting, 12);
+        var (withoutTracker, withTracker) = await PauseAsync(AkkaProgramKind.Remoting, 12);
 
-        foreach (var outcome in new[] { alone, beside })
+        foreach (var outcome in new[] { withoutTracker, withTracker })
         {
             Assert.True(
                 outcome.IsConnected != outcome.Log.Contains("remote-watcher] Detected unreachable", StringComparison.Ordinal),
@@ -62,18 +62,18 @@ public sealed class AkkaApplicationTests
             Assert.Equal(outcome.IsConnected ? ["witness-0", "witness-1"] : WorkersOf("witness"), outcome.Paused.Terminated);
         }
 
-        AssertLists(beside);
+        AssertLists(withTracker);
     }
 
-    private static async Task<(AkkaOutcome Alone, AkkaOutcome Beside)> PauseAsync(
+    private static async Task<(AkkaOutcome WithoutTracker, AkkaOutcome WithTracker)> PauseAsync(
         AkkaProgramKind kind,
         int seconds,
-        string hoconBeside = ""
+        string trackerHocon = ""
     )
     {
         var pairs = await Task.WhenAll(
             AkkaPair.StartAsync(kind, hasTracker: false),
-            AkkaPair.StartAsync(kind, hasTracker: true, hoconBeside)
+            AkkaPair.StartAsync(kind, hasTracker: true, trackerHocon)
         );
         await using var control = pairs[0];
         await using var tracked = pairs[1];
@@ -82,10 +82,10 @@ public sealed class AkkaApplicationTests
     }
 
     /// <summary>A node may report a quarantine with a tracker only if it also reports one without.</summary>
-    private static void AssertNoMoreQuarantines(AkkaOutcome alone, AkkaOutcome beside)
+    private static void AssertNoMoreQuarantines(AkkaOutcome withoutTracker, AkkaOutcome withTracker)
     {
-        Assert.True(beside.Witness.Quarantined.IsEmpty || !alone.Witness.Quarantined.IsEmpty, beside.Log);
-        Assert.True(beside.Paused.Quarantined.IsEmpty || !alone.Paused.Quarantined.IsEmpty, beside.Log);
+        Assert.True(withTracker.Witness.Quarantined.IsEmpty || !withoutTracker.Witness.Quarantined.IsEmpty, withTracker.Log);
+        Assert.True(withTracker.Paused.Quarantined.IsEmpty || !withoutTracker.Paused.Quarantined.IsEmpty, withTracker.Log);
     }
 
     private static void AssertLists(AkkaOutcome outcome)
@@ -99,7 +99,7 @@ public sealed class AkkaApplicationTests
         Enumerable.Range(0, AkkaProgram.Workers).Select(worker => $"{name}-{worker}");
 
     // The paused node's member list is omitted, because a downed node learns of its removal at an unpredictable time.
-    private static string Described(AkkaOutcome seen) =>
+    private static string Describe(AkkaOutcome seen) =>
         $"""
             members: {string.Join(", ", seen.Witness.Members)}
             terminations seen by the witness: {string.Join(", ", seen.Witness.Terminated)}

@@ -17,7 +17,7 @@ internal sealed class AkkaProcess(AkkaProgramOptions options)
     }
 
     /// <summary>Waits until the program's tracker lists the given number of presences.</summary>
-    public Task ListsAsync(int count) => Eventually.HoldsAsync($"{count} listed at {Port}", TimeSpan.FromSeconds(30), async () =>
+    public Task WaitForCountAsync(int count) => Eventually.HoldsAsync($"{count} listed at {Port}", TimeSpan.FromSeconds(30), async () =>
         {
             var listed = (await AskAsync("see")).Listed;
             return listed.Length == count ? null : $"{string.Join(", ", listed)}\n{Log}";
@@ -35,14 +35,14 @@ internal sealed record AkkaOutcome(AkkaProgramView Witness, AkkaProgramView Paus
 internal sealed class AkkaPair : IAsyncDisposable
 {
     // Death watch learns the remote UID from its first heartbeat response. Until then, it can only disconnect and not quarantine.
-    private static readonly TimeSpan Acquaintance = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan DeathWatchSetupTime = TimeSpan.FromSeconds(4);
 
     // Long enough for Akka.NET's default failure detection to reach a decision.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
 
     // A quarantined node notices that only through missing heartbeats. After a pause has skewed the failure detector's short history, that
     // can take minutes.
-    private static readonly TimeSpan Learning = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan TerminationTimeout = TimeSpan.FromMinutes(4);
 
     private readonly AkkaProcess _witness;
     private readonly AkkaProcess _paused;
@@ -65,7 +65,7 @@ internal sealed class AkkaPair : IAsyncDisposable
         {
             await other.StartedAsync();
             if (hasTracker)
-                await Task.WhenAll(witness.ListsAsync(2), other.ListsAsync(2));
+                await Task.WhenAll(witness.WaitForCountAsync(2), other.WaitForCountAsync(2));
             await Task.WhenAll(witness.AskAsync("work"), other.AskAsync("work"));
             await Task.WhenAll(witness.AskAsync($"watch {other.Port}"), other.AskAsync($"watch {witness.Port}"));
         });
@@ -74,17 +74,17 @@ internal sealed class AkkaPair : IAsyncDisposable
     /// <summary>Pauses one application. A worker of the other stops during the pause, and one worker of each stops afterwards.</summary>
     public async Task<AkkaOutcome> PauseAsync(TimeSpan pause)
     {
-        await PassAsync(Acquaintance);
+        await WaitAsync(DeathWatchSetupTime);
         _paused.Pause();
         await _witness.AskAsync("stop 0");
-        await PassAsync(pause);
+        await WaitAsync(pause);
         _paused.Resume();
         await Task.WhenAll(_witness.AskAsync("stop 1"), _paused.AskAsync("stop 1"));
-        await PassAsync(Settling);
+        await WaitAsync(Settling);
         var (witness, paused) = (await _witness.AskAsync("see"), await _paused.AskAsync("see"));
         if (!witness.Quarantined.IsEmpty || !paused.Quarantined.IsEmpty)
         {
-            await Eventually.HoldsAsync("both nodes see all workers terminate", Learning, async () =>
+            await Eventually.HoldsAsync("both nodes see all workers terminate", TerminationTimeout, async () =>
             {
                 (witness, paused) = (await _witness.AskAsync("see"), await _paused.AskAsync("see"));
                 return witness.Terminated.Length == AkkaProgram.Workers && paused.Terminated.Length == AkkaProgram.Workers
@@ -93,7 +93,7 @@ internal sealed class AkkaPair : IAsyncDisposable
             });
         }
 
-        return new AkkaOutcome(Named(witness), Named(paused), Log());
+        return new AkkaOutcome(ReplacePorts(witness), ReplacePorts(paused), Log());
     }
 
     public async ValueTask DisposeAsync()
@@ -105,16 +105,21 @@ internal sealed class AkkaPair : IAsyncDisposable
     private string Log() => $"{_witness.Log}\n{_paused.Log}";
 
     // A fixed wait, because the test observes what Akka.NET does within a given time.
-    private static async Task PassAsync(TimeSpan time)
+    private static async Task WaitAsync(TimeSpan time)
     {
         using var timer = new PeriodicTimer(time);
         Assert.True(await timer.WaitForNextTickAsync());
     }
 
-    private AkkaProgramView Named(AkkaProgramView seen) =>
-        new(Named(seen.Members), Named(seen.Terminated), [.. Named(seen.Quarantined).Distinct()], Named(seen.Listed));
+    private AkkaProgramView ReplacePorts(AkkaProgramView seen) =>
+        new(
+            ReplacePorts(seen.Members),
+            ReplacePorts(seen.Terminated),
+            [.. ReplacePorts(seen.Quarantined).Distinct()],
+            ReplacePorts(seen.Listed)
+        );
 
-    private ImmutableArray<string> Named(IEnumerable<string> texts) =>
+    private ImmutableArray<string> ReplacePorts(IEnumerable<string> texts) =>
         [
             .. texts
                 .Select(text =>

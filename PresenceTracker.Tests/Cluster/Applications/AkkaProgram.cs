@@ -132,11 +132,11 @@ internal sealed class AkkaProgram(ActorSystem system, Tracker? tracker)
                     break;
             }
 
-            await output.WriteLineAsync(JsonSerializer.Serialize(See()));
+            await output.WriteLineAsync(JsonSerializer.Serialize(Snapshot()));
         }
     }
 
-    private AkkaProgramView See()
+    private AkkaProgramView Snapshot()
     {
         var members = system.Settings.HasCluster
             ? Akka.Cluster.Cluster.Get(system).State.Members.Select(member => $"{member.Address.Port} {member.Status}")

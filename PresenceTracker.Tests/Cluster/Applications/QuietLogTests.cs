@@ -9,7 +9,7 @@ public sealed class QuietLogTests(ITestOutputHelper output)
     // The level prefixes of the Host's logger and of Akka.NET's.
     private static readonly string[] Levels = ["info:", "warn:", "fail:", "[INFO]", "[WARNING]", "[ERROR]"];
 
-    private static readonly TimeSpan Minutes = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan ObservationTime = TimeSpan.FromMinutes(5);
 
     [Fact]
     public async Task Survivors_log_only_a_few_entries_after_a_node_is_killed()
@@ -27,7 +27,7 @@ public sealed class QuietLogTests(ITestOutputHelper output)
         await using var second = new AkkaProcess(options with { Port = port + 1 });
         await using var victim = new AkkaProcess(options with { Port = port + 2 });
         await Task.WhenAll(first.StartedAsync(), second.StartedAsync(), victim.StartedAsync());
-        await Task.WhenAll(first.ListsAsync(3), second.ListsAsync(3));
+        await Task.WhenAll(first.WaitForCountAsync(3), second.WaitForCountAsync(3));
         (string Name, Func<string> Log)[] survivors =
         [
             .. hosts.Hosts.Take(2).Select(host => (host.Name, (Func<string>)(() => host.Log))),
@@ -38,7 +38,7 @@ public sealed class QuietLogTests(ITestOutputHelper output)
         var before = survivors.Select(survivor => EntriesOf(survivor.Log()).Length).ToArray();
 
         await Task.WhenAll(hosts.Hosts[2].KillAsync(), victim.KillAsync());
-        using var timer = new PeriodicTimer(Minutes);
+        using var timer = new PeriodicTimer(ObservationTime);
         await timer.WaitForNextTickAsync();
 
         foreach (var (index, survivor) in survivors.Index())
@@ -46,7 +46,7 @@ public sealed class QuietLogTests(ITestOutputHelper output)
             var entries = EntriesOf(survivor.Log())[before[index]..];
             Figures.Print(
                 output,
-                $"{survivor.Name} has logged {entries.Length} entries in {Minutes.TotalMinutes} minutes after a node was killed "
+                $"{survivor.Name} has logged {entries.Length} entries in {ObservationTime.TotalMinutes} minutes after a node was killed "
                     + $"(limit: {EntriesMax})"
             );
             Assert.True(entries.Length is >= 1 and <= EntriesMax, $"{survivor.Name}:\n{string.Join('\n', entries)}");

@@ -9,7 +9,7 @@ namespace PresenceTracker.Tests.Cluster.Network;
 internal sealed class CutNetwork : IAsyncDisposable
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<Link, CutManner> _cuts = [];
+    private readonly Dictionary<Link, CutManner> _partitions = [];
     private readonly Dictionary<ProxiedConnection, Link> _connections = [];
     private readonly CancellationTokenSource _end = new();
     private readonly List<TcpListener> _listeners = [];
@@ -45,19 +45,19 @@ internal sealed class CutNetwork : IAsyncDisposable
     }
 
     /// <summary>Blocks the links between one node and the others, in both directions.</summary>
-    public void Cut(int publicPort, IEnumerable<int> others, CutManner manner)
+    public void Cut(int publicPort, IEnumerable<int> others, CutManner kind)
     {
         var links = others.Select(other => Link.Between(publicPort, other)).ToHashSet();
         lock (_lock)
         {
             foreach (var link in links)
             {
-                _cuts[link] = manner;
+                _partitions[link] = kind;
             }
 
             foreach (var (connection, _) in _connections.Where(pair => links.Contains(pair.Value)).ToList())
             {
-                Strike(connection, manner);
+                Break(connection, kind);
             }
         }
     }
@@ -67,7 +67,7 @@ internal sealed class CutNetwork : IAsyncDisposable
     {
         lock (_lock)
         {
-            _cuts.Remove(Link.Between(publicPort, other));
+            _partitions.Remove(Link.Between(publicPort, other));
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class CutNetwork : IAsyncDisposable
     {
         lock (_lock)
         {
-            _cuts.Clear();
+            _partitions.Clear();
         }
     }
 
@@ -96,15 +96,15 @@ internal sealed class CutNetwork : IAsyncDisposable
         }
     }
 
-    private static void Strike(ProxiedConnection connection, CutManner manner)
+    private static void Break(ProxiedConnection connection, CutManner kind)
     {
-        if (manner == CutManner.Reset)
+        if (kind == CutManner.Reset)
         {
             connection.Reset();
         }
         else
         {
-            connection.Swallow();
+            connection.Blackhole();
         }
     }
 
@@ -132,7 +132,7 @@ internal sealed class CutNetwork : IAsyncDisposable
             {
                 if (await connection.ReadOriginAsync() is { } origin && TryAdd(connection, Link.Between(origin.Port, publicPort)))
                 {
-                    await connection.CarryAsync(origin.Read, listenPort);
+                    await connection.RelayAsync(origin.Read, listenPort);
                 }
             }
             catch (Exception ended) when (ended is SocketException or ObjectDisposedException)
@@ -159,9 +159,9 @@ internal sealed class CutNetwork : IAsyncDisposable
             }
 
             _connections.Add(connection, link);
-            if (_cuts.TryGetValue(link, out var manner))
+            if (_partitions.TryGetValue(link, out var kind))
             {
-                Strike(connection, manner);
+                Break(connection, kind);
             }
 
             return true;

@@ -3,28 +3,28 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Cluster.Network;
 
 /// <summary>One connection from a node to another, through the proxy.</summary>
-internal sealed class ProxiedConnection(Socket dialler) : IDisposable
+internal sealed class ProxiedConnection(Socket client) : IDisposable
 {
     private const int BufferBytes = 64 * 1024;
 
-    private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-    private int _isSwallowed;
+    private readonly Socket _server = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private int _isBlackholed;
     private long _bytesCarried;
 
     public long BytesCarried => Interlocked.Read(ref _bytesCarried);
 
-    private bool IsSwallowed => Volatile.Read(ref _isSwallowed) != 0;
+    private bool IsBlackholed => Volatile.Read(ref _isBlackholed) != 0;
 
     /// <summary>Reads the connecting node's handshake.</summary>
     /// <returns>Its advertised port and the bytes read, or null if it closed the connection first.</returns>
     public async Task<(int Port, ReadOnlyMemory<byte> Read)?> ReadOriginAsync()
     {
-        dialler.NoDelay = true;
+        client.NoDelay = true;
         var buffer = new byte[BufferBytes];
         var length = 0;
         while (true)
         {
-            var received = await dialler.ReceiveAsync(buffer.AsMemory(length));
+            var received = await client.ReceiveAsync(buffer.AsMemory(length));
             if (received == 0)
             {
                 return null;
@@ -39,32 +39,32 @@ internal sealed class ProxiedConnection(Socket dialler) : IDisposable
     }
 
     /// <summary>Carries bytes both ways until either side ends the connection.</summary>
-    public async Task CarryAsync(ReadOnlyMemory<byte> alreadyRead, int toPort)
+    public async Task RelayAsync(ReadOnlyMemory<byte> alreadyRead, int toPort)
     {
-        if (IsSwallowed)
+        if (IsBlackholed)
         {
-            await DiscardAsync(dialler);
+            await DiscardAsync(client);
             return;
         }
 
-        await _listener.ConnectAsync(IPAddress.Loopback, toPort);
-        await _listener.SendAsync(alreadyRead);
-        await Task.WhenAll(PumpAsync(dialler, _listener), PumpAsync(_listener, dialler));
+        await _server.ConnectAsync(IPAddress.Loopback, toPort);
+        await _server.SendAsync(alreadyRead);
+        await Task.WhenAll(PumpAsync(client, _server), PumpAsync(_server, client));
     }
 
     /// <summary>Silently drops all further data on this connection.</summary>
-    public void Swallow() => Volatile.Write(ref _isSwallowed, 1);
+    public void Blackhole() => Volatile.Write(ref _isBlackholed, 1);
 
     public void Reset()
     {
-        Reset(dialler);
-        Reset(_listener);
+        Reset(client);
+        Reset(_server);
     }
 
     public void Dispose()
     {
-        dialler.Dispose();
-        _listener.Dispose();
+        client.Dispose();
+        _server.Dispose();
     }
 
     private async Task PumpAsync(Socket from, Socket to)
@@ -74,7 +74,7 @@ internal sealed class ProxiedConnection(Socket dialler) : IDisposable
         {
             for (var read = await from.ReceiveAsync(buffer); read > 0; read = await from.ReceiveAsync(buffer))
             {
-                if (!IsSwallowed)
+                if (!IsBlackholed)
                 {
                     Interlocked.Add(ref _bytesCarried, read);
                     await to.SendAsync(buffer.AsMemory(0, read));
@@ -87,7 +87,7 @@ internal sealed class ProxiedConnection(Socket dialler) : IDisposable
         }
 
         // A blackholed connection does not forward the close either.
-        if (!IsSwallowed)
+        if (!IsBlackholed)
         {
             Reset(to);
         }

@@ -7,7 +7,7 @@ internal sealed class Churn : IAsyncDisposable
 {
     public const int Keys = 2_000;
 
-    private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Task<NodeReply.Churned> _running;
@@ -29,10 +29,10 @@ internal sealed class Churn : IAsyncDisposable
 
     private async Task<NodeReply.Churned> RunAsync(int changesPerSecond, Func<int, Task> changeAsync)
     {
-        using var beats = new PeriodicTimer(Beat);
+        using var timer = new PeriodicTimer(TickInterval);
         var began = Stopwatch.GetTimestamp();
         var changes = 0;
-        while (!_stop.IsCancellationRequested && await beats.WaitForNextTickAsync(CancellationToken.None))
+        while (!_stop.IsCancellationRequested && await timer.WaitForNextTickAsync(CancellationToken.None))
         {
             // Derive the count from the elapsed time, so that a late tick catches up.
             var due = (int)(Stopwatch.GetElapsedTime(began).TotalSeconds * changesPerSecond);

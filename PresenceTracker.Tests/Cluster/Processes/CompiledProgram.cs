@@ -12,27 +12,30 @@ internal sealed class CompiledProgram : IDisposable
         + "global using System.Threading.Tasks;";
 
     // Warnings about references to older assembly versions. The SDK suppresses them too.
-    private static readonly string[] Unifications = ["CS1701", "CS1702"];
+    private static readonly string[] AssemblyVersionWarnings = ["CS1701", "CS1702"];
 
     // In the tests' output folder, so that the program finds its dependencies.
-    private readonly string _built = Path.Combine(AppContext.BaseDirectory, $"program-{Guid.NewGuid():N}.dll");
+    private readonly string _assemblyPath = Path.Combine(AppContext.BaseDirectory, $"program-{Guid.NewGuid():N}.dll");
 
     /// <param name="usings">The program's global using directives.</param>
     public CompiledProgram(string source, string usings = ImplicitUsings)
     {
         var result = CSharpCompilation
             .Create(
-                Path.GetFileNameWithoutExtension(_built),
+                Path.GetFileNameWithoutExtension(_assemblyPath),
                 [CSharpSyntaxTree.ParseText(usings), CSharpSyntaxTree.ParseText(source)],
                 References,
                 new CSharpCompilationOptions(
                     OutputKind.ConsoleApplication,
                     nullableContextOptions: NullableContextOptions.Enable,
-                    specificDiagnosticOptions: Unifications.Select(id => KeyValuePair.Create(id, ReportDiagnostic.Suppress))
+                    specificDiagnosticOptions: AssemblyVersionWarnings.Select(id => KeyValuePair.Create(id, ReportDiagnostic.Suppress))
                 )
             )
-            .Emit(_built);
-        Assert.Equal([], result.Diagnostics.Where(fault => fault.Severity >= DiagnosticSeverity.Warning).Select(fault => $"{fault}"));
+            .Emit(_assemblyPath);
+        Assert.Equal(
+            [],
+            result.Diagnostics.Where(diagnostic => diagnostic.Severity >= DiagnosticSeverity.Warning).Select(diagnostic => $"{diagnostic}")
+        );
     }
 
     /// <summary>References to all assemblies that the tests can load.</summary>
@@ -58,11 +61,11 @@ internal sealed class CompiledProgram : IDisposable
                 Path.ChangeExtension(tests, "runtimeconfig.json"),
                 "--depsfile",
                 Path.ChangeExtension(tests, "deps.json"),
-                _built,
+                _assemblyPath,
                 .. arguments,
             ]
         );
     }
 
-    public void Dispose() => File.Delete(_built);
+    public void Dispose() => File.Delete(_assemblyPath);
 }

@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Cluster.Processes;
 internal static class Eventually
 {
     // Polling is needed because no event signals that several processes agree.
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Waits until a condition holds.</summary>
     /// <param name="difference">Returns null if the condition holds, or else a description of the actual state.</param>
@@ -14,7 +14,7 @@ internal static class Eventually
     public static async Task<TimeSpan> HoldsAsync(string expected, TimeSpan timeout, Func<Task<string?>> difference)
     {
         var began = Stopwatch.GetTimestamp();
-        using var asking = new PeriodicTimer(AskAgainAfter);
+        using var timer = new PeriodicTimer(PollInterval);
         while (true)
         {
             var seen = await difference();
@@ -29,7 +29,7 @@ internal static class Eventually
                 throw new XunitException($"Expected within {timeout}: {expected}\nSeen after {took}: {seen}");
             }
 
-            await asking.WaitForNextTickAsync();
+            await timer.WaitForNextTickAsync();
         }
     }
 }

@@ -15,8 +15,8 @@ internal sealed class FoldedTopic : IAsyncDisposable
     private readonly TopicFold _fold;
     private readonly List<NodeReply.SeenEvent> _events = [];
     private readonly Task _reading;
-    private TaskCompletionSource _moved = NewSignal();
-    private string? _broken;
+    private TaskCompletionSource _diffApplied = NewSignal();
+    private string? _subscriptionError;
 
     private FoldedTopic(Tracker tracker, Subscription subscription)
     {
@@ -44,7 +44,7 @@ internal sealed class FoldedTopic : IAsyncDisposable
     {
         while (true)
         {
-            Task moved;
+            Task diffApplied;
             lock (_lock)
             {
                 if (_events.Find(seen => seen.Kind == kind && seen.Key == key) is { } found)
@@ -52,34 +52,34 @@ internal sealed class FoldedTopic : IAsyncDisposable
                     return found;
                 }
 
-                moved = _moved.Task;
+                diffApplied = _diffApplied.Task;
             }
 
-            await moved;
+            await diffApplied;
         }
     }
 
     /// <summary>Waits until the list built from the diffs has caught up with the tracker's list, or the timeout expires.</summary>
     /// <returns>The errors found in the diffs, and any remaining difference.</returns>
-    public async Task<string[]> FaultsAsync(TimeSpan timeout)
+    public async Task<string[]> ErrorsAsync(TimeSpan timeout)
     {
         using var deadline = new CancellationTokenSource(timeout);
         while (true)
         {
-            Task moved;
+            Task diffApplied;
             lock (_lock)
             {
                 var difference = _fold.DifferenceFrom(_tracker.List(_subscription.Topic));
-                if (difference is null || deadline.IsCancellationRequested || _broken is not null)
+                if (difference is null || deadline.IsCancellationRequested || _subscriptionError is not null)
                 {
-                    string?[] atTheEnd = [difference is null ? null : $"at the end: {difference}", _broken];
+                    string?[] atTheEnd = [difference is null ? null : $"at the end: {difference}", _subscriptionError];
                     return [.. _fold.Faults, .. atTheEnd.OfType<string>()];
                 }
 
-                moved = _moved.Task;
+                diffApplied = _diffApplied.Task;
             }
 
-            await moved.WaitAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await diffApplied.WaitAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed class FoldedTopic : IAsyncDisposable
         {
             lock (_lock)
             {
-                _broken = $"{_subscription.Topic}: {stopped.Message}";
+                _subscriptionError = $"{_subscription.Topic}: {stopped.Message}";
             }
         }
     }
@@ -129,8 +129,8 @@ internal sealed class FoldedTopic : IAsyncDisposable
                 }
             }
 
-            _moved.SetResult();
-            _moved = NewSignal();
+            _diffApplied.SetResult();
+            _diffApplied = NewSignal();
         }
     }
 

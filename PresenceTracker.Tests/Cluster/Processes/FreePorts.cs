@@ -30,19 +30,19 @@ internal static class FreePorts
     /// <returns>The first of the given number of consecutive ports.</returns>
     public static int TakeRow(int count)
     {
-        var row = new List<int>();
-        while (row.Count < count)
+        var range = new List<int>();
+        while (range.Count < count)
         {
             var port = Take();
-            if (row.Count > 0 && row[^1] + 1 != port)
+            if (range.Count > 0 && range[^1] + 1 != port)
             {
-                row.Clear();
+                range.Clear();
             }
 
-            row.Add(port);
+            range.Add(port);
         }
 
-        return row[0];
+        return range[0];
     }
 
     private static bool IsFree(int port)

@@ -6,14 +6,14 @@ namespace PresenceTracker.Tests.Cluster.Processes;
 /// <summary>Records the changes of a topic that arrive through Akka.NET's DistributedPubSub.</summary>
 internal sealed class NewsListener : ReceiveActor
 {
-    public NewsListener(string topic, ConcurrentQueue<NodeReply.SeenEvent> heard)
+    public NewsListener(string topic, ConcurrentQueue<NodeReply.SeenEvent> received)
     {
         Receive<SubscribeAck>(_ => { });
         Receive<PresenceNews>(news =>
         {
             foreach (var change in news.Events)
             {
-                heard.Enqueue(
+                received.Enqueue(
                     new NodeReply.SeenEvent(
                         news.Topic,
                         $"{change.Kind}",

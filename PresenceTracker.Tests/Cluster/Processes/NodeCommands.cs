@@ -75,13 +75,13 @@ internal sealed class NodeCommands : IAsyncDisposable
     public Task<long> TrackMany(string[] topics, string keyPrefix, int count) =>
         WhenDone(
             Tracker.TrackManyAsync([
-                .. Many(topics, keyPrefix, count).Select(many => new TrackRequest(many.Topic, many.Key, Owner, Meta.Empty)),
+                .. GenerateKeys(topics, keyPrefix, count).Select(entry => new TrackRequest(entry.Topic, entry.Key, Owner, Meta.Empty)),
             ])
         );
 
     /// <summary>Untracks what <see cref="TrackMany"/> with the same arguments has tracked.</summary>
     public Task<long> UntrackMany(string[] topics, string keyPrefix, int count) =>
-        WhenDone(Tracker.UntrackManyAsync([.. Many(topics, keyPrefix, count).Select(many => (many.Topic, many.Key, Owner))]));
+        WhenDone(Tracker.UntrackManyAsync([.. GenerateKeys(topics, keyPrefix, count).Select(entry => (entry.Topic, entry.Key, Owner))]));
 
     /// <summary>Starts tracking, updating and untracking presences at a steady rate.</summary>
     public bool StartChurn(string[] topics, string keyPrefix, int changesPerSecond)
@@ -110,8 +110,8 @@ internal sealed class NodeCommands : IAsyncDisposable
     public NodeReply.SeenEvent[] Events() => [.. _folds.Values.SelectMany(fold => fold.Events).OrderBy(seen => seen.At)];
 
     /// <summary>Waits for the subscriptions to catch up, and returns the errors found in their diffs.</summary>
-    public async Task<string[]> FaultsOfFolds() =>
-        [.. (await Task.WhenAll(_folds.Values.Select(fold => fold.FaultsAsync(FoldTimeout)))).SelectMany(faults => faults)];
+    public async Task<string[]> DiffErrors() =>
+        [.. (await Task.WhenAll(_folds.Values.Select(fold => fold.ErrorsAsync(FoldTimeout)))).SelectMany(errors => errors)];
 
     public ListDigest Digest(string[] topics) => ListDigest.Of(Tracker, topics);
 
@@ -146,9 +146,9 @@ internal sealed class NodeCommands : IAsyncDisposable
         ];
 
     /// <summary>Starts <see cref="TimedReads"/>, and returns the current time.</summary>
-    public long StartReading(string topic, int fromNodes)
+    public long StartReading(string topic, int nodesMin)
     {
-        _reads = new TimedReads(Tracker, topic, fromNodes);
+        _reads = new TimedReads(Tracker, topic, nodesMin);
         return Stopwatch.GetTimestamp();
     }
 
@@ -161,10 +161,10 @@ internal sealed class NodeCommands : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Starts an actor that subscribes to the topic's <see cref="PresenceNews"/>.</summary>
-    public bool HearNews(string topic) => !_node!.System.ActorOf(Props.Create(() => new NewsListener(topic, _news))).IsNobody();
+    /// <summary>Starts an actor that subscribes to the topic's <c>PresenceNews</c>.</summary>
+    public bool SubscribeToNews(string topic) => !_node!.System.ActorOf(Props.Create(() => new NewsListener(topic, _news))).IsNobody();
 
-    /// <summary>Returns the changes that the actor from <see cref="HearNews"/> has received.</summary>
+    /// <summary>Returns the changes that the actor from <see cref="SubscribeToNews"/> has received.</summary>
     public NodeReply.SeenEvent[] News() => [.. _news];
 
     public async ValueTask DisposeAsync()
@@ -191,7 +191,7 @@ internal sealed class NodeCommands : IAsyncDisposable
         }
     }
 
-    private static IEnumerable<(string Topic, string Key)> Many(string[] topics, string prefix, int count) =>
+    private static IEnumerable<(string Topic, string Key)> GenerateKeys(string[] topics, string prefix, int count) =>
         Enumerable.Range(0, count).Select(number => (topics[number % topics.Length], $"{prefix}-{number}"));
 
     private static async Task<long> WhenDone(Task task)

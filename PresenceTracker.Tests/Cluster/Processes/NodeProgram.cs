@@ -62,9 +62,9 @@ internal static class NodeProgram
 
             return new ReplyLine(line.Number, JsonSerializer.SerializeToElement(reply), Error: null, ErrorType: null);
         }
-        catch (Exception refused)
+        catch (Exception error)
         {
-            return new ReplyLine(line.Number, Reply: null, refused.Message, refused.GetType().Name);
+            return new ReplyLine(line.Number, Reply: null, error.Message, error.GetType().Name);
         }
     }
 }

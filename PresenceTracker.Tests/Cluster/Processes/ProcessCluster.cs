@@ -78,7 +78,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     /// <summary>Waits until all nodes have the same presences in these topics.</summary>
     /// <returns>The elapsed time.</returns>
-    public async Task<TimeSpan> EqualAsync(string[] topics, TimeSpan timeout) =>
+    public async Task<TimeSpan> WaitForEqualListsAsync(string[] topics, TimeSpan timeout) =>
         await Eventually.HoldsAsync("all lists equal", timeout, async () =>
         {
             var digests = await Task.WhenAll(_nodes.Select(node => node.AskAsync(it => it.Digest(topics))));
@@ -93,18 +93,18 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     /// <summary>Tracks a key on one node. All other nodes must have subscribed to the topic.</summary>
     /// <returns>The time from the call until the last subscriber received the join.</returns>
-    public async Task<TimeSpan> TimeAsync(string topic, string key, int writer)
+    public async Task<TimeSpan> MeasurePropagationAsync(string topic, string key, int writer)
     {
         var written = await _nodes[writer].AskAsync(it => it.Track(topic, key, "{}"));
         var seen = await Task.WhenAll(
             _nodes.Where((_, index) => index != writer).Select(node => node.AskAsync(it => it.AwaitEvent(topic, "Joined", key)))
         );
-        return RunningTime.Between(written.At, seen.Max(told => told.At));
+        return RunningTime.Between(written.At, seen.Max(change => change.At));
     }
 
     /// <summary>Asserts that applying the diffs of each subscribed topic has always produced its list.</summary>
-    public static async Task FoldsHoldAsync(IEnumerable<NodeProcess> nodes) =>
-        Assert.All(await Task.WhenAll(nodes.Select(node => node.AskAsync(it => it.FaultsOfFolds()))), Assert.Empty);
+    public static async Task AssertDiffsMatchListsAsync(IEnumerable<NodeProcess> nodes) =>
+        Assert.All(await Task.WhenAll(nodes.Select(node => node.AskAsync(it => it.DiffErrors()))), Assert.Empty);
 
     /// <summary>What every node has logged.</summary>
     public string Log() => string.Join(Environment.NewLine, _nodes.Select(node => node.Log));

@@ -6,24 +6,24 @@ namespace PresenceTracker.Tests.Cluster.Processes;
 /// </summary>
 internal static class RunningTime
 {
-    private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(10);
 
     // A longer delay indicates a stall and not CPU contention, because the scheduler favors threads that wake from sleep.
     private static readonly TimeSpan LateMax = TimeSpan.FromMilliseconds(50);
 
     private static readonly Lock Gate = new();
-    private static readonly List<(long From, long To)> Standstills = [];
-    private static long _lookedAt = Stopwatch.GetTimestamp();
-    private static TimeSpan _collected = GC.GetTotalPauseDuration();
+    private static readonly List<(long From, long To)> Stalls = [];
+    private static long _sampledAt = Stopwatch.GetTimestamp();
+    private static TimeSpan _gcPauses = GC.GetTotalPauseDuration();
 
-    static RunningTime() => new Thread(LookAgainAndAgain) { IsBackground = true }.Start();
+    static RunningTime() => new Thread(SampleForever) { IsBackground = true }.Start();
 
     /// <summary>The current Stopwatch timestamp. Stall detection starts at the first call.</summary>
     public static long Now
     {
         get
         {
-            Look();
+            Sample();
             return Stopwatch.GetTimestamp();
         }
     }
@@ -33,46 +33,46 @@ internal static class RunningTime
     public static TimeSpan Between(long from, long? to = null)
     {
         var end = to ?? Stopwatch.GetTimestamp();
-        return StandstillsBetween(from, end).Aggregate(Stopwatch.GetElapsedTime(from, end), (ran, still) => ran - still);
+        return StallsBetween(from, end).Aggregate(Stopwatch.GetElapsedTime(from, end), (ran, stall) => ran - stall);
     }
 
     /// <summary>Returns the longest stall since the timestamp, or zero if there was none.</summary>
-    public static TimeSpan LongestStandstill(long from) => StandstillsBetween(from, Now).DefaultIfEmpty().Max();
+    public static TimeSpan LongestStandstill(long from) => StallsBetween(from, Now).DefaultIfEmpty().Max();
 
-    private static List<TimeSpan> StandstillsBetween(long from, long to)
+    private static List<TimeSpan> StallsBetween(long from, long to)
     {
-        Look();
+        Sample();
         lock (Gate)
         {
             return
             [
-                .. Standstills
-                    .Where(still => still.From < to && still.To > from)
-                    .Select(still => Stopwatch.GetElapsedTime(Math.Max(from, still.From), Math.Min(to, still.To))),
+                .. Stalls
+                    .Where(stall => stall.From < to && stall.To > from)
+                    .Select(stall => Stopwatch.GetElapsedTime(Math.Max(from, stall.From), Math.Min(to, stall.To))),
             ];
         }
     }
 
-    private static void LookAgainAndAgain()
+    private static void SampleForever()
     {
         using var never = new ManualResetEventSlim();
-        while (!never.Wait(Beat))
+        while (!never.Wait(SampleInterval))
         {
-            Look();
+            Sample();
         }
     }
 
-    private static void Look()
+    private static void Sample()
     {
         lock (Gate)
         {
             var now = Stopwatch.GetTimestamp();
 
             // A GC pause affects only this process, so it is not a stall of the machine.
-            var collected = GC.GetTotalPauseDuration();
-            if (Stopwatch.GetElapsedTime(_lookedAt, now) - (collected - _collected) > Beat + LateMax)
-                Standstills.Add((_lookedAt, now));
-            (_lookedAt, _collected) = (now, collected);
+            var gcPauses = GC.GetTotalPauseDuration();
+            if (Stopwatch.GetElapsedTime(_sampledAt, now) - (gcPauses - _gcPauses) > SampleInterval + LateMax)
+                Stalls.Add((_sampledAt, now));
+            (_sampledAt, _gcPauses) = (now, gcPauses);
         }
     }
 }

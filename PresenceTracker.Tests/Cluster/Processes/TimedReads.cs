@@ -12,9 +12,9 @@ internal sealed class TimedReads : IDisposable
     private readonly List<TimeSpan> _times = [];
     private readonly Thread _thread;
 
-    public TimedReads(Tracker tracker, string topic, int fromNodes)
+    public TimedReads(Tracker tracker, string topic, int nodesMin)
     {
-        _thread = new Thread(() => Run(tracker, topic, fromNodes)) { IsBackground = true };
+        _thread = new Thread(() => Run(tracker, topic, nodesMin)) { IsBackground = true };
         _thread.Start();
     }
 
@@ -25,7 +25,7 @@ internal sealed class TimedReads : IDisposable
         _times.Sort();
         return _times.Count == 0
             ? new NodeReply.ReadTimes(0, default, default, default)
-            : new NodeReply.ReadTimes(_times.Count, At(0.5), At(0.99), _times[^1]);
+            : new NodeReply.ReadTimes(_times.Count, Quantile(0.5), Quantile(0.99), _times[^1]);
     }
 
     public void Dispose()
@@ -35,22 +35,22 @@ internal sealed class TimedReads : IDisposable
         _stop.Dispose();
     }
 
-    private void Run(Tracker tracker, string topic, int fromNodes)
+    private void Run(Tracker tracker, string topic, int nodesMin)
     {
-        var counts = false;
+        var isRecording = false;
         do
         {
             var began = Stopwatch.GetTimestamp();
             var listed = tracker.List(topic).ToList();
             var took = Stopwatch.GetElapsedTime(began);
             GC.KeepAlive(listed);
-            counts = counts || tracker.Nodes.Count >= fromNodes;
-            if (counts)
+            isRecording = isRecording || tracker.Nodes.Count >= nodesMin;
+            if (isRecording)
             {
                 _times.Add(took);
             }
         } while (!_stop.Wait(Pause));
     }
 
-    private TimeSpan At(double share) => _times[(int)((_times.Count - 1) * share)];
+    private TimeSpan Quantile(double share) => _times[(int)((_times.Count - 1) * share)];
 }

@@ -9,10 +9,10 @@ internal sealed class TopicFold
     // A full comparison is slow for a large topic, so most steps compare only the counts.
     private const int StepsBetweenComparisons = 64;
     private const int SmallTopic = 64;
-    private const int FaultsMax = 20;
+    private const int ErrorsMax = 20;
 
     private readonly Subscriber _reader;
-    private readonly List<string> _faults = [];
+    private readonly List<string> _errors = [];
     private ulong _version;
 
     public TopicFold(TopicView snapshot)
@@ -22,9 +22,9 @@ internal sealed class TopicFold
         _version = snapshot.Version;
     }
 
-    public IReadOnlyList<string> Faults => _faults;
+    public IReadOnlyList<string> Faults => _errors;
 
-    public int Presences => _reader.FoldedCount;
+    public int Presences => _reader.Count;
 
     public int Diffs { get; private set; }
 
@@ -34,7 +34,7 @@ internal sealed class TopicFold
         var view = diff.After;
         if (view.Version <= _version)
         {
-            Fault($"the diff to version {view.Version} follows that to {_version}");
+            AddError($"the diff to version {view.Version} follows that to {_version}");
         }
 
         foreach (var change in diff.Events)
@@ -44,11 +44,11 @@ internal sealed class TopicFold
 
         _version = view.Version;
         if (
-            (view.MetaCount != _reader.FoldedCount || view.MetaCount <= SmallTopic || Diffs % StepsBetweenComparisons == 0)
+            (view.MetaCount != _reader.Count || view.MetaCount <= SmallTopic || Diffs % StepsBetweenComparisons == 0)
             && DifferenceFrom(view) is { } difference
         )
         {
-            Fault($"at version {_version}: {difference}");
+            AddError($"at version {_version}: {difference}");
         }
     }
 
@@ -56,8 +56,8 @@ internal sealed class TopicFold
     public string? DifferenceFrom(TopicView view)
     {
         var listed = view.Select(presence => presence.Ref).ToHashSet(StringComparer.Ordinal);
-        var missing = view.Where(presence => !_reader.Reads(presence)).ToList();
-        var surplus = _reader.Folded.Where(presence => !listed.Contains(presence.Ref)).ToList();
+        var missing = view.Where(presence => !_reader.Contains(presence)).ToList();
+        var surplus = _reader.Presences.Where(presence => !listed.Contains(presence.Ref)).ToList();
         return missing.Count + surplus.Count == 0 && listed.Count == view.MetaCount
             ? null
             : $"{_reader.Topic}: of {view.MetaCount} listed, {listed.Count} by their refs, {missing.Count} are missing from the diffs, and "
@@ -67,10 +67,10 @@ internal sealed class TopicFold
     private void Apply(PresenceEvent change)
     {
         var before = change.Previous ?? change.Presence;
-        if (change.Kind != PresenceEventKind.Joined && !_reader.Reads(before))
+        if (change.Kind != PresenceEventKind.Joined && !_reader.Contains(before))
         {
-            Fault($"{change.Kind} of {before}, which is not there");
-            if (_reader.Folded.All(folded => folded.Ref != before.Ref))
+            AddError($"{change.Kind} of {before}, which is not there");
+            if (_reader.Presences.All(folded => folded.Ref != before.Ref))
             {
                 // Continue as if the presence had been listed, so that one error does not cause more.
                 if (change.Kind == PresenceEventKind.Left)
@@ -81,19 +81,19 @@ internal sealed class TopicFold
 
         try
         {
-            _reader.Take(change);
+            _reader.Apply(change);
         }
-        catch (CheckFailedException breach)
+        catch (CheckFailedException violation)
         {
-            Fault(breach.Message);
+            AddError(violation.Message);
         }
     }
 
-    private void Fault(string fault)
+    private void AddError(string error)
     {
-        if (_faults.Count < FaultsMax)
+        if (_errors.Count < ErrorsMax)
         {
-            _faults.Add($"{_reader.Topic}, diff {Diffs}: {fault}");
+            _errors.Add($"{_reader.Topic}, diff {Diffs}: {error}");
         }
     }
 }

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Compares the cost of a hub message between servers with that of the Redis backplane.</summary>
-internal sealed class CrossingScenario : Scenario
+internal sealed class BackplaneScenario : Scenario
 {
     private const int PerSecond = 500;
     private const int Rounds = 5;
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1.5);
-    private static readonly TimeSpan Rush = TimeSpan.FromSeconds(2.5);
+    private static readonly TimeSpan SaturationTime = TimeSpan.FromSeconds(2.5);
 
     public override string Name => "backplane";
 
@@ -34,12 +34,12 @@ internal sealed class CrossingScenario : Scenario
                 continue;
 
             progress($"Redis, {round} of {Rounds}");
-            var at = $"{port}";
+            var redisPort = $"{port}";
             theirs.Add(
                 await MeasureAsync(
                     () => HubProcess.TimeOf(redis),
-                    await HubProcess.StartAsync(HubProgram.Redis, at),
-                    await HubProcess.StartAsync(HubProgram.Redis, at)
+                    await HubProcess.StartAsync(HubProgram.Redis, redisPort),
+                    await HubProcess.StartAsync(HubProgram.Redis, redisPort)
                 )
             );
             redis.Kill();
@@ -53,7 +53,7 @@ internal sealed class CrossingScenario : Scenario
     {
         double Of(Func<Figures, double> value) => rounds.Select(value).Order().ElementAt(rounds.Count / 2);
         return new Figures(
-            Of(round => round.Processor),
+            Of(round => round.CpuMicroseconds),
             Of(round => round.Median),
             Of(round => round.Percentile99),
             Of(round => round.PerSecond)
@@ -62,35 +62,35 @@ internal sealed class CrossingScenario : Scenario
 
     private static IReadOnlyList<ScenarioLine> Lines(Figures ours, Figures? redis)
     {
-        PeerValue[] Beside(Func<Figures, double> value) => redis is null ? [] : [new PeerValue("Redis", value(redis))];
-        Bar[] target = redis is null ? [] : [Bar.AtMost("of Redis", ours.Processor / redis.Processor, 1)];
+        PeerValue[] RedisValue(Func<Figures, double> value) => redis is null ? [] : [new PeerValue("Redis", value(redis))];
+        Bar[] target = redis is null ? [] : [Bar.AtMost("of Redis", ours.CpuMicroseconds / redis.CpuMicroseconds, 1)];
         return
         [
-            new("CPU time per message", " µs", ours.Processor, [.. Beside(figures => figures.Processor)], [.. target]),
-            new("client-to-client latency, median", " ms", ours.Median, [.. Beside(figures => figures.Median)], []),
-            new("client-to-client latency, p99", " ms", ours.Percentile99, [.. Beside(figures => figures.Percentile99)], []),
-            new("maximum throughput", "/s", ours.PerSecond, [.. Beside(figures => figures.PerSecond)], []),
+            new("CPU time per message", " µs", ours.CpuMicroseconds, [.. RedisValue(figures => figures.CpuMicroseconds)], [.. target]),
+            new("client-to-client latency, median", " ms", ours.Median, [.. RedisValue(figures => figures.Median)], []),
+            new("client-to-client latency, p99", " ms", ours.Percentile99, [.. RedisValue(figures => figures.Percentile99)], []),
+            new("maximum throughput", "/s", ours.PerSecond, [.. RedisValue(figures => figures.PerSecond)], []),
         ];
     }
 
-    private static async Task<Figures> MeasureAsync(Func<TimeSpan> broker, params HubProcess[] servers)
+    private static async Task<Figures> MeasureAsync(Func<TimeSpan> brokerCpuTime, params HubProcess[] servers)
     {
         await using var clients = await GroupClients.ConnectAsync([.. servers.Select(server => server.Url)]);
-        TimeSpan Spent() => servers.Aggregate(broker(), (sum, server) => sum + server.ProcessorTime);
-        await clients.RushAsync(WarmUp);
-        await clients.SayAsync(PerSecond, WarmUp);
-        var before = Spent();
-        var times = await clients.SayAsync(PerSecond, Duration);
-        var processor = (Spent() - before).TotalMicroseconds / (PerSecond * Duration.TotalSeconds);
-        var perSecond = await clients.RushAsync(Rush);
+        TimeSpan CpuTime() => servers.Aggregate(brokerCpuTime(), (sum, server) => sum + server.ProcessorTime);
+        await clients.SaturateAsync(WarmUp);
+        await clients.SendAtRateAsync(PerSecond, WarmUp);
+        var before = CpuTime();
+        var times = await clients.SendAtRateAsync(PerSecond, Duration);
+        var cpuMicroseconds = (CpuTime() - before).TotalMicroseconds / (PerSecond * Duration.TotalSeconds);
+        var perSecond = await clients.SaturateAsync(SaturationTime);
         foreach (var server in servers)
         {
             await server.DisposeAsync();
         }
 
-        return new Figures(processor, times.Median, times.Percentile99, perSecond);
+        return new Figures(cpuMicroseconds, times.Median, times.Percentile99, perSecond);
     }
 
-    /// <param name="Processor">The CPU time per message.</param>
-    private sealed record Figures(double Processor, double Median, double Percentile99, double PerSecond);
+    /// <param name="CpuMicroseconds">The CPU time per message.</param>
+    private sealed record Figures(double CpuMicroseconds, double Median, double Percentile99, double PerSecond);
 }

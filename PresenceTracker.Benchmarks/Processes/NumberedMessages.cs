@@ -3,7 +3,7 @@ using PresenceTracker.Messages;
 namespace PresenceTracker.Benchmarks.Processes;
 
 /// <summary>Publishes and reads numbered messages, to detect loss, reordering and gaps.</summary>
-internal static class Ticks
+internal static class NumberedMessages
 {
     public const string Topic = "ticks";
 

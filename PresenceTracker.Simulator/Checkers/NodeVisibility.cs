@@ -3,13 +3,13 @@ namespace PresenceTracker.Simulator.Checkers;
 /// <summary>
 /// Records which nodes each shard considers visible, from the membership changes that it has received in its current epoch.
 /// </summary>
-internal sealed class NodesAsTold
+internal sealed class NodeVisibility
 {
-    private readonly SortedDictionary<(ulong Process, int Shard), SortedDictionary<NodeId, Told>> _byShard = [];
+    private readonly SortedDictionary<(ulong Process, int Shard), SortedDictionary<NodeId, Entry>> _byShard = [];
 
     public void EpochBegan(SimulatedNode node, int shard) => _byShard[(node.ProcessId, shard)] = [];
 
-    public void ShardTold(SimulatedNode node, int shard, MembershipEffect effect)
+    public void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect)
     {
         var now = node.Cluster.Events.Now;
         switch (effect)
@@ -37,11 +37,11 @@ internal sealed class NodesAsTold
 
     /// <summary>Whether the other node is unknown to the shard, is hidden, or was hidden within the given time.</summary>
     public bool WasHiddenWithin(SimulatedNode node, int shard, NodeId other, TimeSpan span) =>
-        Find(node, shard, other) is not { } told
-        || !told.IsVisible
-        || (told.HiddenAt is not null && node.Cluster.Events.Now - told.Since <= span);
+        Find(node, shard, other) is not { } entry
+        || !entry.IsVisible
+        || (entry.HiddenAt is not null && node.Cluster.Events.Now - entry.Since <= span);
 
-    private Told? Find(SimulatedNode node, int shard, NodeId other) =>
+    private Entry? Find(SimulatedNode node, int shard, NodeId other) =>
         _byShard.TryGetValue((node.ProcessId, shard), out var nodes) ? nodes.GetValueOrDefault(other) : null;
 
     private void Set(SimulatedNode node, int shard, NodeId other, bool isVisible, MonotonicTime now)
@@ -52,7 +52,7 @@ internal sealed class NodesAsTold
         foreach (var earlier in nodes.Keys.Where(known => IsSameProcess(known, other)).Append(other).Distinct().ToList())
         {
             var hiddenAt = isVisible ? nodes.GetValueOrDefault(earlier)?.HiddenAt : now;
-            nodes[earlier] = new Told(isVisible, now, hiddenAt);
+            nodes[earlier] = new Entry(isVisible, now, hiddenAt);
         }
     }
 
@@ -63,5 +63,5 @@ internal sealed class NodesAsTold
 
     /// <param name="Since">When the visibility was last set.</param>
     /// <param name="HiddenAt">When the node was last hidden, or null if it never was.</param>
-    private sealed record Told(bool IsVisible, MonotonicTime Since, MonotonicTime? HiddenAt);
+    private sealed record Entry(bool IsVisible, MonotonicTime Since, MonotonicTime? HiddenAt);
 }

@@ -1,10 +1,10 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Measures how quickly a large room fills, and the latency of a single join afterwards.</summary>
-internal sealed class RushScenario : Scenario
+internal sealed class MassJoinScenario : Scenario
 {
     private const int Users = 2_000;
-    private const int Returns = 10;
+    private const int Reconnects = 10;
 
     public override string Name => "mass-join";
 
@@ -12,19 +12,19 @@ internal sealed class RushScenario : Scenario
 
     public override string Method =>
         $"{Users:n0} clients connect to a newly started server and join one room as fast as it accepts them, until every client lists "
-        + $"all members. Then {Returns} connections drop and reconnect, one at a time, in the otherwise idle room.";
+        + $"all members. Then {Reconnects} connections drop and reconnect, one at a time, in the otherwise idle room.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         await using var server = await HubProcess.StartHostAsync();
         using var clients = new EdgeClients(server.Url, Users, Users);
         progress("mass join");
-        var rush = await clients.JoinAsync();
+        var massJoin = await clients.JoinAsync();
         progress("joins");
-        var joins = await clients.ReturnAsync(Returns, pause: TimeSpan.FromSeconds(1));
+        var joins = await clients.ReturnAsync(Reconnects, pause: TimeSpan.FromSeconds(1));
         return
         [
-            new("until every client lists all members", " s", rush.TotalSeconds, [], [Bar.AtMost("s", rush.TotalSeconds, 3)]),
+            new("until every client lists all members", " s", massJoin.TotalSeconds, [], [Bar.AtMost("s", massJoin.TotalSeconds, 3)]),
             new("latency of one join to all members, median", " ms", joins.Median, [], [Bar.AtMost("ms", joins.Median, 50)]),
         ];
     }

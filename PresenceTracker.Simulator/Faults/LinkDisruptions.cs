@@ -1,19 +1,19 @@
 namespace PresenceTracker.Simulator.Faults;
 
 /// <summary>Records until when a fault last delayed or dropped the messages between each two machines.</summary>
-internal sealed class Silences(int machines)
+internal sealed class LinkDisruptions(int machines)
 {
     private readonly MonotonicTime?[,] _until = new MonotonicTime?[machines, machines];
 
     /// <summary>A fault of the machine itself, which affects all its links.</summary>
-    public void Note(int machine, MonotonicTime until)
+    public void Record(int machine, MonotonicTime until)
     {
         for (var other = 0; other < machines; other++)
-            Note(machine, other, until);
+            Record(machine, other, until);
     }
 
     /// <summary>A fault of one link, in either direction.</summary>
-    public void Note(int one, int other, MonotonicTime until)
+    public void Record(int one, int other, MonotonicTime until)
     {
         if (!(_until[one, other] >= until))
             _until[one, other] = _until[other, one] = until;

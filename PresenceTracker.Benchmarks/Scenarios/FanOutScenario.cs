@@ -1,7 +1,7 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Compares the cost of sending changes to clients with that of bare WebSockets.</summary>
-internal sealed class RoomsScenario : Scenario
+internal sealed class FanOutScenario : Scenario
 {
     // Long enough for JIT compilation to finish on both servers.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20);
@@ -26,7 +26,7 @@ internal sealed class RoomsScenario : Scenario
                 roomSize: 10,
                 perSecond: 500,
                 progress,
-                (ours, floor) => [Bar.AtMost("of the baseline", ours.Processor / floor.Processor, 1.2)],
+                (ours, baseline) => [Bar.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1.2)],
                 _ => []
             ),
             .. await CompareAsync(
@@ -35,7 +35,7 @@ internal sealed class RoomsScenario : Scenario
                 roomSize: 500,
                 perSecond: 100,
                 progress,
-                (ours, floor) => [Bar.AtMost("of the baseline", ours.Processor / floor.Processor, 1)],
+                (ours, baseline) => [Bar.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1)],
                 ours => [Bar.AtMost("ms", ours.Times.Median, 30)]
             ),
         ];
@@ -46,8 +46,8 @@ internal sealed class RoomsScenario : Scenario
         int roomSize,
         int perSecond,
         Action<string> progress,
-        Func<Figures, Figures, Bar[]> costs,
-        Func<Figures, Bar[]> delays
+        Func<Figures, Figures, Bar[]> cpuTargets,
+        Func<Figures, Bar[]> latencyTargets
     )
     {
         async Task<Figures> MeasureAsync(string name, Func<Task<HubProcess>> startAsync)
@@ -57,35 +57,45 @@ internal sealed class RoomsScenario : Scenario
             using var clients = new EdgeClients(server.Url, users, roomSize);
             await clients.JoinAsync();
             await clients.UpdateAsync(perSecond, WarmUp);
-            var (processor, bytes) = (server.ProcessorTime, clients.Bytes);
+            var (cpuTime, bytes) = (server.ProcessorTime, clients.Bytes);
             var times = await clients.UpdateAsync(perSecond, Duration);
-            var seen = perSecond * Duration.TotalSeconds * roomSize;
-            return new Figures((server.ProcessorTime - processor).TotalMicroseconds / seen, (clients.Bytes - bytes) / seen, times);
+            var deliveries = perSecond * Duration.TotalSeconds * roomSize;
+            return new Figures(
+                (server.ProcessorTime - cpuTime).TotalMicroseconds / deliveries,
+                (clients.Bytes - bytes) / deliveries,
+                times
+            );
         }
 
         var ours = await MeasureAsync("the Host", HubProcess.StartHostAsync);
-        var floor = await MeasureAsync("baseline", HubProcess.StartFloorAsync);
+        var baseline = await MeasureAsync("baseline", HubProcess.StartFloorAsync);
         return
         [
             new(
                 $"{rooms}, CPU time per delivered change",
                 " µs",
-                ours.Processor,
-                [new("baseline", floor.Processor)],
-                [.. costs(ours, floor)]
+                ours.CpuMicroseconds,
+                [new("baseline", baseline.CpuMicroseconds)],
+                [.. cpuTargets(ours, baseline)]
             ),
             new(
                 $"{rooms}, latency to all members, median",
                 " ms",
                 ours.Times.Median,
-                [new("baseline", floor.Times.Median)],
-                [.. delays(ours)]
+                [new("baseline", baseline.Times.Median)],
+                [.. latencyTargets(ours)]
             ),
-            new($"{rooms}, latency to all members, p99", " ms", ours.Times.Percentile99, [new("baseline", floor.Times.Percentile99)], []),
-            new($"{rooms}, bytes per delivered change", " B", ours.Bytes, [new("baseline", floor.Bytes)], []),
+            new(
+                $"{rooms}, latency to all members, p99",
+                " ms",
+                ours.Times.Percentile99,
+                [new("baseline", baseline.Times.Percentile99)],
+                []
+            ),
+            new($"{rooms}, bytes per delivered change", " B", ours.Bytes, [new("baseline", baseline.Bytes)], []),
         ];
     }
 
     /// <summary>CPU time and bytes are per change delivered to one client.</summary>
-    private sealed record Figures(double Processor, double Bytes, Times Times);
+    private sealed record Figures(double CpuMicroseconds, double Bytes, Times Times);
 }

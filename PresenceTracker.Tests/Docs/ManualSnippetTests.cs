@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.Docs;
 
 /// <summary>Compiles and runs every C# snippet in the manual.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
+public sealed class ManualSnippetTests(ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {
     // The example address of an Akka.Cluster node in the manual.
     private const string Node = "10.0.0.4:4053";
@@ -16,10 +16,15 @@ public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<Clust
     [Fact]
     public async Task Every_snippet_compiles_and_runs()
     {
-        var pieces = Example.All.Where(example => example is { Language: "csharp", IsProgram: false }).ToList();
-        Assert.True(pieces.Count > 20, $"only {pieces.Count} are found");
+        var snippets = Example.All.Where(example => example is { Language: "csharp", IsProgram: false }).ToList();
+        Assert.True(snippets.Count > 20, $"only {snippets.Count} are found");
         var compiled = Compile(
-            pieces.Select(piece => piece with { Text = piece.Text.Replace(Node, cluster.Tracker.Self.Address, StringComparison.Ordinal) })
+            snippets.Select(snippet =>
+                snippet with
+                {
+                    Text = snippet.Text.Replace(Node, cluster.Tracker.Self.Address, StringComparison.Ordinal),
+                }
+            )
         );
 
         var server = await HubApp.StartAsync(add: services => services.AddRazorComponents().AddInteractiveServerComponents().AddPresence());
@@ -28,35 +33,35 @@ public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<Clust
             .GetTypes()
             .Where(type => type.BaseType == typeof(Given))
             .ToDictionary(type => type.Name, type => type.GetMethod("RunAsync")!.CreateDelegate<Func<Task>>());
-        var runs = pieces
-            .Select((piece, index) => (Piece: piece, Run: methods[NameOf(index)]))
-            .ToLookup(run => run.Piece.Text.Contains("await foreach", StringComparison.Ordinal));
-        var endless = runs[true].Select(run => (run.Piece, Run: run.Run())).ToList();
-        foreach (var (piece, run) in runs[false])
+        var runs = snippets
+            .Select((snippet, index) => (Snippet: snippet, Run: methods[NameOf(index)]))
+            .ToLookup(run => run.Snippet.Text.Contains("await foreach", StringComparison.Ordinal));
+        var endless = runs[true].Select(run => (run.Snippet, Run: run.Run())).ToList();
+        foreach (var (snippet, run) in runs[false])
         {
-            var fault = await Record.ExceptionAsync(() => run().InTime());
-            Assert.True(fault is null, $"{piece}: {fault}");
+            var error = await Record.ExceptionAsync(() => run().InTime());
+            Assert.True(error is null, $"{snippet}: {error}");
         }
 
         // Snippets that read a subscription run until the node stops.
-        Assert.All(endless, one => Assert.False(one.Run.IsCompleted, $"{one.Piece}: {one.Run.Exception}"));
+        Assert.All(endless, one => Assert.False(one.Run.IsCompleted, $"{one.Snippet}: {one.Run.Exception}"));
         await server.DisposeAsync();
-        foreach (var (piece, run) in endless)
+        foreach (var (snippet, run) in endless)
         {
             var end = await Record.ExceptionAsync(() => run.InTime());
-            Assert.True(end is null or TrackerStoppedException, $"{piece}: {end}");
+            Assert.True(end is null or TrackerStoppedException, $"{snippet}: {end}");
         }
     }
 
-    private static string NameOf(int piece) => $"Piece{piece}";
+    private static string NameOf(int snippet) => $"Piece{snippet}";
 
-    private static Assembly Compile(IEnumerable<Example> pieces)
+    private static Assembly Compile(IEnumerable<Example> snippets)
     {
-        var trees = pieces
-            .Select((piece, index) => CSharpSyntaxTree.ParseText(Completed(piece, index)))
+        var trees = snippets
+            .Select((snippet, index) => CSharpSyntaxTree.ParseText(WrapInClass(snippet, index)))
             .Prepend(CSharpSyntaxTree.ParseText($"{ManualTests.Usings}\nglobal using static PresenceTracker.Tests.Docs.Given;"));
         using var assembly = new MemoryStream();
-        var faults = CSharpCompilation
+        var diagnostics = CSharpCompilation
             .Create(
                 "Pieces",
                 trees,
@@ -66,18 +71,18 @@ public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<Clust
             .Emit(assembly)
             .Diagnostics;
 
-        var errors = faults
-            .Where(fault => fault.Severity == DiagnosticSeverity.Error)
-            .Select(fault => $"{fault.Location.GetMappedLineSpan()}: {fault.GetMessage(null)}")
+        var errors = diagnostics
+            .Where(error => error.Severity == DiagnosticSeverity.Error)
+            .Select(error => $"{error.Location.GetMappedLineSpan()}: {error.GetMessage(null)}")
             .ToList();
         Assert.True(errors.Count == 0, string.Join('\n', errors));
         return Assembly.Load(assembly.ToArray());
     }
 
     /// <summary>Puts a snippet's statements into a method, and its methods into a class that derives from <see cref="Given"/>.</summary>
-    private static string Completed(Example piece, int index)
+    private static string WrapInClass(Example snippet, int index)
     {
-        var root = CSharpSyntaxTree.ParseText(piece.Text).GetCompilationUnitRoot();
+        var root = CSharpSyntaxTree.ParseText(snippet.Text).GetCompilationUnitRoot();
         var methods = root
             .Members.OfType<GlobalStatementSyntax>()
             .Where(member => member.Statement is LocalFunctionStatementSyntax function && function.Modifiers.Any(SyntaxKind.PublicKeyword))
@@ -86,26 +91,26 @@ public sealed class ManualPieceTests(ClusterOfOne cluster) : IClassFixture<Clust
         var types = root.Members.Where(member => member is not GlobalStatementSyntax);
 
         return $$"""
-            namespace Of{{Path.GetFileNameWithoutExtension(piece.Page).Replace('-', '_')}}
+            namespace Of{{Path.GetFileNameWithoutExtension(snippet.Page).Replace('-', '_')}}
             {
-            {{Placed(root.Usings)}}
-            {{Placed(types)}}
+            {{WithLineDirectives(root.Usings)}}
+            {{WithLineDirectives(types)}}
             public abstract class {{NameOf(index)}} : PresenceTracker.Tests.Docs.Given
             {
-            {{Placed(methods)}}
+            {{WithLineDirectives(methods)}}
             public static async System.Threading.Tasks.Task RunAsync()
             {
-            {{Placed(statements)}}
+            {{WithLineDirectives(statements)}}
             }
             }
             }
             """;
 
-        string Placed(IEnumerable<SyntaxNode> nodes) =>
+        string WithLineDirectives(IEnumerable<SyntaxNode> nodes) =>
             string.Concat(
                 nodes.Select(node =>
-                    $"\n#line {piece.Line + node.GetLocation().GetLineSpan().StartLinePosition.Line} "
-                    + $"\"{piece.Page}\"\n{node.ToString()}\n#line default"
+                    $"\n#line {snippet.Line + node.GetLocation().GetLineSpan().StartLinePosition.Line} "
+                    + $"\"{snippet.Page}\"\n{node.ToString()}\n#line default"
                 )
             );
     }

@@ -1,19 +1,19 @@
 namespace PresenceTracker.Tests.Data;
 
 /// <summary>The expected result of replaying the trace: a set of users for each room.</summary>
-internal sealed class RoomsFold
+internal sealed class ExpectedRooms
 {
     private readonly Dictionary<string, SortedSet<string>> _users = new(StringComparer.Ordinal);
 
-    public static RoomsFold Of(IEnumerable<RoomEvent> events)
+    public static ExpectedRooms Of(IEnumerable<RoomEvent> events)
     {
-        var fold = new RoomsFold();
+        var rooms = new ExpectedRooms();
         foreach (var e in events)
         {
-            fold.Apply(e);
+            rooms.Apply(e);
         }
 
-        return fold;
+        return rooms;
     }
 
     /// <summary>In ordinal order.</summary>

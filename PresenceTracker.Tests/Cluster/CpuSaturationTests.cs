@@ -3,12 +3,12 @@ namespace PresenceTracker.Tests.Cluster;
 /// <summary>CPU saturation must not be mistaken for a node failure.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class CalmTests(ITestOutputHelper output) : SeveralNodesTest(Count, "akka.loglevel = WARNING")
+public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesTest(Count, "akka.loglevel = WARNING")
 {
     private const int Count = 10;
     private const string Topic = "nodes";
 
-    private static readonly TimeSpan Busy = LongTests.AreOn ? TimeSpan.FromMinutes(10) : TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LoadDuration = LongTests.AreOn ? TimeSpan.FromMinutes(10) : TimeSpan.FromSeconds(10);
 
     [Fact]
     public async Task No_node_is_marked_down_while_every_core_is_busy()
@@ -26,15 +26,15 @@ public sealed class CalmTests(ITestOutputHelper output) : SeveralNodesTest(Count
         var began = Stopwatch.GetTimestamp();
 
         // Use a dedicated thread, because the nodes need the thread pool to receive messages.
-        var (looks, suspected) = await Task.Factory.StartNew(BurnAndWatch, TaskCreationOptions.LongRunning);
+        var (samples, suspected) = await Task.Factory.StartNew(BurnAndWatch, TaskCreationOptions.LongRunning);
         var cores = (Environment.CpuUsage.TotalTime - used) / Stopwatch.GetElapsedTime(began);
 
         Figures.Print(
             output,
-            $"CPU saturation: {Count} nodes for {Busy} in a process that used {cores:F2} of {Environment.ProcessorCount} cores: "
-                + $"{suspected} of {looks} samples saw a suspect"
+            $"CPU saturation: {Count} nodes for {LoadDuration} in a process that used {cores:F2} of {Environment.ProcessorCount} cores: "
+                + $"{suspected} of {samples} samples saw a suspect"
         );
-        Assert.True(looks > 0);
+        Assert.True(samples > 0);
         foreach (var (node, fold) in Nodes.Zip(folds))
         {
             // If a node had been marked down even briefly, subscribers would have seen its presence leave.
@@ -46,7 +46,7 @@ public sealed class CalmTests(ITestOutputHelper output) : SeveralNodesTest(Count
 
     /// <summary>Runs two spinning threads per core, at normal priority.</summary>
     /// <returns>The number of samples, and how many of them found a suspected node.</returns>
-    private (int Looks, int Suspected) BurnAndWatch()
+    private (int Samples, int Suspected) BurnAndWatch()
     {
         using var stop = new ManualResetEventSlim();
         var burning = Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(_ => new Thread(() => Burn(stop))).ToList();
@@ -54,14 +54,14 @@ public sealed class CalmTests(ITestOutputHelper output) : SeveralNodesTest(Count
         try
         {
             var began = Stopwatch.GetTimestamp();
-            var (looks, suspected) = (0, 0);
-            while (Stopwatch.GetElapsedTime(began) < Busy && !stop.Wait(TimeSpan.FromMilliseconds(100)))
+            var (samples, suspected) = (0, 0);
+            while (Stopwatch.GetElapsedTime(began) < LoadDuration && !stop.Wait(TimeSpan.FromMilliseconds(100)))
             {
-                looks++;
+                samples++;
                 suspected += Nodes.Any(node => node.Tracker.Nodes.Any(seen => seen.State != NodeState.Up)) ? 1 : 0;
             }
 
-            return (looks, suspected);
+            return (samples, suspected);
         }
         finally
         {

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Cluster;
 /// <summary>One of three processes is partitioned from the others while both sides keep writing. The partition then heals.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class CutTests(ITestOutputHelper output)
+public sealed class ProcessPartitionTests(ITestOutputHelper output)
 {
     // The minimum size, which holds about 160 operations in each of the 8 shards.
     private const string SmallLog = "presence.operation-log-size = 4 KiB";
@@ -17,53 +17,57 @@ public sealed class CutTests(ITestOutputHelper output)
 
     [Fact]
     public Task Nodes_converge_soon_after_a_partition_of_any_length_and_kind_heals() =>
-        CutAndHealAsync(Enum.GetValues<CutLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: false);
+        PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: false);
 
     // Replication works the same way in an Akka.Cluster, so the short form tests only one brief partition.
     [Fact]
     public Task Akka_Cluster_members_converge_after_a_partition_if_none_is_downed() =>
         LongTests.AreOn
-            ? CutAndHealAsync(Enum.GetValues<CutLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: true)
-            : CutAndHealAsync([CutLength.UntilChanged], [CutManner.Reset], inAkkaCluster: true);
+            ? PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: true)
+            : PartitionAndHealAsync([PartitionLength.UntilChanged], [CutManner.Reset], inAkkaCluster: true);
 
     /// <summary>
     /// Partitions of the same length run concurrently to save time, but heal one at a time because healing is timed. Different lengths run
     /// separately, because failure detection and removal would add CPU load to the measurement.
     /// </summary>
-    private async Task CutAndHealAsync(CutLength[] lengths, CutManner[] manners, bool inAkkaCluster)
+    private async Task PartitionAndHealAsync(PartitionLength[] lengths, CutManner[] kinds, bool inAkkaCluster)
     {
         foreach (var length in lengths)
         {
-            var started = manners.Select(manner => CutAsync(length, manner, inAkkaCluster)).ToArray();
+            var started = kinds.Select(kind => StartPartitionAsync(length, kind, inAkkaCluster)).ToArray();
             try
             {
-                foreach (var cut in await Task.WhenAll(started))
+                foreach (var partition in await Task.WhenAll(started))
                 {
-                    await Eventually.HoldsAsync(cut.Name, WaitTimeout, () => MissingAsync(cut.Cluster, cut.Length));
-                    await HealAsync(cut);
-                    Assert.Equal(cut.Lives, await LivesAsync(cut.Cluster));
+                    await Eventually.HoldsAsync(partition.Name, WaitTimeout, () =>
+                        UnmetConditionAsync(partition.Cluster, partition.Length)
+                    );
+                    await HealAsync(partition);
+                    Assert.Equal(partition.Incarnations, await IncarnationsAsync(partition.Cluster));
                 }
             }
             finally
             {
                 await Task.WhenAll(
-                    started.Where(cut => cut.IsCompletedSuccessfully).Select(async cut => await (await cut).Cluster.DisposeAsync())
+                    started
+                        .Where(partition => partition.IsCompletedSuccessfully)
+                        .Select(async partition => await (await partition).Cluster.DisposeAsync())
                 );
             }
         }
     }
 
-    private async Task<ClusterCut> CutAsync(CutLength length, CutManner manner, bool inAkkaCluster)
+    private async Task<ClusterPartition> StartPartitionAsync(PartitionLength length, CutManner kind, bool inAkkaCluster)
     {
-        var name = $"{manner}, {length}{(inAkkaCluster ? ", Akka.Cluster" : "")}";
+        var name = $"{kind}, {length}{(inAkkaCluster ? ", Akka.Cluster" : "")}";
         var network = new CutNetwork();
         var cluster = await StartAsync(length, network, inAkkaCluster);
         try
         {
-            var lives = await LivesAsync(cluster);
-            Cut(network, cluster, manner);
+            var incarnations = await IncarnationsAsync(cluster);
+            IsolateFirstNode(network, cluster, kind);
             await ChangeBothSidesAsync(cluster, name, inAkkaCluster && !LongTests.AreOn ? 200 : ChangesMin);
-            return new ClusterCut(name, length, manner, cluster, network, lives);
+            return new ClusterPartition(name, length, kind, cluster, network, incarnations);
         }
         catch
         {
@@ -72,44 +76,44 @@ public sealed class CutTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<ProcessCluster> StartAsync(CutLength length, CutNetwork network, bool inAkkaCluster)
+    private static async Task<ProcessCluster> StartAsync(PartitionLength length, CutNetwork network, bool inAkkaCluster)
     {
-        var hocon = $"{SmallLog}\npresence.removed-after = {(length == CutLength.UntilRemoved ? "10 s" : "20 m")}";
+        var hocon = $"{SmallLog}\npresence.removed-after = {(length == PartitionLength.UntilRemoved ? "10 s" : "20 m")}";
         var cluster = await (
             inAkkaCluster ? ProcessCluster.StartInAkkaClusterAsync(3, hocon, network) : ProcessCluster.StartAsync(3, hocon, network)
         );
         await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.Subscribe(Topics))));
         await Task.WhenAll(cluster.Nodes.Select((node, index) => node.AskAsync(it => it.TrackMany(Topics, $"before-{index}", 300))));
-        await cluster.EqualAsync(Topics, WaitTimeout);
+        await cluster.WaitForEqualListsAsync(Topics, WaitTimeout);
         return cluster;
     }
 
-    private async Task HealAsync(ClusterCut cut)
+    private async Task HealAsync(ClusterPartition partition)
     {
-        var cluster = cut.Cluster;
+        var cluster = partition.Cluster;
         var digests = await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.Digest(Topics))));
         Assert.NotEqual(digests[0], digests[1]);
         Assert.Contains(await cluster.Nodes[1].AskAsync(it => it.Nodes()), node =>
             node.Address == cluster.Nodes[2].Address && node.State == nameof(NodeState.Up)
         );
         var healedAt = RunningTime.Now;
-        cut.Network.Heal();
-        await cluster.EqualAsync(Topics, WaitTimeout);
+        partition.Network.Heal();
+        await cluster.WaitForEqualListsAsync(Topics, WaitTimeout);
 
         var took = RunningTime.Between(healedAt);
-        Figures.Print(output, $"partition ({cut.Name}): all lists equal {took.TotalSeconds:F2} s after the heal");
-        await ProcessCluster.FoldsHoldAsync(cluster.Nodes);
-        Assert.True(took <= cut.HealingTime, $"after {cut.Name} the lists were equal after {took}");
+        Figures.Print(output, $"partition ({partition.Name}): all lists equal {took.TotalSeconds:F2} s after the heal");
+        await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes);
+        Assert.True(took <= partition.HealingTime, $"after {partition.Name} the lists were equal after {took}");
     }
 
-    private static void Cut(CutNetwork network, ProcessCluster cluster, CutManner manner)
+    private static void IsolateFirstNode(CutNetwork network, ProcessCluster cluster, CutManner kind)
     {
         var ports = cluster.Nodes.Select(node => node.Options.PublicPort!.Value).ToArray();
-        network.Cut(ports[0], ports[1..], manner);
+        network.Cut(ports[0], ports[1..], kind);
     }
 
     /// <summary>Makes at least the given number of changes on each side, and removes half of each writer's initial presences.</summary>
-    private async Task ChangeBothSidesAsync(ProcessCluster cluster, string cut, ulong changesMin)
+    private async Task ChangeBothSidesAsync(ProcessCluster cluster, string partition, ulong changesMin)
     {
         var writers = cluster.Nodes.Take(2).ToArray();
         var before = await OwnOperationsAsync(writers);
@@ -117,32 +121,38 @@ public sealed class CutTests(ITestOutputHelper output)
             writers.Select((node, index) => node.AskAsync(it => it.StartChurn(Topics, $"during-{index}", ChangesPerSecond)))
         );
         await Task.WhenAll(writers.Select((node, index) => node.AskAsync(it => it.UntrackMany(Topics, $"before-{index}", 150))));
-        await Eventually.HoldsAsync($"{cut}: changes on both sides", WaitTimeout, async () =>
+        await Eventually.HoldsAsync($"{partition}: changes on both sides", WaitTimeout, async () =>
         {
             var changed = (await OwnOperationsAsync(writers)).Zip(before, (now, then) => now - then).ToArray();
             return changed.Any(changes => changes < changesMin) ? $"{string.Join(" and ", changed)} changes" : null;
         });
         var churned = await Task.WhenAll(writers.Select(node => node.AskAsync(it => it.StopChurn())));
-        Figures.Print(output, $"partition ({cut}): {string.Join(" and ", churned.Select(side => side.Changes))} changes on the two sides");
+        Figures.Print(
+            output,
+            $"partition ({partition}): {string.Join(" and ", churned.Select(side => side.Changes))} changes on the two sides"
+        );
     }
 
     /// <returns>What must still happen before the partition may heal, or null if it has lasted long enough.</returns>
-    private static async Task<string?> MissingAsync(ProcessCluster cluster, CutLength length)
+    private static async Task<string?> UnmetConditionAsync(ProcessCluster cluster, PartitionLength length)
     {
-        var (cutOff, others) = (cluster.Nodes[0], cluster.Nodes.Skip(1).ToArray());
-        var pairs = others.Select(other => (By: other, Of: cutOff)).Concat(others.Select(other => (By: cutOff, Of: other)));
-        foreach (var (by, of) in pairs)
+        var (isolated, others) = (cluster.Nodes[0], cluster.Nodes.Skip(1).ToArray());
+        var pairs = others
+            .Select(other => (Observer: other, Subject: isolated))
+            .Concat(others.Select(other => (Observer: isolated, Subject: other)));
+        foreach (var (observer, subject) in pairs)
         {
-            var seen = (await by.AskAsync(it => it.Nodes())).SingleOrDefault(node => node.Address == of.Address)?.State ?? "Removed";
-            var isSo = length switch
+            var seen = (await observer.AskAsync(it => it.Nodes())).SingleOrDefault(node => node.Address == subject.Address)?.State
+                ?? "Removed";
+            var isReached = length switch
             {
-                CutLength.UntilChanged => true,
-                CutLength.UntilDown => seen == "Down",
+                PartitionLength.UntilChanged => true,
+                PartitionLength.UntilDown => seen == "Down",
                 _ => seen == "Removed",
             };
-            if (!isSo)
+            if (!isReached)
             {
-                return $"{of.Address} is {seen} for {by.Address}";
+                return $"{subject.Address} is {seen} for {observer.Address}";
             }
         }
 
@@ -158,6 +168,6 @@ public sealed class CutTests(ITestOutputHelper output)
             })
         );
 
-    private static async Task<(int ProcessId, string Incarnation)[]> LivesAsync(ProcessCluster cluster) =>
+    private static async Task<(int ProcessId, string Incarnation)[]> IncarnationsAsync(ProcessCluster cluster) =>
         await Task.WhenAll(cluster.Nodes.Select(async node => (node.ProcessId, (await node.AskAsync(it => it.Nodes()))[0].Incarnation)));
 }

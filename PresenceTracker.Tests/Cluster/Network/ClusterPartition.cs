@@ -1,22 +1,22 @@
 namespace PresenceTracker.Tests.Cluster.Network;
 
 /// <summary>A cluster of three processes, of which the first is isolated.</summary>
-/// <param name="Lives">The identity of each process before the partition.</param>
-internal sealed record ClusterCut(
+/// <param name="Incarnations">The identity of each process before the partition.</param>
+internal sealed record ClusterPartition(
     string Name,
-    CutLength Length,
-    CutManner Manner,
+    PartitionLength Length,
+    CutManner Kind,
     ProcessCluster Cluster,
     CutNetwork Network,
-    (int ProcessId, string Incarnation)[] Lives
+    (int ProcessId, string Incarnation)[] Incarnations
 )
 {
     /// <summary>The time within which the nodes must converge after the partition heals.</summary>
-    public TimeSpan HealingTime => Manner == CutManner.Reset ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(5);
+    public TimeSpan HealingTime => Kind == CutManner.Reset ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(5);
 }
 
 /// <summary>The condition that both sides must reach before a partition heals.</summary>
-public enum CutLength
+public enum PartitionLength
 {
     /// <summary>Each side has made more changes than its operation logs hold. The partition may still be undetected.</summary>
     UntilChanged,

@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace PresenceTracker.Benchmarks.Stores;
 
 /// <summary>The baseline: nested hash tables in one process, without ordering, diffs, limits or replication.</summary>
-internal sealed class FloorStore : IPresenceStore
+internal sealed class BaselineStore : IPresenceStore
 {
     private readonly ConcurrentDictionary<string, ConcurrentDictionary<(string Key, string Owner), byte[]>> _topics = new(
         StringComparer.Ordinal
@@ -11,7 +11,7 @@ internal sealed class FloorStore : IPresenceStore
 
     public string Name => "baseline";
 
-    public int TimeLimitFactor => 1;
+    public int WorkloadDivisor => 1;
 
     public ValueTask TrackAsync(PresenceKey presence)
     {

@@ -10,7 +10,7 @@ namespace PresenceTracker.Benchmarks.Processes;
 /// The baseline server: in-memory rooms that send each change to every member over WebSockets. It has no cluster, limits or validation, and
 /// a slow client blocks its room.
 /// </summary>
-internal sealed class EdgeFloor
+internal sealed class BaselineSocketServer
 {
     private readonly ConcurrentDictionary<string, Room> _rooms = new(StringComparer.Ordinal);
 
@@ -92,18 +92,18 @@ internal sealed class EdgeFloor
 
         /// <param name="meta">The new meta, or null for a leave.</param>
         /// <param name="joinRef">The Phoenix join ref, or null if the member has already joined.</param>
-        public async Task ChangeAsync(Member who, string? meta, string? joinRef)
+        public async Task ChangeAsync(Member changed, string? meta, string? joinRef)
         {
             await _lock.WaitAsync();
             try
             {
-                var before = who.Meta;
-                who.Meta = meta is null ? null : $$"""{{meta[..^1]}},"phx_ref":"F{{++_lastRef:x15}}"}""";
-                if (meta is null && _members.GetValueOrDefault(who.Key) == who)
-                    _members.Remove(who.Key);
+                var before = changed.Meta;
+                changed.Meta = meta is null ? null : $$"""{{meta[..^1]}},"phx_ref":"F{{++_lastRef:x15}}"}""";
+                if (meta is null && _members.GetValueOrDefault(changed.Key) == changed)
+                    _members.Remove(changed.Key);
 
                 var diff = Encoding.UTF8.GetBytes(
-                    $$"""[null,null,"{{topic}}","presence_diff",{"joins":{{Of(who.Key, who.Meta)}},"leaves":{{Of(who.Key, before)}}}]"""
+                    $$"""[null,null,"{{topic}}","presence_diff",{"joins":{{ToJson(changed.Key, changed.Meta)}},"leaves":{{ToJson(changed.Key, before)}}}]"""
                 );
                 foreach (var member in _members.Values)
                 {
@@ -112,7 +112,7 @@ internal sealed class EdgeFloor
 
                 if (joinRef is not null)
                 {
-                    _members[who.Key] = who;
+                    _members[changed.Key] = changed;
                     var state = string.Join(
                         ',',
                         _members.Select(member =>
@@ -121,7 +121,7 @@ internal sealed class EdgeFloor
                                 """
                         )
                     );
-                    await who.SendAsync($$"""[{{joinRef}},null,"{{topic}}","presence_state",{{{state}}}]""");
+                    await changed.SendAsync($$"""[{{joinRef}},null,"{{topic}}","presence_state",{{{state}}}]""");
                 }
             }
             finally
@@ -130,6 +130,6 @@ internal sealed class EdgeFloor
             }
         }
 
-        private static string Of(string key, string? meta) => meta is null ? "{}" : $$$"""{"{{{key}}}":{"metas":[{{{meta}}}]}}""";
+        private static string ToJson(string key, string? meta) => meta is null ? "{}" : $$$"""{"{{{key}}}":{"metas":[{{{meta}}}]}}""";
     }
 }

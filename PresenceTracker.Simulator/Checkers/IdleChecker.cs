@@ -4,21 +4,21 @@ namespace PresenceTracker.Simulator.Checkers;
 /// Checks that idle nodes send only failure detector probes and their responses, and keep no state of dead nodes, earlier incarnations or
 /// earlier epochs.
 /// </summary>
-internal sealed class RestChecker : Checker
+internal sealed class IdleChecker : Checker
 {
     // One probe and one response.
     private const int ProbesPerPeriodMax = 2;
 
     private readonly SortedDictionary<ulong, SortedSet<ReplicaId>> _held = [];
-    private MonotonicTime? _restBegan;
+    private MonotonicTime? _idleSince;
     private long _changes;
     private long _probes;
     private long _welcomes;
-    private object? _latest;
+    private object? _lastMessage;
 
     public override string Rule => "an idle cluster sends no changes and keeps only live state";
 
-    public override void GossipGiven(SimulatedNode node, GossipInput input)
+    public override void GossipReceiving(SimulatedNode node, GossipInput input)
     {
         switch (input)
         {
@@ -37,7 +37,7 @@ internal sealed class RestChecker : Checker
 
     public override void MembershipSent(SimulatedNode node, string address, MembershipMessage message)
     {
-        if (_restBegan is null)
+        if (_idleSince is null)
             return;
         if (message is MembershipMessage.Welcome)
             _welcomes++;
@@ -46,14 +46,14 @@ internal sealed class RestChecker : Checker
             _probes++;
     }
 
-    public override void RestBegan(SimulatedCluster cluster) => _restBegan = cluster.Events.Now;
+    public override void RestBegan(SimulatedCluster cluster) => _idleSince = cluster.Events.Now;
 
     public override void AtRest(SimulatedCluster cluster)
     {
         var nodes = cluster.Running.ToList();
         if (_changes > 0)
         {
-            throw Breach($"{_changes} messages were sent, though nothing changed; the last was {_latest}");
+            throw Breach($"{_changes} messages were sent, though nothing changed; the last was {_lastMessage}");
         }
 
         if (_welcomes > 0)
@@ -64,10 +64,10 @@ internal sealed class RestChecker : Checker
         var probesMax = cluster.Options.IsOverlay ? ProbesPerPeriodMax * (topology.Overlay.ActiveMax + 1) : ProbesPerPeriodMax;
 
         // Add one period, because the measured interval can start and end in the middle of one.
-        var periods = nodes.Count * ((cluster.Events.Now - _restBegan!.Value) / cluster.Options.Membership.Swim.ProtocolPeriod + 1);
+        var periods = nodes.Count * ((cluster.Events.Now - _idleSince!.Value) / cluster.Options.Membership.Swim.ProtocolPeriod + 1);
         if (_probes > periods * probesMax)
         {
-            throw Breach($"{nodes.Count} nodes sent {_probes} messages of the failure detector in {cluster.Events.Now - _restBegan}");
+            throw Breach($"{nodes.Count} nodes sent {_probes} messages of the failure detector in {cluster.Events.Now - _idleSince}");
         }
 
         var living = new SortedSet<ReplicaId>(nodes.SelectMany(node => node.Shards).Select(shard => shard.Core.Self));
@@ -81,11 +81,11 @@ internal sealed class RestChecker : Checker
 
     private void Count(object message)
     {
-        if (_restBegan is null)
+        if (_idleSince is null)
             return;
 
         _changes++;
-        _latest = message;
+        _lastMessage = message;
     }
 
     private SortedSet<ReplicaId> HeldBy(SimulatedNode node)

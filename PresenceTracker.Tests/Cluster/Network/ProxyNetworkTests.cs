@@ -3,10 +3,10 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Cluster.Network;
 
 /// <summary>Tests the proxy that the partition tests use.</summary>
-public sealed class CutNetworkTests
+public sealed class ProxyNetworkTests
 {
     private const int Networks = 200;
-    private const int Diallers = 4;
+    private const int Clients = 4;
 
     [Fact]
     public async Task Dispose_succeeds_while_clients_keep_connecting()
@@ -18,25 +18,25 @@ public sealed class CutNetworkTests
             network.Serve(port, FreePorts.Take());
             using var stop = new CancellationTokenSource();
             var accepted = new TaskCompletionSource();
-            var diallers = Enumerable.Range(0, Diallers).Select(_ => DialUntilRefusedAsync(port, accepted, stop.Token)).ToArray();
+            var clients = Enumerable.Range(0, Clients).Select(_ => ConnectUntilRefusedAsync(port, accepted, stop.Token)).ToArray();
 
             await accepted.Task;
             await network.DisposeAsync();
 
             // Windows takes about two seconds to report a refused connection, so do not wait for that.
             await stop.CancelAsync();
-            await Task.WhenAll(diallers);
+            await Task.WhenAll(clients);
         }
     }
 
-    private static async Task DialUntilRefusedAsync(int port, TaskCompletionSource accepted, CancellationToken stop)
+    private static async Task ConnectUntilRefusedAsync(int port, TaskCompletionSource accepted, CancellationToken stop)
     {
         try
         {
             while (true)
             {
-                using var dialler = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-                await dialler.ConnectAsync(IPAddress.Loopback, port, stop);
+                using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+                await client.ConnectAsync(IPAddress.Loopback, port, stop);
                 accepted.TrySetResult();
             }
         }

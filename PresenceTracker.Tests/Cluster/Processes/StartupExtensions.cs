@@ -1,19 +1,19 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
-internal static class Starting
+internal static class StartupExtensions
 {
     /// <summary>Finishes starting a resource, and disposes it if that fails.</summary>
-    public static async Task<T> StartedAsync<T>(this T begun, Func<T, Task> finishAsync)
+    public static async Task<T> StartedAsync<T>(this T resource, Func<T, Task> finishAsync)
         where T : IAsyncDisposable
     {
         try
         {
-            await finishAsync(begun);
-            return begun;
+            await finishAsync(resource);
+            return resource;
         }
         catch
         {
-            await begun.DisposeAsync();
+            await resource.DisposeAsync();
             throw;
         }
     }

@@ -7,7 +7,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Measures how the time to merge a delta grows with the size of the state.</summary>
-internal sealed class GrowthScenario : Scenario
+internal sealed class MergeScenario : Scenario
 {
     private const int Changes = 100;
     private const int Rounds = 400;
@@ -66,7 +66,7 @@ internal sealed class GrowthScenario : Scenario
         var presences = Presences.Make(size + (Changes * Rounds), Math.Max(1, size / 100));
         for (var first = 0; first < size; first += Changes)
         {
-            Move(writer, reader, presences.AsSpan(first, Changes), []);
+            Replicate(writer, reader, presences.AsSpan(first, Changes), []);
         }
 
         List<double> times = [];
@@ -78,19 +78,19 @@ internal sealed class GrowthScenario : Scenario
                 presences.AsSpan(round * Changes / 2, Changes / 2)
             );
             var before = Stopwatch.GetTimestamp();
-            Take(reader, deltas);
+            Merge(reader, deltas);
             times.Add(Stopwatch.GetElapsedTime(before).TotalMilliseconds);
         }
 
         return times.Order().ElementAt(Rounds / 2);
     }
 
-    private static void Move(
+    private static void Replicate(
         PresenceSet writer,
         PresenceSet reader,
         ReadOnlySpan<Stores.PresenceKey> joins,
         ReadOnlySpan<Stores.PresenceKey> leaves
-    ) => Take(reader, Write(writer, joins, leaves));
+    ) => Merge(reader, Write(writer, joins, leaves));
 
     private static ImmutableArray<Dots> Write(
         PresenceSet writer,
@@ -113,7 +113,7 @@ internal sealed class GrowthScenario : Scenario
         return writer.OwnOperationsAfter(from);
     }
 
-    private static void Take(PresenceSet reader, ImmutableArray<Dots> deltas)
+    private static void Merge(PresenceSet reader, ImmutableArray<Dots> deltas)
     {
         foreach (var delta in deltas)
         {

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Reports;
 
 /// <summary>Counts the faults and notable events that really occurred, to show what a run has covered.</summary>
-internal sealed class Marks
+internal sealed class CoverageCounters
 {
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
 
@@ -9,17 +9,17 @@ internal sealed class Marks
 
     public void Add(FaultKind kind) => Add(kind.ToString());
 
-    public void Add(string what, long count = 1) => _counts[what] = _counts.GetValueOrDefault(what) + count;
+    public void Add(string name, long count = 1) => _counts[name] = _counts.GetValueOrDefault(name) + count;
 
-    public void Add(Marks others)
+    public void Add(CoverageCounters others)
     {
-        foreach (var (what, count) in others._counts)
+        foreach (var (name, count) in others._counts)
         {
-            Add(what, count);
+            Add(name, count);
         }
     }
 
     public long Of(FaultKind kind) => Of(kind.ToString());
 
-    public long Of(string what) => _counts.GetValueOrDefault(what);
+    public long Of(string name) => _counts.GetValueOrDefault(name);
 }

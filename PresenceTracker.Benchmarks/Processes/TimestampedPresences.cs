@@ -7,7 +7,7 @@ namespace PresenceTracker.Benchmarks.Processes;
 /// <summary>
 /// Measures replication latency with presences whose key is a timestamp. All processes on a machine share the Stopwatch clock.
 /// </summary>
-internal static class Beats
+internal static class TimestampedPresences
 {
     private const string Topic = "beats";
 
