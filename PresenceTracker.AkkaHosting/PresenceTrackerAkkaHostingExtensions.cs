@@ -11,7 +11,7 @@ namespace Akka.Hosting;
 /// <summary>Adds presence to an actor system that Akka.Hosting starts.</summary>
 public static class PresenceTrackerAkkaHostingExtensions
 {
-    // AddHealthChecks().AddPresenceTracker() has the name without its prefix, and an application may write both.
+    // Differs from "presence", the name in AddHealthChecks().AddPresenceTracker(), because an application may register both.
     private const string CheckName = "akka.presence";
 
     private static readonly string[] CheckTags = ["akka", "ready", "presence"];
@@ -50,28 +50,28 @@ public static class PresenceTrackerAkkaHostingExtensions
     private static AkkaConfigurationBuilder WithPresenceTracker(this AkkaConfigurationBuilder builder, Config hocon) =>
         builder
             .AddHocon(hocon, HoconAddMode.Prepend)
-            .TellProgramsOutside(hocon)
+            .WithReceptionistRole(hocon)
             .WithExtension<RegisteredTrackerProvider>()
             .WithHealthCheck(
                 CheckName,
-                (system, _, _) => Task.FromResult(CheckOf(PresenceTrackerExtension.For(system).Tracker)),
+                (system, _, _) => Task.FromResult(CheckHealth(PresenceTrackerExtension.For(system).Tracker)),
                 tags: CheckTags
             );
 
-    // Of the members that have a tracker. The receptionist of Akka.Cluster.Tools reads it from what the system is created with;
-    // WithClustering has put an empty one there.
-    private static AkkaConfigurationBuilder TellProgramsOutside(this AkkaConfigurationBuilder builder, Config hocon)
+    // Directs clients only to members that run a tracker. The role must be in the system's initial configuration, and must override the
+    // empty one that WithClustering sets.
+    private static AkkaConfigurationBuilder WithReceptionistRole(this AkkaConfigurationBuilder builder, Config hocon)
     {
-        var isOn = PlainText.Flag(hocon.GetString("presence.cluster.gateway", "")) == true;
+        var hasGateway = PlainText.Flag(hocon.GetString("presence.cluster.gateway", "")) == true;
         return
-            isOn
+            hasGateway
             && hocon.GetString("presence.cluster.role", "") is { Length: > 0 } role
             && builder.Configuration.Value.GetString(PresenceConfig.ReceptionistRole, "").Length == 0
             ? builder.AddHocon(new ConfigBuilder().Set(PresenceConfig.ReceptionistRole, role).Build(), HoconAddMode.Prepend)
             : builder;
     }
 
-    private static HealthCheckResult CheckOf(Tracker tracker)
+    private static HealthCheckResult CheckHealth(Tracker tracker)
     {
         if (tracker.WhyNotReady is { } reason)
         {

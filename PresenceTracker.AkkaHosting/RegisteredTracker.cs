@@ -4,8 +4,8 @@ using Akka.Hosting;
 namespace PresenceTracker.AkkaHosting;
 
 /// <summary>
-/// Makes the tracker known to actors. As an extension, because Akka.Hosting starts these before everything else: so actors find the tracker
-/// whichever line of <c>AddAkka(...)</c> comes first.
+/// Adds the tracker's gateway to the <see cref="ActorRegistry"/>. It is an extension because Akka.Hosting starts extensions before
+/// actors, so the order of the calls in <c>AddAkka(...)</c> does not matter.
 /// </summary>
 internal sealed class RegisteredTracker : IExtension
 {
@@ -13,7 +13,7 @@ internal sealed class RegisteredTracker : IExtension
         ActorRegistry.For(system).TryRegister<Tracker>(PresenceTrackerExtension.For(system).Gateway);
 }
 
-/// <summary>Named in <c>akka.extensions</c>.</summary>
+/// <summary>Akka.NET loads this type from <c>akka.extensions</c>.</summary>
 internal sealed class RegisteredTrackerProvider : ExtensionIdProvider<RegisteredTracker>
 {
     public override RegisteredTracker CreateExtension(ExtendedActorSystem system) => new(system);

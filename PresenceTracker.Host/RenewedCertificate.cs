@@ -16,7 +16,7 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly RareNews _news = new();
+    private readonly LogThrottle _logThrottle = new();
     private byte[] _read = Read(file, keyFile);
     private long _lookedAt = clock.GetTimestamp();
     private volatile SslStreamCertificateContext? _renewed;
@@ -106,7 +106,7 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
             when (unusable is IOException or UnauthorizedAccessException or CryptographicException or InvalidOperationException)
         {
             // Perhaps one of the two files has yet to be written.
-            if (_news.IsNews(unusable.Message))
+            if (_logThrottle.ShouldLog(unusable.Message))
                 NotRenewed(file, unusable.Message);
         }
         finally

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker;
 
-// Tells the nodes that a user's rights have changed. The endpoints do the checking.
+// Notifies all nodes that a user's permissions have changed. The client endpoints then check them again.
 public sealed partial class Tracker
 {
     /// <summary>
@@ -32,7 +32,7 @@ public sealed partial class Tracker
     {
         Settings.CheckKey(userId);
         var nodes = Directory.Nodes.Where(node => node.State is MemberState.Up or MemberState.Suspect).Select(node => node.Record.Node);
-        var requests = nodes.Append(Self).Select(node => UserConnections.RightsAt(node, userId));
+        var requests = nodes.Append(Self).Select(node => UserConnections.ToReauthorize(node, userId));
         return _leases.OrderAsync(HolderAction.Disconnect, requests, text: "", cancellationToken);
     }
 }

@@ -40,7 +40,7 @@ public sealed partial class Tracker
         var (everywhere, here) = (Find(new BanKey(key, Topic: null)), Find(new BanKey(key, topic)));
         return everywhere is null || here?.Until > everywhere.Until ? here : everywhere;
 
-        PresenceBan? Find(BanKey register) => BanView.InForce(register, BanLease.Resolve(register, _runtime.Bans[register], listed), Clock);
+        PresenceBan? Find(BanKey banKey) => BanView.InForce(banKey, BanLease.Resolve(banKey, _runtime.Bans[banKey], listed), Clock);
     }
 
     /// <summary>Bans a key on all nodes, ends its presences and closes the connections that own them.</summary>
@@ -75,7 +75,7 @@ public sealed partial class Tracker
 
         // The ban comes first, so that the key cannot join in between. Other nodes may then end its presences before this one asks them to.
         var before = Listed();
-        await DecideAsync(key, new PresenceBan(now + time, reason, topic), cancellationToken).ConfigureAwait(false);
+        await WriteBanAsync(key, new PresenceBan(now + time, reason, topic), cancellationToken).ConfigureAwait(false);
         List<Presence> all = [.. before.UnionBy(Listed(), presence => (presence.Id, presence.Node))];
         var result = await RemoveAsync(all, reason, disconnect: true, cancellationToken).ConfigureAwait(false);
         return result with { Count = all.Count(presence => result.Unanswered.All(node => node.Address != presence.Node.Address)) };
@@ -90,16 +90,16 @@ public sealed partial class Tracker
     /// <exception cref="LimitExceededException"><paramref name="key"/> is longer than 249 bytes.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
     public Task UnbanAsync(string key, string? topic = null, CancellationToken cancellationToken = default) =>
-        DecideAsync(key, new PresenceBan(DateTimeOffset.MinValue, "", topic), cancellationToken);
+        WriteBanAsync(key, new PresenceBan(DateTimeOffset.MinValue, "", topic), cancellationToken);
 
-    private async Task DecideAsync(string key, PresenceBan decision, CancellationToken cancellationToken)
+    private async Task WriteBanAsync(string key, PresenceBan ban, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
         Settings.CheckKey(PresenceBan.KeyPrefix + key);
-        var meta = Metas.From(decision);
+        var meta = Metas.From(ban);
         Settings.CheckMeta(meta);
 
-        // Uses the texts as other nodes read them from the lease, in which an unpaired surrogate is replaced.
+        // Round-trip through JSON, which replaces unpaired surrogates, so that the table and the bans topic hold the same text.
         var (until, reason, topic) = meta.As<PresenceBan>()!;
         await new BanCall(_runtime, new BanKey(key, topic), until.UtcTicks, reason).AskAsync(cancellationToken).ConfigureAwait(false);
     }

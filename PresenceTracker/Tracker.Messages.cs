@@ -5,7 +5,7 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker;
 
-// What is said in topics, beside who is in them.
+// Application messages: publishing to topics, and channels between nodes.
 public sealed partial class Tracker
 {
     /// <summary>Publishes a message to the topic's message subscribers on every node, regardless of who is present in the topic.</summary>
@@ -28,7 +28,7 @@ public sealed partial class Tracker
     /// </exception>
     /// <exception cref="InvalidPayloadException">The payload is not valid JSON, or is nested more than 61 levels deep.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
-    [OverloadResolutionPriority(1)] // Or an array of bytes would be serialized, as text in Base64.
+    [OverloadResolutionPriority(1)] // Otherwise a byte[] would bind to the generic overload and be sent as a Base64 string.
     public Task PublishAsync(
         string topic,
         string name,
@@ -51,9 +51,9 @@ public sealed partial class Tracker
         {
             return PublishAsync(new TopicMessage(topic, name, MessageCheck.Serialize(payload), sender), cancellationToken);
         }
-        catch (InvalidPayloadException refused)
+        catch (InvalidPayloadException invalid)
         {
-            return Task.FromException(refused);
+            return Task.FromException(invalid);
         }
     }
 
@@ -69,18 +69,18 @@ public sealed partial class Tracker
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
 
-        // First queued for the others: what is too long for them is refused before anybody gets it.
-        var others = _runtime.Messages.SendAsync(
+        // Queue for the other nodes first, so that a message that is rejected there is not delivered locally either.
+        var remoteSend = _runtime.Messages.SendAsync(
             MessageCodec.Encode(message),
             to: null,
             [LocalGroups.HashOf("", message.Topic)],
             cancellationToken
         );
-        if (others.IsFaulted)
-            await others.ConfigureAwait(false);
+        if (remoteSend.IsFaulted)
+            await remoteSend.ConfigureAwait(false);
 
         _runtime.Messages.Deliver(message);
-        await others.ConfigureAwait(false);
+        await remoteSend.ConfigureAwait(false);
     }
 
     /// <summary>Subscribes to the messages published to a topic on any node.</summary>
@@ -132,7 +132,7 @@ public sealed partial class Tracker
         var subscription = new MessageSubscription(topic, _runtime, _runtime.Messages, Settings.MessageSubscriberQueueBytesMax, handle);
         try
         {
-            await subscription.Known.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await subscription.Acknowledged.WaitAsync(cancellationToken).ConfigureAwait(false);
             return subscription;
         }
         catch

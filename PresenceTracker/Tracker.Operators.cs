@@ -89,7 +89,7 @@ public sealed partial class Tracker
     {
         Settings.CheckKey(key);
         var nodes = Directory.Nodes.Where(node => node.State is MemberState.Up or MemberState.Suspect).Select(node => node.Record.Node);
-        var connections = nodes.Append(Self).Select(node => UserConnections.At(node, key));
+        var connections = nodes.Append(Self).Select(node => UserConnections.ToDisconnect(node, key));
 
         // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
         return RemoveAsync(connections.Concat(GetByKey(key)), reason, disconnect: true, cancellationToken);

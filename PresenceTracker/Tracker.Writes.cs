@@ -5,7 +5,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker;
 
-// What this node tracks, updates and ends.
+// Tracking, updating and untracking presences.
 public sealed partial class Tracker
 {
     /// <summary>Tracks a key in a topic for the lifetime of its owner.</summary>
@@ -153,17 +153,17 @@ public sealed partial class Tracker
         CancellationToken cancellationToken = default
     )
     {
-        Meta made;
+        Meta serialized;
         try
         {
-            made = Metas.From(meta, nameof(meta));
+            serialized = Metas.From(meta, nameof(meta));
         }
-        catch (InvalidMetaException refused)
+        catch (InvalidMetaException invalid)
         {
-            return Task.FromException<TrackResult>(refused);
+            return Task.FromException<TrackResult>(invalid);
         }
 
-        return UpdateAsync(topic, key, owner, made, cancellationToken);
+        return UpdateAsync(topic, key, owner, serialized, cancellationToken);
     }
 
     /// <summary>
@@ -222,15 +222,15 @@ public sealed partial class Tracker
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
     public Task<TrackResult> UntrackAsync(string topic, string key, Owner owner, CancellationToken cancellationToken = default)
     {
-        // As in TrackAsync.
+        // Not async, to save an allocation. Validation errors must still fail the task instead of being thrown.
         PresenceId id;
         try
         {
             id = _check.Id(topic, key, owner);
         }
-        catch (Exception refused)
+        catch (Exception invalid)
         {
-            return Task.FromException<TrackResult>(refused);
+            return Task.FromException<TrackResult>(invalid);
         }
 
         var activity = PresenceActivities.Begin("presence.untrack", topic);
@@ -291,7 +291,7 @@ public sealed partial class Tracker
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(silence, TimeSpan.Zero);
 
-        // After the node's end there is nobody to tell, and nothing to end.
+        // Failures are ignored. They mean that the node or the shard has stopped, which removes the presences anyway.
         _ = StartLeaveGraceAsync(connectionId, silence, CancellationToken.None)
             .ContinueWith(
                 static failed => failed.Exception,
@@ -317,8 +317,8 @@ public sealed partial class Tracker
     {
         ArgumentNullException.ThrowIfNull(connectionId);
 
-        // The node leaves in a moment, and says so for all. If it ended them one by one, some nodes would hear of that before they hear
-        // where the client is now.
+        // During shutdown, the node's leave covers all its presences. If they ended one by one, some nodes would see a client leave
+        // before they see it rejoin on another node.
         return HostShutdown is { Started.IsCancellationRequested: true }
             ? Task.CompletedTask
             : _shards.ConnectionLostAsync(connectionId, silence, cancellationToken);
@@ -334,17 +334,17 @@ public sealed partial class Tracker
         CancellationToken cancellationToken
     )
     {
-        // No async method, which would cost each call an object and a step more; and yet what is refused fails the task, as everywhere.
+        // Not async, to save an allocation and a continuation. Validation errors must still fail the task instead of being thrown.
         TrackRequest request;
         try
         {
             request = _check.Complete(new TrackRequest(topic, key, owner, Metas.From(meta, nameof(meta)), leaveGrace));
             if (Settings.PresencesMax > 0)
-                CheckRoom([request]);
+                CheckCapacity([request]);
         }
-        catch (Exception refused)
+        catch (Exception invalid)
         {
-            return Task.FromException<TrackResult>(refused);
+            return Task.FromException<TrackResult>(invalid);
         }
 
         var activity = PresenceActivities.Begin("presence.track", topic);
@@ -352,7 +352,7 @@ public sealed partial class Tracker
         return activity is null ? tracked : PresenceActivities.EndAsync(activity, tracked);
     }
 
-    /// <summary>Another node may hold a lease. All else is for this one.</summary>
+    /// <summary>Routes a write. A lease may be held by another node; all other owners are local.</summary>
     private Task<TrackResult> WriteAsync(Owner owner, WriteOperation operation, CancellationToken cancellationToken) =>
         owner is Owner.LeaseOwner ? _leases.WriteAsync(operation, cancellationToken) : _shards.WriteAsync(operation, cancellationToken);
 
@@ -364,10 +364,10 @@ public sealed partial class Tracker
     {
         var complete = requests.Select(_check.Complete).ToList();
         if (Settings.PresencesMax > 0)
-            CheckRoom(complete);
+            CheckCapacity(complete);
         var operations = complete.ConvertAll(request => _shards.TrackOf(request, orUpdate));
 
-        // Other nodes hold nothing but leases.
+        // Only leases can be held by other nodes.
         return complete.Exists(request => request.Owner is Owner.LeaseOwner)
             ? await _leases.WriteAsync(operations, cancellationToken).ConfigureAwait(false)
             : await _shards.WriteAsync(operations, cancellationToken).ConfigureAwait(false);
@@ -377,7 +377,7 @@ public sealed partial class Tracker
     /// Enforces the presence limit. Concurrent calls may each exceed it by the number of presences they track. Bans and event handlers are
     /// exempt, because they must not depend on how many presences there are.
     /// </summary>
-    private void CheckRoom(IReadOnlyCollection<TrackRequest> requests)
+    private void CheckCapacity(IReadOnlyCollection<TrackRequest> requests)
     {
         var held = NodeStatuses.OwnPresenceCount(_runtime);
         if (held + requests.Count <= Settings.PresencesMax)
@@ -385,15 +385,15 @@ public sealed partial class Tracker
             return;
         }
 
-        var more = requests.Count(request =>
+        var added = requests.Count(request =>
             request.Topic is not (BansTopic or HandlersTopic)
             && !GetByKey(request.Topic, request.Key).Any(presence => presence.IsOwnedBy(request.Owner.Id))
         );
-        if (more > 0 && held + more > Settings.PresencesMax)
+        if (added > 0 && held + added > Settings.PresencesMax)
         {
             throw new LimitExceededException(
                 "presences",
-                $"{held + more} on this node",
+                $"{held + added} on this node",
                 $"at most {Settings.PresencesMax}",
                 "presence.limits.presences"
             )

@@ -163,7 +163,7 @@ public sealed partial class Tracker
     public async Task<Subscription> SubscribeAsync(string topic, CancellationToken cancellationToken = default)
     {
         Settings.CheckTopic(topic);
-        var shard = await _shards.OfAsync(topic, cancellationToken).ConfigureAwait(false);
+        var shard = await _shards.GetShardAsync(topic, cancellationToken).ConfigureAwait(false);
         var subscription = new Subscription(topic, _runtime.Subscriptions, shard);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;
@@ -199,7 +199,7 @@ public sealed partial class Tracker
             Settings.CheckKey(key);
         }
 
-        await _shards.AllAsync(cancellationToken).ConfigureAwait(false);
+        await _shards.GetShardsAsync(cancellationToken).ConfigureAwait(false);
         var subscription = new KeySubscription(distinct, _runtime.Subscriptions);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;
@@ -209,7 +209,7 @@ public sealed partial class Tracker
 
     internal TimeProvider Clock => _runtime.Clock;
 
-    /// <summary>Completes just before <see cref="Ready"/>, for who wants to hear of every change after that.</summary>
+    /// <summary>Completes just before <see cref="Ready"/>, so that a listener can subscribe without missing any later change.</summary>
     internal Task Synced => _runtime.Synced;
 
     internal PeerPorts Ports => _runtime.Ports;
@@ -224,7 +224,7 @@ public sealed partial class Tracker
             await started.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>All topics, by shard.</summary>
+    /// <summary>Subscribes to every shard.</summary>
     /// <inheritdoc cref="SubscribeShardAsync"/>
     internal async Task<IReadOnlyList<ShardSubscription>> SubscribeShardsAsync(CancellationToken cancellationToken)
     {
@@ -235,18 +235,18 @@ public sealed partial class Tracker
         }
         catch
         {
-            // Nobody would read those that have begun.
+            // Dispose the subscriptions that did start, because the caller never receives them.
             foreach (var begun in shards.Where(shard => shard.IsCompletedSuccessfully))
                 await begun.Result.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }
 
-    /// <summary>All topics of a shard.</summary>
+    /// <summary>Subscribes to all topics of a shard.</summary>
     /// <exception cref="ShardUnavailableException">The shard stays down after repeated crashes.</exception>
     internal async Task<ShardSubscription> SubscribeShardAsync(int shard, CancellationToken cancellationToken)
     {
-        var shards = await _shards.AllAsync(cancellationToken).ConfigureAwait(false);
+        var shards = await _shards.GetShardsAsync(cancellationToken).ConfigureAwait(false);
         while (true)
         {
             try
@@ -257,7 +257,7 @@ public sealed partial class Tracker
             }
             catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
             {
-                // Its next epoch takes the same request; after a few crashes there is none, and that is for good.
+                // Retry with the restarted shard. The loop is bounded, because a shard stays down after a few crashes.
             }
         }
     }
@@ -280,13 +280,14 @@ public sealed partial class Tracker
         await Stopped.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Null if no host knows of this node.</summary>
+    /// <summary>Null if the node does not run in a .NET host.</summary>
     internal HostShutdown? HostShutdown { get; set; }
 
     /// <summary>
-    /// As <see cref="LeaveAsync"/>, because the host of this process ends: that tells its services itself, and a moment later.
+    /// Leaves the cluster during host shutdown, after the client connections have closed. Readers get time to be cancelled by the host
+    /// first: see <see cref="ShutdownAwareReads"/>.
     /// </summary>
-    /// <param name="clock">That of the host.</param>
+    /// <param name="clock">The host's clock.</param>
     internal async Task LeaveWithHostAsync(TimeProvider clock)
     {
         if (!Volatile.Read(ref _isLeaving))

@@ -27,7 +27,7 @@ public sealed class MembershipLogTests() : VirtualTimeTest("akka.loglevel = WARN
         Speak();
         Clock.Advance(TimeSpan.FromSeconds(29));
         Speak();
-        nodes.LetIn(["new:1"]);
+        nodes.OnAdmitted(["new:1"]);
         Clock.Advance(TimeSpan.FromSeconds(1));
 
         Speak();

@@ -59,13 +59,13 @@ public sealed class PeerPortsTests : IDisposable
     public async Task A_node_that_speaks_over_a_connection_older_than_the_tracker_is_answered_over_it()
     {
         await SendAsync(0);
-        _ports.Heard(Address);
+        _ports.OnReceived(Address);
         await SendAsync(1, 2);
         Assert.Equal([1, 2], _sent);
 
         _ports.Disconnected(Address);
         _ports.Quarantined(Address);
-        _ports.Heard(Address);
+        _ports.OnReceived(Address);
         await SendAsync(3);
         Assert.Equal([1, 2], _sent);
     }

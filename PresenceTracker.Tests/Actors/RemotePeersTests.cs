@@ -12,7 +12,7 @@ public sealed class RemotePeersTests
         var peers = new RemotePeers(
             (ExtendedActorSystem)node.System,
             new PeerPorts(),
-            new FormerNodes(WireLimits.NodesMax),
+            new LegacyNodes(WireLimits.NodesMax),
             ReplicaMonitorActor.Name
         );
         WeakReference? found = null;

@@ -14,7 +14,7 @@ public sealed class SilentPeersTests
     [Fact]
     public void Who_is_asked_each_second_and_says_nothing_is_dialled_anew_less_and_less_often()
     {
-        var dials = Enumerable.Range(0, 400).Where(second => _peers.Asked(Peer, Question, TimeSpan.FromSeconds(second)));
+        var dials = Enumerable.Range(0, 400).Where(second => _peers.OnSending(Peer, Question, TimeSpan.FromSeconds(second)));
 
         Assert.Equal([5, 15, 35, 75, 135, 195, 255, 315, 375], dials);
     }
@@ -25,7 +25,7 @@ public sealed class SilentPeersTests
     {
         var other = new SilentPeers("b.example:1", peersMax: 2);
 
-        Assert.Equal(8, Enumerable.Range(0, 400).First(second => other.Asked(Peer, Question, TimeSpan.FromSeconds(second))));
+        Assert.Equal(8, Enumerable.Range(0, 400).First(second => other.OnSending(Peer, Question, TimeSpan.FromSeconds(second))));
     }
 
     [Fact]
@@ -33,9 +33,9 @@ public sealed class SilentPeersTests
     {
         foreach (var second in Enumerable.Range(0, 400))
         {
-            Assert.False(_peers.Asked(Peer, Question, TimeSpan.FromSeconds(second)));
+            Assert.False(_peers.OnSending(Peer, Question, TimeSpan.FromSeconds(second)));
             if (second % 5 == 0)
-                _peers.Heard(Peer, new MembershipMessage.Ack(1, Record, []));
+                _peers.OnReceived(Peer, new MembershipMessage.Ack(1, Record, []));
         }
     }
 
@@ -47,10 +47,10 @@ public sealed class SilentPeersTests
             .Range(0, 6)
             .Where(second =>
             {
-                _peers.Heard(Peer, new MembershipMessage.Hello(Record, "b.example:1", ProtocolVersions.Own, "presence", 8));
-                _peers.Heard(Peer, Question);
-                _peers.Heard(Peer, new MembershipMessage.Announcement(Record, []));
-                return _peers.Asked(Peer, Question, TimeSpan.FromSeconds(second));
+                _peers.OnReceived(Peer, new MembershipMessage.Hello(Record, "b.example:1", ProtocolVersions.Own, "presence", 8));
+                _peers.OnReceived(Peer, Question);
+                _peers.OnReceived(Peer, new MembershipMessage.Announcement(Record, []));
+                return _peers.OnSending(Peer, Question, TimeSpan.FromSeconds(second));
             });
 
         Assert.Equal([5], dials);
@@ -59,7 +59,7 @@ public sealed class SilentPeersTests
     [Fact]
     public void Who_is_asked_seldom_is_not_dialled_anew_before_the_fifth_question()
     {
-        var dials = Enumerable.Range(0, 6).Where(question => _peers.Asked(Peer, Question, TimeSpan.FromMinutes(question)));
+        var dials = Enumerable.Range(0, 6).Where(question => _peers.OnSending(Peer, Question, TimeSpan.FromMinutes(question)));
 
         Assert.Equal([5], dials);
     }
@@ -67,9 +67,9 @@ public sealed class SilentPeersTests
     [Fact]
     public void Addresses_that_nobody_asks_any_more_do_not_keep_out_others()
     {
-        _peers.Asked("gone.example:1", Question, TimeSpan.Zero);
-        _peers.Asked("gone.example:2", Question, TimeSpan.Zero);
+        _peers.OnSending("gone.example:1", Question, TimeSpan.Zero);
+        _peers.OnSending("gone.example:2", Question, TimeSpan.Zero);
 
-        Assert.Contains(Enumerable.Range(0, 10), second => _peers.Asked(Peer, Question, TimeSpan.FromSeconds(second)));
+        Assert.Contains(Enumerable.Range(0, 10), second => _peers.OnSending(Peer, Question, TimeSpan.FromSeconds(second)));
     }
 }

@@ -9,7 +9,7 @@ public sealed class ClientCallServingTests
     public async Task A_full_node_refuses_what_is_new_and_renews_the_rest()
     {
         await using var node = PresenceNode.StartInMemory(new PresenceTrackerOptions { Hocon = "presence.limits.presences = 1" });
-        var serving = new ClientCallServing(node.Tracker);
+        var serving = new ClientCallExecutor(node.Tracker);
         var (ann, bob) = (CallOf("ann"), CallOf("bob"));
         await serving.ServeAsync(new ClientMessage.ClientCalls(1, [ann], []));
 
@@ -24,7 +24,7 @@ public sealed class ClientCallServingTests
     public async Task Who_is_banned_does_not_return_by_a_renewal_and_may_be_ended()
     {
         await using var node = PresenceNode.StartInMemory();
-        var serving = new ClientCallServing(node.Tracker);
+        var serving = new ClientCallExecutor(node.Tracker);
         var (ann, bob) = (CallOf("ann"), CallOf("bob"));
         await serving.ServeAsync(new ClientMessage.ClientCalls(1, [ann, bob], []));
         var ban = new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), "spam", "room:1");

@@ -58,13 +58,13 @@ public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscr
     public async Task More_topics_than_a_client_may_follow_are_refused_and_the_others_go_on()
     {
         var (session, client) = Begin();
-        for (var reading = 1; reading <= ClientSessionActor.ReadingsMax + 1; reading++)
+        for (var reading = 1; reading <= ClientSessionActor.SubscriptionsMax + 1; reading++)
         {
             session.Tell(new ClientMessage.Follow(7, (ulong)reading, $"room:{reading}"));
         }
 
         List<ClientMessage.News> news = [];
-        while (news.Count <= ClientSessionActor.ReadingsMax)
+        while (news.Count <= ClientSessionActor.SubscriptionsMax)
         {
             news.AddRange(await HearAsync(client, 1));
             session.Tell(new ClientMessage.Heard(7, news[^1].Number));
@@ -72,8 +72,8 @@ public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscr
 
         var refused = Assert.Single(news, told => told.Refusal is not null);
         Assert.Equal(
-            ((ulong)ClientSessionActor.ReadingsMax + 1, "more than 1000 topics for one client"),
-            (refused.Reading, refused.Refusal)
+            ((ulong)ClientSessionActor.SubscriptionsMax + 1, "more than 1000 topics for one client"),
+            (refused.SubscriptionId, refused.Refusal)
         );
     }
 

@@ -82,7 +82,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
         Tell(NewsKind.Change, PresenceEvent.Joined(Someone("bob")));
         await AdvanceAsync(TimeSpan.FromSeconds(1));
         Assert.Equal(lost, Assert.Single(await SaidAsync<ClientMessage.Follow>()));
-        _reading = lost.Reading;
+        _reading = lost.SubscriptionId;
         Tell(NewsKind.EndOfState);
         await subscribing.InTime();
 
@@ -104,7 +104,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
         {
             await AdvanceAsync(TimeSpan.FromSeconds(1));
             var asked = Assert.Single(await SaidAsync<ClientMessage.Follow>());
-            (_session, _reading) = (asked.Session, asked.Reading);
+            (_session, _reading) = (asked.Session, asked.SubscriptionId);
         }
 
         Tell(NewsKind.EndOfState);
@@ -171,7 +171,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
         var follow = Assert.Single(await SaidAsync<ClientMessage.Follow>());
         Assert.Equal(Room, follow.Topic);
         Assert.NotEqual(_session, follow.Session);
-        (_session, _reading, _lastNumber) = (follow.Session, follow.Reading, 0);
+        (_session, _reading, _lastNumber) = (follow.Session, follow.SubscriptionId, 0);
     }
 
     private void Tell(NewsKind kind, params ImmutableArray<PresenceEvent> events) =>

@@ -110,8 +110,8 @@ public sealed class LeasingActorTests : VirtualTimeTest
     {
         var said = Renew("alice");
         var unsaid = Renew("bob");
-        GiveUp(said);
-        GiveUp(unsaid);
+        Abandon(said);
+        Abandon(unsaid);
         Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
         var end = Assert.Single(await SaidAsync());
         Assert.Equal(("alice", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0].IsEnd));
@@ -120,7 +120,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
         // The token was cancelled while the answer came.
         var answered = Renew("cleo");
         Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
-        GiveUp(answered);
+        Abandon(answered);
         end = Assert.Single(await SaidAsync());
         Assert.Equal(("cleo", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0].IsEnd));
         Answer(end, TrackStatus.Untracked);
@@ -134,13 +134,13 @@ public sealed class LeasingActorTests : VirtualTimeTest
     {
         var first = Renew("alice");
         var second = Renew("alice");
-        GiveUp(first);
+        Abandon(first);
         Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
         Answer(Assert.Single(await SaidAsync()), TrackStatus.Unchanged);
         Assert.Equal(TrackStatus.Unchanged, (await second.Completion.Task.InTime()).Status);
 
         var third = Renew("alice");
-        GiveUp(third);
+        Abandon(third);
         Answer(Assert.Single(await SaidAsync()), TrackStatus.Unchanged);
         Assert.Empty(await SaidAsync());
 
@@ -182,7 +182,7 @@ public sealed class LeasingActorTests : VirtualTimeTest
     {
         Renew("alice", Metas.From(new { n = 1 }));
         var second = Renew("alice", Metas.From(new { n = 2 }));
-        GiveUp(second);
+        Abandon(second);
         Refuse(Assert.Single(await SaidAsync()));
 
         await AdvanceAsync(Lease);
@@ -237,15 +237,15 @@ public sealed class LeasingActorTests : VirtualTimeTest
         return leases;
     }
 
-    private ClientCall.OfLease Renew(string key, Meta? meta = null) => Tell(LeaseCall.Renewal(IdOf(key), Lease, meta ?? Meta.Empty));
+    private ClientCall.WriteLease Renew(string key, Meta? meta = null) => Tell(LeaseCall.Renewal(IdOf(key), Lease, meta ?? Meta.Empty));
 
-    private void GiveUp(ClientCall.OfLease call) => _leasing.Tell(new LeasingActor.GiveUp(call));
+    private void Abandon(ClientCall.WriteLease call) => _leasing.Tell(new LeasingActor.Abandon(call));
 
-    private ClientCall.OfLease End(string key) => Tell(LeaseCall.End(IdOf(key)));
+    private ClientCall.WriteLease End(string key) => Tell(LeaseCall.End(IdOf(key)));
 
-    private ClientCall.OfLease Tell(LeaseCall lease)
+    private ClientCall.WriteLease Tell(LeaseCall lease)
     {
-        var call = new ClientCall.OfLease(lease);
+        var call = new ClientCall.WriteLease(lease);
         _leasing.Tell(call);
         return call;
     }

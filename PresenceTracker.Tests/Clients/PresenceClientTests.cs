@@ -125,7 +125,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
         );
         var calls = new ClientMessage.ClientCalls(1, [.. Enumerable.Repeat(tooLong, WireLimits.LeaseCallsMax)], []);
 
-        var results = await new ClientCallServing(cluster.Tracker).ServeAsync(calls);
+        var results = await new ClientCallExecutor(cluster.Tracker).ServeAsync(calls);
 
         var serializer = new PresenceSerializer((ExtendedActorSystem)cluster.System);
         var envelope = new ClientEnvelope(results);

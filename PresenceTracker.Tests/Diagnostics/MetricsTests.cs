@@ -59,7 +59,7 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
             var selection = Nodes[0].System.ActorSelection(ActorPaths.Root + actor);
             selection.Tell("text");
             selection.Tell(Meta.Empty);
-            selection.Tell(new ClientEnvelope(new ClientMessage.Unfollow(Session: 1, Reading: 1)));
+            selection.Tell(new ClientEnvelope(new ClientMessage.Unfollow(Session: 1, SubscriptionId: 1)));
         }
 
         await EqualAsync(AtA, 3 * actors.Length, "presence.violations", "kind=Misaddressed");

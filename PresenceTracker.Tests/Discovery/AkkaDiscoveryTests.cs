@@ -20,7 +20,7 @@ public sealed class AkkaDiscoveryTests
     {
         var plugin = new Plugin(new Target("pod-1.example", 8558, Known), new Target("Pod-7.example"));
 
-        Assert.Equal(found, (await Of(plugin, self, settings).LookAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
+        Assert.Equal(found, (await Of(plugin, self, settings).PollAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
     }
 
     [Fact]
@@ -29,8 +29,8 @@ public sealed class AkkaDiscoveryTests
         var plugin = new Plugin(new Target("10.0.0.1", 4053));
         var discovery = Of(plugin, "10.0.0.9:4053", "presence.discovery.akka.port-name = remoting");
 
-        await discovery.LookAsync(CancellationToken.None);
-        await discovery.LookAsync(CancellationToken.None);
+        await discovery.PollAsync(CancellationToken.None);
+        await discovery.PollAsync(CancellationToken.None);
 
         Assert.Equal([new Lookup("chat", "remoting", "tcp"), new Lookup("chat", "remoting", "tcp")], plugin.Asked);
     }
@@ -40,8 +40,8 @@ public sealed class AkkaDiscoveryTests
     {
         Assert.All(
             [
-                await Of(new Plugin(), "10.0.0.9:4053").LookAsync(CancellationToken.None),
-                await Of(new Plugin(null), "10.0.0.9:4053").LookAsync(CancellationToken.None),
+                await Of(new Plugin(), "10.0.0.9:4053").PollAsync(CancellationToken.None),
+                await Of(new Plugin(null), "10.0.0.9:4053").PollAsync(CancellationToken.None),
             ],
             finding =>
             {
@@ -55,7 +55,7 @@ public sealed class AkkaDiscoveryTests
     public async Task What_is_no_address_is_a_fault_and_the_others_are_taken()
     {
         var finding = await Of(new Plugin(new Target("no host"), new Target("10.0.0.1", 4053)), "10.0.0.9:4053")
-            .LookAsync(CancellationToken.None);
+            .PollAsync(CancellationToken.None);
 
         Assert.Equal(["10.0.0.1:4053"], finding.Addresses!.Value.AsEnumerable());
         Assert.Contains("no host:4053", Assert.Single(finding.Faults).Detail, StringComparison.Ordinal);

@@ -35,7 +35,7 @@ public sealed class CallbackDiscoveryTests
     {
         var discovery = new CallbackDiscovery((_, _) => throw new IOException("No database."), "127.0.0.1:1", 2, new FakeTimeProvider());
 
-        var finding = await discovery.LookAsync(CancellationToken.None).InTime();
+        var finding = await discovery.PollAsync(CancellationToken.None).InTime();
 
         Assert.Null(finding.Addresses);
         Assert.Equal("it threw IOException: No database.", Assert.Single(finding.Faults).Detail);
@@ -47,7 +47,7 @@ public sealed class CallbackDiscoveryTests
         var endless = Enumerable.InfiniteSequence(1, 1).Select(port => $" LocalHost:{port} ");
         var discovery = new CallbackDiscovery((_, _) => Task.FromResult(endless), "127.0.0.1:1", 2, new FakeTimeProvider());
 
-        var finding = await discovery.LookAsync(CancellationToken.None).InTime();
+        var finding = await discovery.PollAsync(CancellationToken.None).InTime();
 
         Assert.Equal("localhost:1,localhost:2", string.Join(',', finding.Addresses!.Value));
         Assert.Equal(DiscoveryFaultKind.TooMany, Assert.Single(finding.Faults).Kind);
@@ -59,12 +59,12 @@ public sealed class CallbackDiscoveryTests
         var (clock, called, calls) = (new FakeTimeProvider(), new TaskCompletionSource<CancellationToken>(), 0);
         var discovery = new CallbackDiscovery(Hang, "127.0.0.1:1", 2, clock);
 
-        var lookup = discovery.LookAsync(CancellationToken.None);
+        var lookup = discovery.PollAsync(CancellationToken.None);
         var token = await called.Task.InTime();
         clock.Advance(CallbackDiscovery.Timeout);
 
         Assert.Equal("it did not complete within 10 s", Assert.Single((await lookup.InTime()).Faults).Detail);
-        Assert.Null((await discovery.LookAsync(CancellationToken.None).InTime()).Addresses);
+        Assert.Null((await discovery.PollAsync(CancellationToken.None).InTime()).Addresses);
         Assert.Equal((true, 1), (token.IsCancellationRequested, calls));
 
         Task<IEnumerable<string>> Hang(string self, CancellationToken cancellation)

@@ -24,27 +24,27 @@ public sealed class DiscoveryActorTests : VirtualClockTest
     [Fact]
     public async Task What_all_have_found_is_told_whenever_it_is_another()
     {
-        await AnswerAsync(_first, Finding.Of(["b:1", "c:1"]));
+        await AnswerAsync(_first, DiscoveryResult.Of(["b:1", "c:1"]));
         await ToldAsync(["b:1", "c:1"], awaitsMore: false);
 
-        await AnswerAsync(_second, Finding.Of(["c:1", "d:1"]));
+        await AnswerAsync(_second, DiscoveryResult.Of(["c:1", "d:1"]));
         await ToldAsync(["b:1", "c:1", "d:1"], awaitsMore: false);
 
         await AdvanceAsync(1);
-        await AnswerAsync(_first, Finding.Of(["b:1", "c:1"]));
-        await AnswerAsync(_second, Finding.Of(["d:1", "e:1"]));
+        await AnswerAsync(_first, DiscoveryResult.Of(["b:1", "c:1"]));
+        await AnswerAsync(_second, DiscoveryResult.Of(["d:1", "e:1"]));
         await ToldAsync(["b:1", "c:1", "d:1", "e:1"], awaitsMore: false);
     }
 
     [Fact]
     public async Task That_there_is_nobody_is_told_once_every_way_was_looked_at_with_success()
     {
-        await AnswerAsync(_first, Finding.Of([Own]));
+        await AnswerAsync(_first, DiscoveryResult.Of([Own]));
         await ToldAsync([Own], awaitsMore: true);
-        await AnswerAsync(_second, Finding.Nothing(DiscoveryFaultKind.Unresolved, "nothing"));
+        await AnswerAsync(_second, DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "nothing"));
         await AdvanceAsync(1);
-        await AnswerAsync(_first, Finding.Of([Own]));
-        await AnswerAsync(_second, Finding.Of([]));
+        await AnswerAsync(_first, DiscoveryResult.Of([Own]));
+        await AnswerAsync(_second, DiscoveryResult.Of([]));
 
         await ToldAsync([Own], awaitsMore: false);
     }
@@ -53,12 +53,12 @@ public sealed class DiscoveryActorTests : VirtualClockTest
     public async Task A_way_that_finds_nothing_at_present_takes_nothing_away_and_its_faults_are_counted()
     {
         using var metrics = new MeterProbe(Own);
-        await AnswerAsync(_first, Finding.Of(["b:1"]));
+        await AnswerAsync(_first, DiscoveryResult.Of(["b:1"]));
         await ToldAsync(["b:1"], awaitsMore: false);
 
         await AdvanceAsync(1);
-        await AnswerAsync(_first, Finding.Nothing(DiscoveryFaultKind.Unresolved, "no server"));
-        await AnswerAsync(_second, Finding.Of(["c:1"]));
+        await AnswerAsync(_first, DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "no server"));
+        await AnswerAsync(_second, DiscoveryResult.Of(["c:1"]));
 
         await ToldAsync(["b:1", "c:1"], awaitsMore: false);
         Assert.Equal(1, metrics.Read("presence.discovery.faults", "source=Dns", "kind=Unresolved"));
@@ -67,11 +67,11 @@ public sealed class DiscoveryActorTests : VirtualClockTest
     [Fact]
     public async Task It_looks_each_second_at_first_and_then_each_interval_after_an_answer()
     {
-        for (var looks = 1; looks <= DiscoveryActor.EagerLooks; looks++)
+        for (var looks = 1; looks <= DiscoveryActor.StartupPolls; looks++)
         {
-            await AnswerAsync(_first, Finding.Of([]));
+            await AnswerAsync(_first, DiscoveryResult.Of([]));
             Assert.False(_first.HasLook);
-            await AdvanceAsync(looks < DiscoveryActor.EagerLooks ? 1 : 4.9);
+            await AdvanceAsync(looks < DiscoveryActor.StartupPolls ? 1 : 4.9);
         }
 
         Assert.False(_first.HasLook);
@@ -79,7 +79,7 @@ public sealed class DiscoveryActorTests : VirtualClockTest
         var unanswered = await _first.NextLookAsync();
         await AdvanceAsync(60);
         Assert.False(_first.HasLook);
-        await ScriptedDiscovery.AnswerAsync(unanswered, Finding.Of([]));
+        await ScriptedDiscovery.AnswerAsync(unanswered, DiscoveryResult.Of([]));
     }
 
     [Fact]
@@ -93,13 +93,13 @@ public sealed class DiscoveryActorTests : VirtualClockTest
 
         await SettleAsync();
         Assert.False(_first.HasLook);
-        await ScriptedDiscovery.AnswerAsync(look, Finding.Of([]));
+        await ScriptedDiscovery.AnswerAsync(look, DiscoveryResult.Of([]));
 
         // Something has changed while it looked.
-        await AnswerAsync(_first, Finding.Of([]));
+        await AnswerAsync(_first, DiscoveryResult.Of([]));
         Assert.False(_first.HasLook);
         _first.Changed();
-        await AnswerAsync(_first, Finding.Of(["b:1"]));
+        await AnswerAsync(_first, DiscoveryResult.Of(["b:1"]));
         await ToldAsync(["b:1"], awaitsMore: false);
     }
 
@@ -113,7 +113,7 @@ public sealed class DiscoveryActorTests : VirtualClockTest
         Assert.True(_first.IsDisposed && _second.IsDisposed);
     }
 
-    private async Task AnswerAsync(ScriptedDiscovery discovery, Finding finding)
+    private async Task AnswerAsync(ScriptedDiscovery discovery, DiscoveryResult finding)
     {
         var look = await discovery.NextLookAsync();
 

@@ -40,12 +40,12 @@ public sealed class DnsDiscoveryTests
             throw new SocketException((int)SocketError.HostNotFound)
         );
         var nobody = new DnsDiscovery("0.0.0.0:1", "10.0.0.1:4053", countMax: 9, Dns.GetHostAddressesAsync);
-        Assert.Equal(DiscoveryFaultKind.Unresolved, Assert.Single((await nobody.LookAsync(default)).Faults).Kind);
+        Assert.Equal(DiscoveryFaultKind.Unresolved, Assert.Single((await nobody.PollAsync(default)).Faults).Kind);
         var empty = Of("empty:1", "10.0.0.1:4053");
 
         foreach (var discovery in new[] { unknown, empty })
         {
-            var finding = await discovery.LookAsync(CancellationToken.None);
+            var finding = await discovery.PollAsync(CancellationToken.None);
             Assert.Null(finding.Addresses);
             Assert.Equal((DiscoveryFaultKind.Unresolved, 1), Assert.Single(finding.Faults.Select(fault => (fault.Kind, fault.Count))));
         }
@@ -57,7 +57,7 @@ public sealed class DnsDiscoveryTests
         _records = [.. Enumerable.Range(1, 5).Select(i => IPAddress.Parse($"10.0.0.{i}"))];
         var discovery = new DnsDiscovery("many:1", "10.0.0.1:1", countMax: 3, (_, _) => Task.FromResult(_records));
 
-        var finding = await discovery.LookAsync(CancellationToken.None);
+        var finding = await discovery.PollAsync(CancellationToken.None);
 
         Assert.Equal(["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"], finding.Addresses!.Value.AsEnumerable());
         Assert.Equal((DiscoveryFaultKind.TooMany, 2), Assert.Single(finding.Faults.Select(fault => (fault.Kind, fault.Count))));
@@ -71,7 +71,7 @@ public sealed class DnsDiscoveryTests
 
     private static async Task<IEnumerable<string>> FoundAsync(DnsDiscovery discovery)
     {
-        var finding = await discovery.LookAsync(CancellationToken.None);
+        var finding = await discovery.PollAsync(CancellationToken.None);
         Assert.Empty(finding.Faults);
         return finding.Addresses!.Value;
     }

@@ -28,7 +28,7 @@ public sealed class FileDiscoveryTests : IDisposable
             "\uFEFF# the nodes\r\n\n  b.example:4053 # the second\r\n127.0.0.1:4054\n[::1]:1\rb.example:4053"
         );
 
-        var finding = await LookAsync();
+        var finding = await PollAsync();
 
         Assert.Equal(["127.0.0.1:4054", "[::1]:1", "b.example:4053"], finding.Addresses!.Value.AsEnumerable());
         Assert.Empty(finding.Faults);
@@ -39,7 +39,7 @@ public sealed class FileDiscoveryTests : IDisposable
     {
         await File.WriteAllTextAsync(_path, $"a:1\nnowhere\nb:0\nc d:1\n{new string('x', 300)}\nb:1\n");
 
-        var finding = await LookAsync();
+        var finding = await PollAsync();
 
         Assert.Equal(["a:1", "b:1"], finding.Addresses!.Value.AsEnumerable());
         var fault = Assert.Single(finding.Faults);
@@ -50,17 +50,17 @@ public sealed class FileDiscoveryTests : IDisposable
     [Fact]
     public async Task An_empty_file_says_that_there_is_nobody_and_a_missing_one_says_nothing()
     {
-        var missing = await LookAsync();
+        var missing = await PollAsync();
         Assert.Null(missing.Addresses);
         Assert.Equal(DiscoveryFaultKind.Unreadable, Assert.Single(missing.Faults).Kind);
 
         await File.WriteAllTextAsync(_path, "# nobody yet");
-        var empty = await LookAsync();
+        var empty = await PollAsync();
         Assert.Empty(empty.Addresses!.Value);
         Assert.Empty(empty.Faults);
 
         using var folder = new FileDiscovery(_folder.FullName, countMax: 4);
-        Assert.Equal(DiscoveryFaultKind.Unreadable, Assert.Single((await folder.LookAsync(CancellationToken.None)).Faults).Kind);
+        Assert.Equal(DiscoveryFaultKind.Unreadable, Assert.Single((await folder.PollAsync(CancellationToken.None)).Faults).Kind);
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class FileDiscoveryTests : IDisposable
             Enumerable.Range(1, 6).Select(port => $"a:{port}").Append(new string('#', FileDiscovery.BytesMax))
         );
 
-        var finding = await LookAsync();
+        var finding = await PollAsync();
 
         Assert.Equal(["a:1", "a:2", "a:3", "a:4"], finding.Addresses!.Value.AsEnumerable());
         Assert.Equal(
@@ -86,11 +86,11 @@ public sealed class FileDiscoveryTests : IDisposable
         await File.WriteAllTextAsync(_path, "a:1");
         using var told = new SemaphoreSlim(0);
         _discovery.Begin(() => told.Release());
-        await LookAsync();
+        await PollAsync();
 
         await File.AppendAllTextAsync(_path, "\nb:1");
         Assert.True(await told.WaitAsync(Expect.WaitTimeout), "a change was not told");
-        Assert.Equal(2, (await LookAsync()).Addresses!.Value.Length);
+        Assert.Equal(2, (await PollAsync()).Addresses!.Value.Length);
 
         var next = Path.Combine(_folder.FullName, "next");
         await File.WriteAllTextAsync(next, "c:1");
@@ -101,7 +101,7 @@ public sealed class FileDiscoveryTests : IDisposable
 
         File.Move(next, _path, overwrite: true);
         Assert.True(await told.WaitAsync(Expect.WaitTimeout), "a replacement was not told");
-        Assert.Equal(["c:1"], (await LookAsync()).Addresses!.Value.AsEnumerable());
+        Assert.Equal(["c:1"], (await PollAsync()).Addresses!.Value.AsEnumerable());
     }
 
     [Fact]
@@ -111,14 +111,14 @@ public sealed class FileDiscoveryTests : IDisposable
         using var discovery = new FileDiscovery(path, countMax: 4);
         using var told = new SemaphoreSlim(0);
         discovery.Begin(() => told.Release());
-        await discovery.LookAsync(CancellationToken.None);
+        await discovery.PollAsync(CancellationToken.None);
 
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        await discovery.LookAsync(CancellationToken.None);
+        await discovery.PollAsync(CancellationToken.None);
         await File.WriteAllTextAsync(path, "a:1");
 
         Assert.True(await told.WaitAsync(Expect.WaitTimeout), "a new file was not told");
     }
 
-    private Task<Finding> LookAsync() => _discovery.LookAsync(CancellationToken.None).InTime();
+    private Task<DiscoveryResult> PollAsync() => _discovery.PollAsync(CancellationToken.None).InTime();
 }

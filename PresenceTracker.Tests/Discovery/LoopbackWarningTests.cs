@@ -82,8 +82,8 @@ public sealed class LoopbackWarningTests : TestKit
     [InlineData("192.0.2.5:1", 0)]
     public async Task It_warns_too_when_the_name_of_a_seed_leads_to_another_machine(string self, int warnings)
     {
-        var seeds = new SeedSpellings(["seed:1"], self, countMax: 10);
-        var lookUps = new SeedLookUps(
+        var seeds = new SeedAliases(["seed:1"], self, countMax: 10);
+        var lookUps = new SeedResolver(
             seeds,
             Dns.GetHostAddressesAsync,
             Sys.Log.AsLogger(),
@@ -91,8 +91,8 @@ public sealed class LoopbackWarningTests : TestKit
             System.Net.Sockets.AddressFamily.InterNetwork
         );
 
-        lookUps.Take(new SeedLookUps.Resolved("seed:1", [IPAddress.Loopback]));
-        lookUps.Take(new SeedLookUps.Resolved("seed:1", [IPAddress.Loopback, IPAddress.Parse("192.0.2.4")]));
+        lookUps.OnResolved(new SeedResolver.Resolved("seed:1", [IPAddress.Loopback]));
+        lookUps.OnResolved(new SeedResolver.Resolved("seed:1", [IPAddress.Loopback, IPAddress.Parse("192.0.2.4")]));
 
         Assert.Equal(
             warnings,
@@ -102,7 +102,7 @@ public sealed class LoopbackWarningTests : TestKit
 
     private static async Task FindAsync(ScriptedDiscovery discovery, TestProbe monitor, params string[] addresses)
     {
-        await ScriptedDiscovery.AnswerAsync(await discovery.NextLookAsync(), Finding.Of([.. addresses]));
+        await ScriptedDiscovery.AnswerAsync(await discovery.NextLookAsync(), DiscoveryResult.Of([.. addresses]));
         await monitor.ExpectMsgAsync<Discovered>(Expect.WaitTimeout);
     }
 

@@ -20,16 +20,16 @@ public sealed class MulticastDiscoveryTests : IDisposable
         var (a, b) = (Join("mine", "a:1"), Join("mine", "b:1"));
         using var toldA = new SemaphoreSlim(0);
         a.Begin(() => toldA.Release());
-        Assert.Null((await a.LookAsync(CancellationToken.None)).Addresses);
+        Assert.Null((await a.PollAsync(CancellationToken.None)).Addresses);
 
         // It hears its own beacon too, which is none to tell of; then that of b, once however often it comes.
-        await b.LookAsync(CancellationToken.None);
-        await b.LookAsync(CancellationToken.None);
+        await b.PollAsync(CancellationToken.None);
+        await b.PollAsync(CancellationToken.None);
 
         Assert.True(await toldA.WaitAsync(Expect.WaitTimeout), "b was not heard");
-        Assert.Equal(["b:1"], (await a.LookAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
+        Assert.Equal(["b:1"], (await a.PollAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
         await Expect.UntilAsync(
-            () => b.LookAsync(CancellationToken.None).Result.Addresses is { } found && found.SequenceEqual(["a:1"]),
+            () => b.PollAsync(CancellationToken.None).Result.Addresses is { } found && found.SequenceEqual(["a:1"]),
             "b hears a"
         );
         Assert.Equal(0, toldA.CurrentCount);
@@ -40,7 +40,7 @@ public sealed class MulticastDiscoveryTests : IDisposable
     {
         var token = new SharedToken("a secret of the cluster");
         var a = Join("mine", "a:1", token);
-        await a.LookAsync(CancellationToken.None);
+        await a.PollAsync(CancellationToken.None);
         using var stranger = Stranger();
         byte[][] datagrams =
         [
@@ -61,7 +61,7 @@ public sealed class MulticastDiscoveryTests : IDisposable
         await Expect.UntilAsync(
             () =>
             {
-                var finding = a.LookAsync(CancellationToken.None).Result;
+                var finding = a.PollAsync(CancellationToken.None).Result;
                 foreach (var fault in finding.Faults)
                 {
                     Assert.Null(fault.Detail);
@@ -73,7 +73,7 @@ public sealed class MulticastDiscoveryTests : IDisposable
             "b is heard after all the others"
         );
 
-        Assert.Equal(["b:1"], (await a.LookAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
+        Assert.Equal(["b:1"], (await a.PollAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
         Assert.Equal(
             [(DiscoveryFaultKind.Foreign, 1L), (DiscoveryFaultKind.Malformed, 3L), (DiscoveryFaultKind.WrongToken, 2L)],
             counts.Select(count => (count.Key, count.Value))
@@ -89,7 +89,7 @@ public sealed class MulticastDiscoveryTests : IDisposable
 
         for (var looks = 0; looks < 2; looks++)
         {
-            var finding = await lost.LookAsync(CancellationToken.None);
+            var finding = await lost.PollAsync(CancellationToken.None);
             Assert.Null(finding.Addresses);
             Assert.Equal((DiscoveryFaultKind.Unreachable, 1L), Assert.Single(finding.Faults.Select(fault => (fault.Kind, fault.Count))));
         }

@@ -8,7 +8,9 @@ namespace PresenceTracker.Tests.Discovery;
 /// <summary>A way to find nodes that finds what a test says, when it says so.</summary>
 internal sealed class ScriptedDiscovery : IDiscovery
 {
-    private readonly Channel<TaskCompletionSource<Finding>> _looks = Channel.CreateUnbounded<TaskCompletionSource<Finding>>();
+    private readonly Channel<TaskCompletionSource<DiscoveryResult>> _looks = Channel.CreateUnbounded<
+        TaskCompletionSource<DiscoveryResult>
+    >();
 
     public string Name => "the script";
 
@@ -34,18 +36,19 @@ internal sealed class ScriptedDiscovery : IDiscovery
 
     public void Begin(Action changed) => Changed = changed;
 
-    public Task<Finding> LookAsync(CancellationToken cancellation)
+    public Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
-        var look = new TaskCompletionSource<Finding>();
+        var look = new TaskCompletionSource<DiscoveryResult>();
         _looks.Writer.TryWrite(look);
         return look.Task;
     }
 
     /// <summary>Waits for the next look.</summary>
-    public Task<TaskCompletionSource<Finding>> NextLookAsync() => _looks.Reader.ReadAsync().AsTask().InTime();
+    public Task<TaskCompletionSource<DiscoveryResult>> NextLookAsync() => _looks.Reader.ReadAsync().AsTask().InTime();
 
     /// <summary>Answers a look. What was found has been told to whoever looked when this completes.</summary>
-    public static Task AnswerAsync(TaskCompletionSource<Finding> look, Finding finding) => Task.Run(() => look.SetResult(finding));
+    public static Task AnswerAsync(TaskCompletionSource<DiscoveryResult> look, DiscoveryResult finding) =>
+        Task.Run(() => look.SetResult(finding));
 
     public void Dispose() => IsDisposed = true;
 }

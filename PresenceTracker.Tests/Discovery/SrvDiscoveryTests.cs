@@ -23,10 +23,10 @@ public sealed class SrvDiscoveryTests : IDisposable
     {
         var discovery = Of(self);
         _server.Records = [("Pod-2.presence.example", 4054), ("pod-1.presence.example", 4053)];
-        Assert.Equal([first, second], (await discovery.LookAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
+        Assert.Equal([first, second], (await discovery.PollAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
 
         _server.Records = [("pod-2.presence.example", 4054)];
-        Assert.Equal([second], (await discovery.LookAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
+        Assert.Equal([second], (await discovery.PollAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
         Assert.Equal([Service, Service], _server.Asked);
     }
 
@@ -35,7 +35,7 @@ public sealed class SrvDiscoveryTests : IDisposable
     [InlineData(false)]
     public async Task Without_records_or_without_a_name_server_it_is_a_fault_and_finds_nothing_rather_than_nobody(bool hasServer)
     {
-        var finding = await Of("10.0.0.9:4053", hasServer).LookAsync(CancellationToken.None);
+        var finding = await Of("10.0.0.9:4053", hasServer).PollAsync(CancellationToken.None);
 
         Assert.Null(finding.Addresses);
         Assert.Equal((DiscoveryFaultKind.Unresolved, 1), Assert.Single(finding.Faults.Select(fault => (fault.Kind, fault.Count))));

@@ -18,7 +18,7 @@ public sealed class SlowReaderTests
         for (var i = 0; i < 3; i++)
             Assert.True(Offer(channel));
         _clock.Advance(TimeSpan.FromSeconds(2));
-        Assert.Equal(300, channel.PassOver());
+        Assert.Equal(300, channel.ReleaseIfStalled());
 
         Assert.True(await messages.MoveNextAsync());
         Assert.True(await messages.MoveNextAsync());
@@ -39,19 +39,19 @@ public sealed class SlowReaderTests
         _clock.Advance(TimeSpan.FromMinutes(1));
         for (var i = 0; i < 5; i++)
             Assert.True(Offer(channel));
-        Assert.Equal(0, channel.PassOver());
+        Assert.Equal(0, channel.ReleaseIfStalled());
 
         Assert.True(await messages.MoveNextAsync());
         for (var i = 0; i < 3; i++)
         {
             _clock.Advance(TimeSpan.FromSeconds(1.5));
             Assert.True(await messages.MoveNextAsync());
-            Assert.Equal(100, channel.PassOver());
+            Assert.Equal(100, channel.ReleaseIfStalled());
             Assert.True(Offer(channel));
         }
 
         _clock.Advance(TimeSpan.FromSeconds(2));
-        Assert.Equal(500, channel.PassOver());
+        Assert.Equal(500, channel.ReleaseIfStalled());
         Assert.False(Offer(channel));
     }
 

@@ -157,11 +157,11 @@ public sealed class PresenceSerializerTests : IDisposable
     {
         var bytes = _serializer.ToBinary(new GossipEnvelope(Alpha, new GossipMessage.PushAck(7)) { TakesBrief = true });
 
-        Assert.Equal(KnownSenders.Stranger, SenderOf(bytes));
+        Assert.Equal(KnownSenders.Unknown, SenderOf(bytes));
         _serializer.Senders.Add(Alpha);
         Assert.Equal(Alpha, SenderOf(bytes));
         _serializer.Senders.Remove(Alpha);
-        Assert.Equal(KnownSenders.Stranger, SenderOf(bytes));
+        Assert.Equal(KnownSenders.Unknown, SenderOf(bytes));
     }
 
     [Fact]

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that holds the bans, and publishes them for readers.</summary>
+/// <summary>Replicates the ban table, and publishes it for readers. The decisions are in <see cref="BansPart"/>.</summary>
 internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.Bans, Name)
 {
     public const string Name = "bans";

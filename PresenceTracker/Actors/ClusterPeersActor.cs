@@ -4,8 +4,8 @@ using static Akka.Cluster.ClusterEvent;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Tells the monitor, whose child it is, who may be a peer in the eyes of Akka.Cluster. Translates, and decides nothing:
-/// <see cref="ClusterPeers"/> does.
+/// Translates Akka.Cluster events into membership inputs for its parent, <see cref="ReplicaMonitorActor"/>. The decisions are in
+/// <see cref="ClusterPeers"/>.
 /// </summary>
 internal sealed class ClusterPeersActor : ReceiveActor
 {
@@ -16,7 +16,7 @@ internal sealed class ClusterPeersActor : ReceiveActor
     private readonly string _role;
 
     /// <param name="self">The address of this node.</param>
-    /// <param name="role">Which members have a tracker; empty for all.</param>
+    /// <param name="role">The role of the members that run a tracker; empty for all members.</param>
     public ClusterPeersActor(string self, string role)
     {
         _peers = new ClusterPeers(self);
@@ -51,7 +51,7 @@ internal sealed class ClusterPeersActor : ReceiveActor
             }
         });
 
-        // Akka calls every member removed then, which is no news of them.
+        // During shutdown, Akka.Cluster reports every member as removed. Ignore those events, because only this node is leaving.
         Receive<ClusterShuttingDown>(_ =>
         {
             _cluster.Unsubscribe(Self);
@@ -80,7 +80,7 @@ internal sealed class ClusterPeersActor : ReceiveActor
         }
     }
 
-    // Who has asked to be let in has not been yet.
+    // A joining member has not been admitted to the cluster yet.
     private bool IsPeer(Member member) => HasRole(member) && member.Status is not (MemberStatus.Joining or MemberStatus.Removed);
 
     private bool HasRole(Member member) => _role.Length == 0 || member.HasRole(_role);

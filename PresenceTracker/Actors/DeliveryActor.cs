@@ -9,7 +9,10 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Messages;
 
-/// <summary>Runs the part that delivers messages between nodes. It is separate from the presence actors, which never wait for it.</summary>
+/// <summary>
+/// Delivers application messages between nodes. The decisions are in <see cref="DeliveryPart"/>. This actor is separate from the
+/// presence actors, so that they never wait for message traffic.
+/// </summary>
 internal sealed class DeliveryActor : PartActor
 {
     public const string Name = "messages";
@@ -29,7 +32,7 @@ internal sealed class DeliveryActor : PartActor
         : base(runtime, Part.Delivery)
     {
         _exchange = runtime.Messages;
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
         _part = new DeliveryPart(MessageExchange.Options, runtime.StartedAs);
         _gate = new JoinGate(runtime.StartedAs.Address);
     }
@@ -64,19 +67,19 @@ internal sealed class DeliveryActor : PartActor
                 OpenGate();
                 break;
             case DeliveryCommand.Send send:
-                Handle(new DeliveryInput.Send(NumberOf(send.Answer), send.Content, send.To, send.Groups));
-                _exchange.Taken(send.Cost);
+                Handle(new DeliveryInput.Send(RegisterCaller(send.Answer), send.Content, send.To, send.Groups));
+                _exchange.OnDequeued(send.Cost);
                 break;
             case DeliveryCommand.Join join:
-                Handle(new DeliveryInput.Join(NumberOf(join.Known), join.Group));
+                Handle(new DeliveryInput.Join(RegisterCaller(join.Acknowledged), join.Group));
                 break;
             case DeliveryCommand.Find find:
-                Handle(new DeliveryInput.Find(NumberOf(find.Members), find.Group));
+                Handle(new DeliveryInput.Find(RegisterCaller(find.Members), find.Group));
                 break;
             case DeliveryCommand.Drain drain:
                 AbandonHeldSends();
                 OpenGate();
-                Handle(new DeliveryInput.Drain(NumberOf(drain.Done)));
+                Handle(new DeliveryInput.Drain(RegisterCaller(drain.Done)));
                 break;
             case DeliveryEnvelope envelope:
                 Runtime.Traffic.Of(envelope.From.Address).CountReceived(envelope.Bytes);
@@ -103,7 +106,7 @@ internal sealed class DeliveryActor : PartActor
         _exchange.HasJoined = true;
     }
 
-    /// <summary>Their callers get no answer, so they fail when the node has stopped.</summary>
+    /// <summary>Drops the sends that still wait for the node to join. Their callers fail when the node has stopped.</summary>
     private void AbandonHeldSends()
     {
         var expectsPeers = Runtime.Settings.IsInAkkaCluster || !Runtime.Settings.DiscoverySettings().IsEmpty;
@@ -115,7 +118,7 @@ internal sealed class DeliveryActor : PartActor
         _log.HeldMessagesAbandoned(count);
     }
 
-    private ulong NumberOf(TaskCompletionSource<ImmutableArray<NodeId>>? answer)
+    private ulong RegisterCaller(TaskCompletionSource<ImmutableArray<NodeId>>? answer)
     {
         _lastNumber++;
         if (answer is not null)
@@ -155,13 +158,13 @@ internal sealed class DeliveryActor : PartActor
                 break;
             case DeliveryEffect.Refused(var number):
                 if (_callers.Remove(number, out var refused))
-                    refused.TrySetException(MessageExchange.TooMuchWaits());
+                    refused.TrySetException(MessageExchange.QueueFull());
                 break;
             case DeliveryEffect.PassOver:
-                _handledBytes += _exchange.Channels.Values.Sum(channel => channel.PassOver());
+                _handledBytes += _exchange.Channels.Values.Sum(channel => channel.ReleaseIfStalled());
                 break;
             case ReachabilityChanged(var peer, var isReachable):
-                Change(peer, isReachable);
+                OnReachabilityChanged(peer, isReachable);
                 break;
             case DeliveryEffect.Interrupted(var peer):
                 // Callers that wait for a reply from that node will not get one.
@@ -193,7 +196,7 @@ internal sealed class DeliveryActor : PartActor
         }
     }
 
-    private void Change(NodeId peer, bool isReachable)
+    private void OnReachabilityChanged(NodeId peer, bool isReachable)
     {
         // Publish first, because a reader may send to the node as soon as it is notified.
         _exchange.Publish(_part.Core);

@@ -12,7 +12,7 @@ namespace PresenceTracker.Actors;
 internal sealed class DiffPublisher : ReceiveActor
 {
     private readonly Dictionary<string, List<Subscription>> _byTopic = new(StringComparer.Ordinal);
-    private readonly HashSet<ShardSubscription> _ofShards = [];
+    private readonly HashSet<ShardSubscription> _shardSubscriptions = [];
     private readonly WatchedKeys _keys;
     private readonly NodeRuntime _runtime;
     private int? _shardDown;
@@ -56,7 +56,7 @@ internal sealed class DiffPublisher : ReceiveActor
         if (!subscription.IsDisposed)
         {
             subscription.Begin(new ShardState(message.Topics, _runtime.Clock.GetUtcNow()));
-            _ofShards.Add(subscription);
+            _shardSubscriptions.Add(subscription);
             _runtime.Gauges.SubscriptionBegan(subscription);
         }
     }
@@ -80,8 +80,8 @@ internal sealed class DiffPublisher : ReceiveActor
 
     private void Publish(ShardBatch message)
     {
-        // Refreshes go first, so that a subscriber that looks something up for a diff gets fresh data.
-        _runtime.Events.TellRefreshes(message.Changes);
+        // Raise Refreshed first, so that the application invalidates its caches before a subscriber sees the diff.
+        _runtime.Events.RaiseRefreshed(message.Changes);
         foreach (var diff in message.Changes.Diffs)
         {
             if (_byTopic.TryGetValue(diff.Topic, out var subscriptions))
@@ -90,7 +90,7 @@ internal sealed class DiffPublisher : ReceiveActor
             }
         }
 
-        if (_ofShards.Count > 0)
+        if (_shardSubscriptions.Count > 0)
             PublishToShards(message);
         if (_keys.Subscriptions.Count > 0)
             PublishToKeys(message);
@@ -99,10 +99,14 @@ internal sealed class DiffPublisher : ReceiveActor
     private void PublishToShards(ShardBatch message)
     {
         var diffs = new ShardDiff(message.Changes.Diffs, _runtime.Clock.GetUtcNow());
-        foreach (var lagging in _ofShards.Where(subscription => subscription.Shard == message.Shard && !subscription.Offer(diffs)).ToList())
+        foreach (
+            var lagging in _shardSubscriptions
+                .Where(subscription => subscription.Shard == message.Shard && !subscription.Offer(diffs))
+                .ToList()
+        )
         {
             _runtime.Metrics.SubscriberLagged();
-            _ofShards.Remove(lagging);
+            _shardSubscriptions.Remove(lagging);
         }
     }
 
@@ -147,13 +151,13 @@ internal sealed class DiffPublisher : ReceiveActor
             End(subscription);
         }
 
-        foreach (var subscription in _ofShards.Where(subscription => subscription.Shard == down.Shard).ToList())
+        foreach (var subscription in _shardSubscriptions.Where(subscription => subscription.Shard == down.Shard).ToList())
         {
             subscription.Fail(new ShardUnavailableException(down.Shard, cause: null));
             End(subscription);
         }
 
-        // A key may have been in any topic.
+        // Any watched key may have been in this shard, so all key subscriptions fail.
         foreach (var subscription in _keys.Subscriptions.ToList())
         {
             subscription.Fail(new ShardUnavailableException(down.Shard, cause: null));
@@ -181,7 +185,7 @@ internal sealed class DiffPublisher : ReceiveActor
 
     private void End(ShardSubscription subscription)
     {
-        _ofShards.Remove(subscription);
+        _shardSubscriptions.Remove(subscription);
         _runtime.Gauges.SubscriptionEnded(subscription);
     }
 

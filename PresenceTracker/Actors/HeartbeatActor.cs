@@ -6,7 +6,10 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that gossips.</summary>
+/// <summary>
+/// Pushes this node's deltas to its peers, and exchanges digests with random peers to repair lost ones. The decisions are in
+/// <see cref="GossipCore"/>; this actor adds the network and the metrics.
+/// </summary>
 internal sealed class HeartbeatActor : PartActor
 {
     public const string Name = "heartbeat";
@@ -18,7 +21,7 @@ internal sealed class HeartbeatActor : PartActor
     public HeartbeatActor(NodeRuntime runtime, NodeId self, GossipOptions options, ulong seed)
         : base(runtime, Part.Heartbeat)
     {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
         _part = new HeartbeatPart(options, self, new Prng(seed));
         _senders = PresenceSerializer.Of((ExtendedActorSystem)Context.System).Senders;
     }
@@ -30,11 +33,11 @@ internal sealed class HeartbeatActor : PartActor
             case GossipEnvelope envelope:
                 Runtime.Traffic.Of(envelope.From.Address).CountReceived(envelope.Bytes);
                 Runtime.Metrics.GossipReceived(envelope.From, envelope.Message);
-                _senders.Heard(envelope);
+                _senders.OnReceived(envelope);
                 message = new GossipInput.MessageReceived(envelope.From, envelope.Message);
                 break;
             case MembershipEffect.SelfRaised:
-                _senders.Renamed();
+                _senders.OnSelfIdChanged();
                 break;
             case GossipInput.PeerUp(var peer):
                 _senders.Add(peer);
@@ -60,7 +63,7 @@ internal sealed class HeartbeatActor : PartActor
                     new GossipEnvelope(_part.Self, message)
                     {
                         Traffic = Runtime.Traffic.Of(to.Address),
-                        TakesBrief = _senders.TakesBrief(to) && !Runtime.FormerNodes.Contains(to.Address),
+                        TakesBrief = _senders.TakesBrief(to) && !Runtime.LegacyNodes.Contains(to.Address),
                     }
                 );
                 break;

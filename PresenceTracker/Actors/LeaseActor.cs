@@ -8,7 +8,10 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that carries requests about leases between nodes.</summary>
+/// <summary>
+/// Forwards lease requests to the node that holds the lease, and serves such requests from other nodes. The decisions are in
+/// <see cref="LeasesPart"/>.
+/// </summary>
 internal sealed class LeaseActor : PartActor
 {
     public const string Name = "leases";
@@ -20,7 +23,7 @@ internal sealed class LeaseActor : PartActor
     public LeaseActor(NodeRuntime runtime)
         : base(runtime, Part.Leases)
     {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
         var options = Options with { AnswerWait = runtime.AnswerWait };
         _part = new LeasesPart(options, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next);
     }
@@ -51,7 +54,7 @@ internal sealed class LeaseActor : PartActor
                 _log.HolderRequestReceived(to, call.Action, call.Ids.Length);
                 break;
             case OwnersDisconnected(var call):
-                // The handlers that close the connections may take long.
+                // Use the thread pool, because the handlers that close the connections may be slow.
                 ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, call, preferLocal: false);
                 break;
             case LeaseEffect.Settle settle:

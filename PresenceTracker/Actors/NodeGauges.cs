@@ -37,18 +37,18 @@ internal sealed class NodeGauges
         );
     }
 
-    /// <summary>So many neighbours the node speaks to alone; none if it speaks to all.</summary>
+    /// <summary>Sets the number of overlay neighbors, which is 0 in a full mesh.</summary>
     public void Neighbors(int count) => Volatile.Write(ref _neighbors, count);
 
-    /// <summary>So many removed nodes are remembered.</summary>
+    /// <summary>Sets the number of removed nodes that membership still remembers.</summary>
     public void RemovedNodes(int count) => Volatile.Write(ref _removedNodes, count);
 
-    /// <summary>Also each time that it has been resynchronised: one that lags stays open.</summary>
+    /// <summary>Idempotent, because a subscription begins again after each overflow.</summary>
     public void SubscriptionBegan(IReaderQueue subscription) => _subscriptions[subscription] = 0;
 
     public void SubscriptionEnded(IReaderQueue subscription) => _subscriptions.TryRemove(subscription, out _);
 
-    /// <summary>Measures how many messages at the node port were refused as malformed.</summary>
+    /// <summary>Adds the counter of malformed messages that the serializer has rejected.</summary>
     public void Observe(PresenceSerializer serializer) =>
         _meter.CreateObservableCounter(
             "presence.wire.refused",
@@ -246,7 +246,7 @@ internal sealed class NodeGauges
 
     private IEnumerable<Measurement<long>> Traffic(Func<PeerTraffic, long> value) =>
         _runtime
-            .Traffic.Peers.Append(new(UnknownPeer, _runtime.Traffic.Strangers))
+            .Traffic.Peers.Append(new(UnknownPeer, _runtime.Traffic.UnknownPeers))
             .Select(peer => Of(value(peer.Value), Tag("peer", peer.Key)));
 
     private Measurement<T> Of<T>(T value, params ReadOnlySpan<KeyValuePair<string, object?>> tags)

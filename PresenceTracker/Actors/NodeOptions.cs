@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Topology;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>The options of a node's cores, derived from its settings.</summary>
-/// <param name="Discoveries">The ways to find nodes, besides the seeds.</param>
+/// <summary>The options of a node's protocol state machines (its cores), derived from its settings.</summary>
+/// <param name="Discoveries">The configured discovery methods, which find nodes in addition to the seeds.</param>
 /// <param name="DiscoveryInterval">How often to look for nodes.</param>
 /// <param name="ClusterRole">
 /// The role of the Akka.Cluster members that are peers. Empty means all members; null means that Akka.Cluster is not used.

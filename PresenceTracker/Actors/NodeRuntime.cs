@@ -19,20 +19,20 @@ internal sealed class NodeRuntime : INodeContext
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
     private readonly DateTimeOffset _createdAt = DateTimeOffset.UtcNow;
 
     // Created once, because every write calls WhenStopped.
     private readonly Action<object?> _reportStop;
-    private Func<TrackerStoppedException>? _fault;
-    private readonly List<Task> _beforeReady = [];
+    private Func<TrackerStoppedException>? _createException;
+    private readonly List<Task> _readyPrerequisites = [];
     private readonly IActorRef[] _parts = [.. Enumerable.Repeat(ActorRefs.Nobody, (int)Part.Shard0)];
     private int _shardsDown;
 
     public NodeRuntime(PresenceSettings settings, NodeId startedAs, TimeProvider? clock = null)
     {
         (Settings, StartedAs, Clock) = (settings, startedAs, clock ?? TimeProvider.System);
-        _reportStop = callback => ((Action<Exception>)callback!)(_fault!());
+        _reportStop = callback => ((Action<Exception>)callback!)(_createException!());
         LastSeen = new LastSeenTimes(this);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
@@ -44,7 +44,7 @@ internal sealed class NodeRuntime : INodeContext
 
     public PresenceSettings Settings { get; }
 
-    /// <summary>The actor that runs a part; set by the supervisor before the shards start.</summary>
+    /// <summary>The actor that runs a part. The supervisor sets it before the shards start.</summary>
     public IActorRef this[Part part]
     {
         get =>
@@ -54,10 +54,9 @@ internal sealed class NodeRuntime : INodeContext
         set => _parts[(int)part] = value;
     }
 
-    /// <summary>Creates the subscriptions of this node's readers.</summary>
+    /// <summary>What a new subscription needs to attach to this node.</summary>
     public SubscriptionSource Subscriptions => new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted);
 
-    /// <summary>The identity before the handshake, which may raise it.</summary>
     public NodeId StartedAs { get; }
 
     public RefSource Refs { get; }
@@ -73,7 +72,7 @@ internal sealed class NodeRuntime : INodeContext
 
     public TrafficTable Traffic { get; } = new();
 
-    public FormerNodes FormerNodes { get; } = new(WireLimits.NodesMax);
+    public LegacyNodes LegacyNodes { get; } = new(WireLimits.NodesMax);
 
     public PeerPorts Ports { get; init; } = new();
 
@@ -105,7 +104,6 @@ internal sealed class NodeRuntime : INodeContext
     /// </summary>
     public Task Ready => _ready.Task;
 
-    /// <summary>Completes with the reason when the node has stopped.</summary>
     public Task<string> Stopped => _stopped.Task;
 
     /// <inheritdoc cref="TrackerStoppedException.HostClock"/>
@@ -139,22 +137,20 @@ internal sealed class NodeRuntime : INodeContext
 
     public void ShardsStarted(IReadOnlyList<IActorRef> shards) => _started.TrySetResult(shards);
 
-    /// <summary>
-    /// Makes <see cref="Ready"/> wait until the task ends, even with a fault. Has no effect if the node is synced already.
-    /// </summary>
-    public void DelayReady(Task begun)
+    /// <summary>Makes <see cref="Ready"/> wait until the task completes or fails. Has no effect if the node is already synced.</summary>
+    public void DelayReady(Task prerequisite)
     {
-        lock (_beforeReady)
-            _beforeReady.Add(begun);
+        lock (_readyPrerequisites)
+            _readyPrerequisites.Add(prerequisite);
     }
 
     public void BecameSynced()
     {
         _synced.TrySetResult();
-        Task begun;
-        lock (_beforeReady)
-            begun = Task.WhenAll(_beforeReady);
-        begun.ContinueWith(
+        Task prerequisite;
+        lock (_readyPrerequisites)
+            prerequisite = Task.WhenAll(_readyPrerequisites);
+        prerequisite.ContinueWith(
             all =>
             {
                 _ = all.Exception;
@@ -176,45 +172,42 @@ internal sealed class NodeRuntime : INodeContext
         Metrics.ShardStaysDown(shard);
     }
 
-    /// <summary>
-    /// Calls back when the node stops, or at once if it has, so no caller waits for a dead actor. Dispose the result to unregister.
-    /// </summary>
-    public CancellationTokenRegistration WhenStopped(Action<Exception> callback) => _ending.Token.UnsafeRegister(_reportStop, callback);
+    public CancellationTokenRegistration WhenStopped(Action<Exception> callback) => _stopping.Token.UnsafeRegister(_reportStop, callback);
 
     /// <exception cref="TrackerStoppedException">The node has stopped.</exception>
     public void ThrowIfStopped()
     {
         if (_stopped.Task.IsCompleted)
-            throw _fault!();
+            throw _createException!();
     }
 
     /// <summary>
-    /// Only the first report counts. A crashed supervisor reports the reason; the instance that Akka starts in its place does not know it,
-    /// and only stops. Only the supervisor calls this.
+    /// Records that the node has stopped, and fails all pending calls. Only the first call counts: a crashed supervisor reports the
+    /// reason, and the instance that Akka.NET starts in its place then stops without knowing it.
     /// </summary>
-    /// <param name="newFault">
-    /// Null if the node was asked to stop. Each caller gets a new exception, because a rethrown one accumulates stack traces.
+    /// <param name="createException">
+    /// Null for a requested shutdown. Each caller gets a new exception, because a rethrown one accumulates stack traces.
     /// </param>
-    public void HasStopped(Func<TrackerStoppedException>? newFault)
+    public void MarkStopped(Func<TrackerStoppedException>? createException)
     {
         if (_stopped.Task.IsCompleted)
             return;
 
-        HasFailed = newFault is not null;
+        HasFailed = createException is not null;
         // Tracker.Stopped returns this reason, so programs may compare it. Do not reword it.
-        _fault = newFault ?? (() => new TrackerStoppedException("it was asked to") { HostClock = HostClock });
-        var fault = _fault();
-        _started.TrySetException(fault);
-        _synced.TrySetException(fault);
-        _ready.TrySetException(fault);
+        _createException = createException ?? (() => new TrackerStoppedException("it was asked to") { HostClock = HostClock });
+        var exception = _createException();
+        _started.TrySetException(exception);
+        _synced.TrySetException(exception);
+        _ready.TrySetException(exception);
 
         // Marks the exceptions as observed, because it is fine if nobody awaits these tasks. Code that awaits them still gets the
         // exception.
         _ = _started.Task.Exception;
         _ = _synced.Task.Exception;
         _ = _ready.Task.Exception;
-        _stopped.TrySetResult(fault.Reason);
-        _ending.Cancel();
+        _stopped.TrySetResult(exception.Reason);
+        _stopping.Cancel();
         Metrics.Dispose();
     }
 }

@@ -3,9 +3,7 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>
-/// Puts together what is known of each node, from what its parts have published. Runs on the caller's thread, without a lock.
-/// </summary>
+/// <summary>Builds the status of each node from the published views. Runs on the caller's thread, without a lock.</summary>
 internal static class NodeStatuses
 {
     private const long BytesPerMib = 1024 * 1024;
@@ -14,7 +12,7 @@ internal static class NodeStatuses
     public static long OwnPresenceCount(NodeRuntime runtime) =>
         runtime.Views.Sum(view => (long)view.PresencesOf(runtime.StartedAs.Address));
 
-    /// <summary>Costs O(nodes × shards).</summary>
+    /// <summary>Returns the status of every known node, starting with this one. O(nodes × shards).</summary>
     public static IReadOnlyList<NodeStatus> Of(NodeRuntime runtime)
     {
         var contexts = ContextsByNode(runtime.Views);
@@ -69,13 +67,13 @@ internal static class NodeStatuses
         {
             foreach (var (replica, applied) in views[shard].Contexts)
             {
-                if (!contexts.TryGetValue(replica.Node, out var ofNode))
+                if (!contexts.TryGetValue(replica.Node, out var byShard))
                 {
-                    contexts[replica.Node] = ofNode = new ulong[views.Count];
+                    contexts[replica.Node] = byShard = new ulong[views.Count];
                 }
 
-                // While a node's shard begins an epoch, two are held.
-                ofNode[shard] = Math.Max(ofNode[shard], applied);
+                // After a shard restarts, the contexts of its old and new epoch exist side by side for a while.
+                byShard[shard] = Math.Max(byShard[shard], applied);
             }
         }
 

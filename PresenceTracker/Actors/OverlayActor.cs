@@ -7,7 +7,10 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that knows the neighbours, and encodes the broadcast payloads.</summary>
+/// <summary>
+/// Maintains this node's neighbors in a large cluster, and broadcasts changes through them. The decisions are in
+/// <see cref="OverlayPart"/>; this actor adds the network, the metrics and the encoding of payloads.
+/// </summary>
 internal sealed class OverlayActor : PartActor
 {
     public const string Name = "overlay";
@@ -18,7 +21,7 @@ internal sealed class OverlayActor : PartActor
     public OverlayActor(NodeRuntime runtime, NodeId self, TopologyOptions options, ulong seed)
         : base(runtime, Part.Overlay)
     {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name);
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
         _part = new OverlayPart(options, self, new Prng(seed), Encode, Decode);
     }
 
@@ -27,11 +30,11 @@ internal sealed class OverlayActor : PartActor
         switch (message)
         {
             case OverlayEnvelope envelope:
-                Count(envelope.Bytes, envelope.From, envelope.Message);
+                CountReceived(envelope.Bytes, envelope.From, envelope.Message);
                 message = new TopologyInput.OverlayReceived(envelope.From, envelope.Message);
                 break;
             case BroadcastEnvelope envelope:
-                Count(envelope.Bytes, envelope.From, envelope.Message);
+                CountReceived(envelope.Bytes, envelope.From, envelope.Message);
                 message = new TopologyInput.BroadcastReceived(envelope.From, envelope.Message);
                 break;
         }
@@ -40,7 +43,7 @@ internal sealed class OverlayActor : PartActor
             _part.Receive(message, this);
     }
 
-    private void Count(int bytes, NodeId from, object message)
+    private void CountReceived(int bytes, NodeId from, object message)
     {
         Runtime.Traffic.Of(from.Address).CountReceived(bytes);
         Runtime.Metrics.OverlayReceived(message);
@@ -73,10 +76,10 @@ internal sealed class OverlayActor : PartActor
         }
     }
 
-    private ImmutableArray<byte> Encode(object news) =>
-        news is Dots dots
+    private ImmutableArray<byte> Encode(object payload) =>
+        payload is Dots dots
             ? PayloadCodec.Encode(dots, _part.Core.Self)
-            : PayloadCodec.Encode((MembershipMessage.Announcement)news, _part.Core.Self);
+            : PayloadCodec.Encode((MembershipMessage.Announcement)payload, _part.Core.Self);
 
     private object? Decode(TopologyEffect.Deliver deliver)
     {

@@ -4,8 +4,8 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Runs the part that knows the owners, and watches the owners that are actors. They are never linked, so a crash here cannot stop an
-/// owner.
+/// Removes presences when their owner ends: an actor stops, a connection is lost or a lease expires. The decisions are in
+/// <see cref="OwnersPart"/>. Owning actors are only watched, so a crash here cannot stop them.
 /// </summary>
 internal sealed class OwnerWatchActor(NodeRuntime runtime) : PartActor(runtime, Part.Owners)
 {

@@ -13,7 +13,10 @@ using PresenceTracker.Protocol.Topology;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs a part of the node with its own mailbox. Each subclass carries out the effects that are specific to its part.</summary>
+/// <summary>
+/// The base of the actors that run a part: one of the protocol's deterministic message handlers. It gives the part a mailbox, timers
+/// and a clock. Each subclass executes the effects that are specific to its part.
+/// </summary>
 internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor, IWithTimers, IPartContext
 {
     // The message types of the parts that are public, because they cross from the protocol's assembly into this one.

@@ -12,17 +12,17 @@ using PresenceTracker.Transport;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Runs the coordinator, starts the actors of a node, and restarts a crashed shard in its next epoch. A crash of any other actor stops the
-/// node with an error, because that actor's state cannot be rebuilt.
+/// Starts the actors of a node, routes membership changes to them through <see cref="CoordinatorPart"/>, and restarts a crashed shard.
+/// A crash of any other actor stops the node with an error, because that actor's state cannot be rebuilt.
 /// </summary>
 internal sealed class PresenceSupervisor : PartActor
 {
     private readonly NodeOptions _options;
     private readonly CoordinatorPart _part;
     private readonly ILogger _log = Context.GetLogger().AsLogger();
-    private readonly MembershipLog _nodes = new(Context.System);
+    private readonly MembershipLog _membershipLog = new(Context.System);
     private IActorRef[] _shards = [];
-    private Func<TrackerStoppedException>? _fault;
+    private Func<TrackerStoppedException>? _createException;
 
     public PresenceSupervisor(NodeRuntime runtime, NodeOptions options)
         : base(runtime, Part.Coordinator)
@@ -45,18 +45,18 @@ internal sealed class PresenceSupervisor : PartActor
         Runtime[Part.Bans] = Start(Props.Create(() => new BansActor(Runtime)), BansActor.Name);
         Runtime[Part.LastSeen] = Start(Props.Create(() => new LastSeenActor(Runtime)), LastSeenActor.Name);
         Runtime[Part.Monitor] = Start(Props.Create(() => new ReplicaMonitorActor(Runtime, _options)), ReplicaMonitorActor.Name);
-        Start(Props.Create(() => new FormerPathActor()), FormerPathActor.Name);
+        Start(Props.Create(() => new LegacyPathActor()), LegacyPathActor.Name);
     }
 
     protected override void OnReceive(object message)
     {
         if (message is Terminated stopped)
         {
-            Stop(_fault ?? StopFault.OfEnd(stopped.ActorRef));
+            Stop(_createException ?? StopExceptions.ForTermination(stopped.ActorRef));
         }
         else if (message is Failing(var reason))
         {
-            Note(() => new TrackerStoppedException(reason));
+            RecordFailure(() => new TrackerStoppedException(reason));
         }
         else if (Admit(message))
         {
@@ -66,13 +66,13 @@ internal sealed class PresenceSupervisor : PartActor
 
     protected override void PreRestart(Exception reason, object message)
     {
-        _fault = StopFault.OfCrash(Self, reason);
+        _createException = StopExceptions.ForCrash(Self, reason);
         base.PreRestart(reason, message);
     }
 
     protected override void PostRestart(Exception reason) => Context.Stop(Self);
 
-    protected override void PostStop() => Runtime.HasStopped(_fault);
+    protected override void PostStop() => Runtime.MarkStopped(_createException);
 
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(exception =>
@@ -83,7 +83,7 @@ internal sealed class PresenceSupervisor : PartActor
                 return Directive.Restart;
             }
 
-            _fault = StopFault.OfCrash(Sender, exception);
+            _createException = StopExceptions.ForCrash(Sender, exception);
             return Directive.Stop;
         });
 
@@ -111,10 +111,10 @@ internal sealed class PresenceSupervisor : PartActor
                 Context.Stop(Self);
                 break;
             case MembershipEffect.StopNode stop:
-                Stop(StopFault.Of(stop.Cause));
+                Stop(StopExceptions.Of(stop.Cause));
                 break;
-            case MembershipEffect decided:
-                Note(decided);
+            case MembershipEffect change:
+                ApplyMembership(change);
                 break;
             default:
                 base.Carry(effect);
@@ -137,11 +137,11 @@ internal sealed class PresenceSupervisor : PartActor
         }
     }
 
-    private void Note(MembershipEffect decided)
+    private void ApplyMembership(MembershipEffect change)
     {
-        _nodes.Write(decided);
-        Runtime.Apply(decided);
-        if (decided is MembershipEffect.SelfRaised(_, var self))
+        _membershipLog.Write(change);
+        Runtime.Apply(change);
+        if (change is MembershipEffect.SelfRaised(_, var self))
         {
             _log.IncarnationRaised(self.Address, self);
         }
@@ -162,16 +162,16 @@ internal sealed class PresenceSupervisor : PartActor
         Runtime.ShardsStarted(_shards);
     }
 
-    private void Stop(Func<TrackerStoppedException> fault)
+    private void Stop(Func<TrackerStoppedException> createException)
     {
-        Note(fault);
+        RecordFailure(createException);
         Context.Stop(Self);
     }
 
-    private void Note(Func<TrackerStoppedException> fault)
+    private void RecordFailure(Func<TrackerStoppedException> createException)
     {
-        _fault ??= fault;
-        _log.TrackerStopping(_fault().Reason);
+        _createException ??= createException;
+        _log.TrackerStopping(_createException().Reason);
     }
 
     private IActorRef Start(Props props, string name, string? dispatcher = null) =>

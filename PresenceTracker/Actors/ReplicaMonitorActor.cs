@@ -16,26 +16,29 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs the part that knows who is in the cluster, and looks up the seeds for it.</summary>
+/// <summary>
+/// Tracks the members of the cluster and detects their failures. The decisions are in <see cref="MonitorPart"/>; this actor feeds it
+/// with network events, resolved seeds and the results of discovery.
+/// </summary>
 internal sealed class ReplicaMonitorActor : PartActor
 {
     public const string Name = "monitor";
 
-    // A seed that is dialled under two spellings at once keeps only the later connection, and loses the messages in flight on the other. So
-    // the configured spelling gets this long to answer before the others are tried. The delay is well within the time allowed for the first
-    // contact.
-    private static readonly TimeSpan SpellingsAfter = TimeSpan.FromMilliseconds(700);
+    // A seed that is contacted by name and by IP address at once keeps only the later connection, and loses the messages in flight on
+    // the other. So the configured address gets this long to respond before its aliases are tried. The delay is well within the time
+    // allowed for the first contact.
+    private static readonly TimeSpan AliasDelay = TimeSpan.FromMilliseconds(700);
 
     private readonly RemotePeers _peers;
-    private readonly MissingTrackers? _missing;
+    private readonly TrackerProbe? _trackerProbe;
     private readonly MonitorPart _part;
-    private readonly SeedSpellings _seeds;
+    private readonly SeedAliases _seeds;
     private readonly PeerConnections _connections;
     private readonly NodeOptions _options;
-    private readonly SeedLookUps _lookUps;
-    private Discovered _found;
+    private readonly SeedResolver _seedResolver;
+    private Discovered _discovered;
     private readonly ILogger _log = Context.GetLogger().AsLogger();
-    private readonly MembershipLog _nodes = new(Context.System);
+    private readonly MembershipLog _membershipLog = new(Context.System);
 
     public ReplicaMonitorActor(NodeRuntime runtime, NodeOptions options)
         : this(runtime, options, Dns.GetHostAddressesAsync) { }
@@ -45,31 +48,31 @@ internal sealed class ReplicaMonitorActor : PartActor
         : base(runtime, Part.Monitor)
     {
         _options = options;
-        _missing = runtime.Settings.IsInAkkaCluster ? new MissingTrackers(Self) : null;
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, Name, _missing);
+        _trackerProbe = runtime.Settings.IsInAkkaCluster ? new TrackerProbe(Self) : null;
+        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name, _trackerProbe);
         _part = new MonitorPart(options.Membership, runtime.StartedAs, new Prng(options.Seed));
-        _seeds = new SeedSpellings(options.Membership.Seeds, runtime.StartedAs.Address, options.Membership.AddressesMax);
-        _lookUps = new SeedLookUps(_seeds, resolve, _log, runtime.StartedAs.Address, runtime.Ports.Resolver.Family);
+        _seeds = new SeedAliases(options.Membership.Seeds, runtime.StartedAs.Address, options.Membership.AddressesMax);
+        _seedResolver = new SeedResolver(_seeds, resolve, _log, runtime.StartedAs.Address, runtime.Ports.Resolver.Family);
         _connections = new PeerConnections(
             (ExtendedActorSystem)Context.System,
             _peers,
             runtime.StartedAs.Address,
             options.Membership.AddressesMax
         );
-        _found = new Discovered([], options.Membership.AwaitsMoreSeeds);
+        _discovered = new Discovered([], options.Membership.AwaitsMoreSeeds);
     }
 
     protected override void PreStart()
     {
-        // Akka.Remote quarantines a process for good once another has used its address. In systems that are not ours it has more reasons:
-        // see QuarantineActor.
+        // In an actor system that only runs the tracker, a quarantine means that another process has taken this node's address. In an
+        // application's system it can have other causes, which QuarantineActor handles.
         if (PresenceConfig.RefusesSystemMessages(Context.System.Settings.Config))
             Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
 
         Context.System.EventStream.Subscribe(Self, typeof(AssociationEvent));
         Handle(new MembershipInput.Started());
-        _lookUps.Begin(Self);
-        Timers.StartPeriodicTimer(nameof(LookUpDue), new LookUpDue(), _options.DiscoveryInterval);
+        _seedResolver.Begin(Self);
+        Timers.StartPeriodicTimer(nameof(ResolveSeedsDue), new ResolveSeedsDue(), _options.DiscoveryInterval);
         if (_options.ClusterRole is { } role)
         {
             var self = Runtime.StartedAs.Address;
@@ -112,44 +115,44 @@ internal sealed class ReplicaMonitorActor : PartActor
             case MembershipEnvelope envelope:
                 Runtime.Traffic.Of(envelope.FromAddress).Receive(envelope);
                 Runtime.Metrics.MembershipReceived(envelope.Message);
-                Runtime.FormerNodes.Heard(envelope);
-                Runtime.Ports.Heard(envelope.FromAddress);
-                _connections.Heard(envelope.FromAddress, envelope.Message);
+                Runtime.LegacyNodes.OnReceived(envelope);
+                Runtime.Ports.OnReceived(envelope.FromAddress);
+                _connections.OnReceived(envelope.FromAddress, envelope.Message);
                 if (envelope.Message is MembershipMessage.Welcome welcome)
                     Tell(Part.Delivery, new DeliveryCommand.Expect(welcome.Members));
                 Handle(new MembershipInput.MessageReceived(envelope.FromAddress, envelope.Message));
                 break;
             case ActorIdentity answer:
-                _missing?.Take(answer);
+                _trackerProbe?.OnIdentity(answer);
                 break;
             case AssociatedEvent opened:
                 Runtime.Ports.Connected($"{opened.RemoteAddress.Host}:{opened.RemoteAddress.Port}");
                 break;
             case DisassociatedEvent or AssociationErrorEvent:
-                LookAfter(((AssociationEvent)message).RemoteAddress);
+                OnDisassociated(((AssociationEvent)message).RemoteAddress);
                 break;
             case ThisActorSystemQuarantinedEvent:
                 Handle(new MembershipInput.Supplanted());
                 break;
             case Discovered found:
-                _found = found with { Addresses = _seeds.Find(found.Addresses) };
-                Handle(Seeds());
-                _lookUps.Begin(Self);
+                _discovered = found with { Addresses = _seeds.SetDiscovered(found.Addresses) };
+                Handle(CurrentSeeds());
+                _seedResolver.Begin(Self);
                 break;
-            case SeedLookUps.Resolved resolved:
-                _lookUps.Take(resolved);
-                Schedule(new SpellingsDue(resolved), SpellingsAfter);
+            case SeedResolver.Resolved resolved:
+                _seedResolver.OnResolved(resolved);
+                Schedule(new AliasesDue(resolved), AliasDelay);
                 break;
-            case SeedLookUps.Unresolved unresolved:
-                _lookUps.Take(unresolved);
+            case SeedResolver.Unresolved unresolved:
+                _seedResolver.OnUnresolved(unresolved);
                 break;
-            case SpellingsDue due when _seeds.Resolved(due.Seed.Seed, due.Seed.Addresses):
-                Handle(Seeds());
+            case AliasesDue due when _seeds.Resolved(due.Seed.Seed, due.Seed.Addresses):
+                Handle(CurrentSeeds());
                 break;
-            case LookUpDue:
-                _lookUps.Begin(Self);
+            case ResolveSeedsDue:
+                _seedResolver.Begin(Self);
                 break;
-            case SpellingsDue or AssociationEvent:
+            case AliasesDue or AssociationEvent:
                 break;
             default:
                 if (Admit(message))
@@ -172,7 +175,7 @@ internal sealed class ReplicaMonitorActor : PartActor
 
                 break;
             case MembershipEffect.NodeUp or MembershipEffect.NodeReturned or MembershipEffect.NodeDown or MembershipEffect.NodeRemoved:
-                TakeStock();
+                RefreshMembers();
                 break;
         }
 
@@ -185,7 +188,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         {
             case MembershipEffect.SendMessage(var address, var message):
                 Runtime.Metrics.MembershipSent(message);
-                _connections.Asked(address, message);
+                _connections.OnSending(address, message);
                 if (message is MembershipMessage.PingRequest probe)
                     Tell(Part.Delivery, new DeliveryInput.CheckLink(probe.Target));
                 _peers.Tell(
@@ -193,13 +196,13 @@ internal sealed class ReplicaMonitorActor : PartActor
                     MembershipEnvelope.Of(Runtime.StartedAs.Address, message) with
                     {
                         Traffic = Runtime.Traffic.Of(address),
-                        TakesBrief = !Runtime.FormerNodes.Contains(address),
+                        TakesBrief = !Runtime.LegacyNodes.Contains(address),
                     }
                 );
                 break;
             case MembershipEffect.ReportViolation(var violation):
                 Runtime.Metrics.MembershipViolated(violation);
-                _nodes.Write(violation);
+                _membershipLog.Write(violation);
                 break;
             default:
                 base.Carry(effect);
@@ -209,7 +212,7 @@ internal sealed class ReplicaMonitorActor : PartActor
 
     private void Handle(MembershipInput input) => _part.Receive(input, this);
 
-    private void LookAfter(Address? remote)
+    private void OnDisassociated(Address? remote)
     {
         if (remote is { Host: { } host, Port: { } port } && $"{host}:{port}" is var address)
         {
@@ -219,19 +222,22 @@ internal sealed class ReplicaMonitorActor : PartActor
         }
     }
 
-    private MembershipInput.SeedsChanged Seeds() =>
-        new([.. _seeds.All.Union(_found.Addresses, StringComparer.Ordinal).Take(_options.Membership.AddressesMax)], _found.AwaitsMore);
+    private MembershipInput.SeedsChanged CurrentSeeds() =>
+        new(
+            [.. _seeds.All.Union(_discovered.Addresses, StringComparer.Ordinal).Take(_options.Membership.AddressesMax)],
+            _discovered.AwaitsMore
+        );
 
-    private void TakeStock()
+    private void RefreshMembers()
     {
         var members = _part.Core.Members.ToLookup(member => member.State, member => member.Node.Address);
         Runtime.Gauges.RemovedNodes(members[MemberState.Removed].Count());
-        _nodes.LetIn(members[MemberState.Up]);
-        if (_seeds.Met(members[MemberState.Up].Concat(members[MemberState.Suspect]).ToHashSet(StringComparer.Ordinal)))
-            Self.Tell(Seeds());
+        _membershipLog.OnAdmitted(members[MemberState.Up]);
+        if (_seeds.SetLiveNodes(members[MemberState.Up].Concat(members[MemberState.Suspect]).ToHashSet(StringComparer.Ordinal)))
+            Self.Tell(CurrentSeeds());
     }
 
-    private sealed record SpellingsDue(SeedLookUps.Resolved Seed);
+    private sealed record AliasesDue(SeedResolver.Resolved Seed);
 
-    private sealed record LookUpDue;
+    private sealed record ResolveSeedsDue;
 }

@@ -6,7 +6,10 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs one shard and publishes its changes for readers. A crash ends the epoch, and the supervisor starts the next one.</summary>
+/// <summary>
+/// Holds the presences of one shard's topics: applies local writes and remote deltas, and publishes the changes for readers. The
+/// decisions are in <see cref="ShardPart"/>. After a crash, the supervisor restarts the shard in a new epoch.
+/// </summary>
 internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part) : PartActor(runtime, Part.Shard0 + shard)
 {
     private readonly ShardView _view = runtime.Views[shard];
@@ -58,7 +61,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         switch (effect)
         {
             case ReplicationEffect.Publish(var batch):
-                // The views are updated first, so that a subscriber that hears of a change can read it.
+                // Update the view first, so that a subscriber that receives a change can also read it.
                 var keys = _view.Publish(batch);
                 Tell(Part.Publisher, new PublisherMessages.ShardBatch(shard, batch, keys));
                 break;

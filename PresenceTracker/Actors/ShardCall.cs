@@ -6,19 +6,20 @@ using PresenceTracker.Threading;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Writes to one shard whose caller waits for the results. The completion travels inside the message, so that no temporary actor is needed.
+/// A batch of writes to one shard, with the task that its caller awaits. The task's completion source travels inside the message, which
+/// avoids the temporary actor of an <c>Ask</c>.
 /// </summary>
 /// <param name="toAnswer">Converts the results, which are in the order of the operations. Runs on the shard's thread.</param>
 internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Func<ImmutableArray<WriteResult>, T> toAnswer)
     : ShardRequest(operations, mayBeRefused: true)
 {
     private readonly TaskCompletionSource<T> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private CancellationTokenRegistration _end;
+    private CancellationTokenRegistration _stopRegistration;
 
     /// <summary>Fails when the node stops, so that no caller waits for a dead actor.</summary>
     public Task<T> AskAsync(IActorRef shard, NodeRuntime runtime)
     {
-        _end = runtime.WhenStopped(fault => _answer.TrySetException(fault));
+        _stopRegistration = runtime.WhenStopped(fault => _answer.TrySetException(fault));
         if (!runtime.Stopped.IsCompleted)
             Tell(shard);
         return _answer.Task;
@@ -27,7 +28,7 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
     public override void Complete(ImmutableArray<WriteResult> results, IPartContext context)
     {
         _answer.TrySetResult(toAnswer(results));
-        _end.Unregister();
+        _stopRegistration.Unregister();
     }
 
     public override void Fail(RequestFault fault, IPartContext context)
@@ -35,12 +36,12 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
         if (fault.ToException() is { } cause)
         {
             _answer.TrySetException(cause);
-            _end.Unregister();
+            _stopRegistration.Unregister();
         }
     }
 
-    // The thread that has read a client's update has nothing else to do, so it runs the shard. Other calls do not lend their thread,
-    // because a caller that starts many calls at once wants all shards to work in parallel.
+    // The thread that has read a client's update has nothing else to do, so it runs the shard itself (see LentThread). Other calls do
+    // not, because a caller that starts many calls at once wants all shards to work in parallel.
     private void Tell(IActorRef shard)
     {
         if (Operations is [WriteOperation.Update { Id: var id }] && Owner.ConnectionOwner.IsId(id.Owner))

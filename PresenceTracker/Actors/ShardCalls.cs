@@ -4,10 +4,10 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Asks the shards of this node without a temporary actor. Thread-safe. Calls fail when the node stops.</summary>
+/// <summary>Sends callers' requests to the shards of this node. Thread-safe. Calls fail when the node stops.</summary>
 internal sealed class ShardCalls(NodeRuntime runtime)
 {
-    // A batch is one turn of a shard; larger ones would keep its other callers waiting.
+    // A shard applies a batch without interruption, so a larger one would delay its other callers.
     private const int BatchMax = 1_000;
 
     /// <param name="request">Its leave grace must be filled in.</param>
@@ -36,7 +36,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <returns>The results in the order of the operations. If several shards fail, the caller gets the lowest shard's error.</returns>
     public async Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken)
     {
-        var shards = await AllAsync(cancellationToken).ConfigureAwait(false);
+        var shards = await GetShardsAsync(cancellationToken).ConfigureAwait(false);
         var indexesByShard = new List<int>?[shards.Count];
         for (var index = 0; index < operations.Count; index++)
         {
@@ -70,16 +70,18 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <summary>Ends the owner's presences, including those that earlier calls have yet to track.</summary>
     /// <returns>How many presences were ended.</returns>
     public async Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken) =>
-        await TellOwnerGoneAsync(owner, silence: null, await AllAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
+        await TellOwnerGoneAsync(owner, silence: null, await GetShardsAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
             .ConfigureAwait(false);
 
-    /// <summary>Completes when each presence of the connection is held, or has ended if it has no leave grace.</summary>
+    /// <summary>
+    /// Completes when the leave grace of each of the connection's presences has started. Those without a grace have then ended.
+    /// </summary>
     public async Task ConnectionLostAsync(string connectionId, TimeSpan silence, CancellationToken cancellationToken)
     {
-        // Before the shards have started nothing is tracked, and a call that still waits for them has not completed.
+        // Until the shards have started, no track call can have completed, so there is nothing to remove.
         if (runtime.Shards.IsCompleted)
         {
-            // A caller that reports a closed connection sometimes has a cancelled token. The shards must be told even then.
+            // The caller's token may already be cancelled because the connection closed. The shards must still be notified.
             await TellOwnerGoneAsync(
                     new Owner.ConnectionOwner(connectionId),
                     silence,
@@ -93,10 +95,10 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         }
     }
 
-    public async ValueTask<IActorRef> OfAsync(string topic, CancellationToken cancellationToken) =>
-        ShardOf(topic, await AllAsync(cancellationToken).ConfigureAwait(false));
+    public async ValueTask<IActorRef> GetShardAsync(string topic, CancellationToken cancellationToken) =>
+        ShardOf(topic, await GetShardsAsync(cancellationToken).ConfigureAwait(false));
 
-    public async ValueTask<IReadOnlyList<IActorRef>> AllAsync(CancellationToken cancellationToken)
+    public async ValueTask<IReadOnlyList<IActorRef>> GetShardsAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         return await runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -116,7 +118,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     )
     {
         var counts = shards.Select(_ => new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously)).ToList();
-        using var end = runtime.WhenStopped(fault => counts.ForEach(count => count.TrySetException(fault)));
+        using var stopRegistration = runtime.WhenStopped(fault => counts.ForEach(count => count.TrySetException(fault)));
         for (var shard = 0; shard < shards.Count && !runtime.Stopped.IsCompleted; shard++)
         {
             shards[shard]
@@ -135,7 +137,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     private static IActorRef ShardOf(string topic, IReadOnlyList<IActorRef> shards) => shards[StableHash.ShardOf(topic, shards.Count)];
 
     private async Task<TrackResult> WriteWhenStartedAsync(WriteOperation operation, CancellationToken cancellationToken) =>
-        await WriteAsync(operation, await AllAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+        await WriteAsync(operation, await GetShardsAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
 
     private Task<TrackResult> WriteAsync(WriteOperation operation, IReadOnlyList<IActorRef> shards, CancellationToken cancellationToken) =>
         new ShardCall<TrackResult>([operation], results => results[0].Result)

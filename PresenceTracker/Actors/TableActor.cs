@@ -5,13 +5,13 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Runs a part that replicates a table, and carries its messages to and from the actor of the same name on other nodes.</summary>
+/// <summary>The base of the actors that replicate a table. It exchanges messages with the actor of the same name on other nodes.</summary>
 internal abstract class TableActor : PartActor
 {
     private readonly RemotePeers _peers;
 
     protected TableActor(NodeRuntime runtime, Part part, string name)
-        : base(runtime, part) => _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.FormerNodes, name);
+        : base(runtime, part) => _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, name);
 
     public override void Carry(object effect)
     {

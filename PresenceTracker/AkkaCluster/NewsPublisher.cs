@@ -43,13 +43,13 @@ internal sealed class NewsPublisher : ReceiveActor
 
     private async Task PublishAsync(int shard)
     {
-        // A node that holds less than the others does not know yet who else there is.
+        // Until the node is ready, it may not know of older nodes, and would wrongly choose itself as the publisher.
         await _tracker.Ready;
         await using var subscription = await _tracker.SubscribeShardAsync(shard, CancellationToken.None);
         subscription.TakeSnapshot();
         await foreach (var diff in subscription.Diffs())
         {
-            if (IsActing())
+            if (IsPublisher())
             {
                 foreach (var topic in diff.Topics)
                 {
@@ -62,17 +62,17 @@ internal sealed class NewsPublisher : ReceiveActor
     private void Publish(TopicDiff diff)
     {
         var view = diff.Before;
-        foreach (var events in NewsParts.Of(diff.Events))
+        foreach (var events in EventChunks.Of(diff.Events))
         {
-            // By parts, so that the count fits the events up to there.
+            // Apply each part separately, so that its count matches the events published so far.
             view = events.Length == diff.Events.Length ? diff.After : view.After(events)!;
             var news = new PresenceNews(diff.Topic, events, new TopicCount(view.KeyCount, view.MetaCount));
             _mediator.Tell(new Publish(PresenceNews.NameOf(diff.Topic), news), ActorRefs.NoSender);
         }
     }
 
-    // Without a subject, because subscribers cannot skip the duplicates that moving topics to a new node would cause.
-    private bool IsActing()
+    // One node publishes all topics. Spreading them would cause duplicates whenever a node joins, which subscribers cannot detect.
+    private bool IsPublisher()
     {
         var self = _nodes.Self;
         var others = _nodes.Nodes.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);

@@ -16,7 +16,7 @@ internal abstract record ClientCall
     public abstract int Bytes { get; }
 
     /// <summary>Whether the request has been abandoned.</summary>
-    public virtual bool IsGivenUp => false;
+    public virtual bool IsAbandoned => false;
 
     public static LimitExceededException TooManyWaiting(int max) =>
         new("calls", $"more than {max} at one time", $"at most {max} pending calls", LimitExceededException.CallLater)
@@ -27,32 +27,32 @@ internal abstract record ClientCall
     public abstract void Fail(Exception cause);
 
     /// <summary>Renews or ends a lease.</summary>
-    public sealed record OfLease(LeaseCall Call) : ClientCall
+    public sealed record WriteLease(LeaseCall Call) : ClientCall
     {
-        private bool _isWanted;
+        private bool _isRetained;
 
-        /// <summary>What is renewed; null with an end.</summary>
+        /// <summary>The lease that this call renews; null if the call ends a lease.</summary>
         public KeptLease? Lease { get; set; }
 
         public TaskCompletionSource<TrackResult> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public override int Bytes => Call.EncodedBytesMax;
 
-        public override bool IsGivenUp => Lease is { Callers: 0 };
+        public override bool IsAbandoned => Lease is { Callers: 0 };
 
-        /// <summary>A caller wants the lease, until it is refused or gives the call up.</summary>
-        public void Want(KeptLease lease)
+        /// <summary>Counts this call among the lease's callers, until the call is rejected or abandoned.</summary>
+        public void Retain(KeptLease lease)
         {
-            (Lease, _isWanted) = (lease, true);
+            (Lease, _isRetained) = (lease, true);
             lease.Callers++;
         }
 
-        public void GiveUp()
+        public void Abandon()
         {
-            if (!_isWanted)
+            if (!_isRetained)
                 return;
 
-            _isWanted = false;
+            _isRetained = false;
             Lease!.Callers--;
         }
 
@@ -60,13 +60,13 @@ internal abstract record ClientCall
         {
             Completion.TrySetException(cause);
 
-            // Nobody waits for a renewal that no caller has asked for.
+            // Mark the exception as observed, because no caller awaits a background renewal.
             _ = Completion.Task.Exception;
         }
     }
 
-    /// <summary>Has a topic counted.</summary>
-    public sealed record OfTopic(string Topic) : ClientCall
+    /// <summary>Counts the presences in a topic.</summary>
+    public sealed record CountTopic(string Topic) : ClientCall
     {
         private const int OverheadBytes = 8;
 

@@ -2,7 +2,7 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>The configuration of a program outside the cluster, beside that of every system of ours.</summary>
+/// <summary>The Akka.NET settings and option checks that a <see cref="PresenceClient"/> needs in addition to those of a node.</summary>
 internal static class ClientConfig
 {
     /// <summary>
@@ -25,7 +25,7 @@ internal static class ClientConfig
         }
         """;
 
-    /// <summary>What of the options cannot be used, but for what every node checks.</summary>
+    /// <summary>Validates the options that are specific to a client.</summary>
     public static ImmutableArray<ConfigurationFault> FaultsOf(PresenceClientOptions options)
     {
         const string contacts = nameof(PresenceClientOptions.ContactPoints);

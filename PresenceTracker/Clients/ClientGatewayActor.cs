@@ -7,45 +7,44 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Clients;
 
 /// <summary>
-/// The tracker for programs outside Akka.Cluster. The receptionist hands it what they say, and takes back the answers, once the node is
-/// ready. What a client asks while its last calls are in hand is not answered: a client that keeps to its part says one thing after the
-/// other.
+/// Serves <see cref="PresenceClient"/> programs through Akka.Cluster's receptionist, once the node is ready. A client sends one batch
+/// of calls at a time, so a batch that arrives while the previous one is running is ignored.
 /// </summary>
 internal sealed class ClientGatewayActor : ReceiveActor
 {
     public const string Name = "presence-clients";
 
-    /// <summary>The path under which clients know it, on whichever node.</summary>
+    /// <summary>The path to which clients send, which is the same on every node.</summary>
     public const string Path = $"/user/{Name}";
 
     internal const int SessionsMax = 10_000;
 
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly Tracker _tracker;
-    private readonly ClientCallServing _calls;
-    private readonly HashSet<IActorRef> _served = [];
+    private readonly ClientCallExecutor _calls;
+    private readonly HashSet<IActorRef> _busyClients = [];
     private readonly Dictionary<IActorRef, (ulong Number, IActorRef Actor)> _sessions = [];
-    private readonly RareNews _news = new();
-    private bool _hasGivenAway;
+    private readonly LogThrottle _logThrottle = new();
+    private bool _hasRedirected;
 
     public ClientGatewayActor(Tracker tracker)
     {
         _tracker = tracker;
-        _calls = new ClientCallServing(tracker);
+        _calls = new ClientCallExecutor(tracker);
         Receive<IsReady>(_ => ClusterClientReceptionist.Get(Context.System).RegisterService(Self));
         Receive<Status.Failure>(_ => Stop());
         Receive<HasStopped>(_ => Stop());
         Receive<ClientEnvelope>(envelope => Handle(envelope.Message, envelope.Proof));
         Receive<Served>(served =>
         {
-            _served.Remove(served.Client);
+            _busyClients.Remove(served.Client);
             served.Client.Tell(new ClientEnvelope(served.Results));
         });
-        Receive<Unserved>(unserved =>
+        Receive<ServeFailed>(failed =>
         {
-            // It asks again, here or elsewhere.
-            _served.Remove(unserved.Client);
-            _log.GatewayRequestFailed(unserved.Client, unserved.Fault.Message);
+            // The client retries, on this node or another.
+            _busyClients.Remove(failed.Client);
+            _log.GatewayRequestFailed(failed.Client, failed.Error.Message);
         });
         Receive<SessionEnded>(ended =>
         {
@@ -56,8 +55,8 @@ internal sealed class ClientGatewayActor : ReceiveActor
         });
     }
 
-    /// <summary>A message to the gateway that is nearest to the contact of a cluster client.</summary>
-    public static ClusterClient.Send From(ClientMessage message, SharedToken? token) =>
+    /// <summary>Wraps a client's message for the gateway, preferring the one on the node that the client is connected to.</summary>
+    public static ClusterClient.Send Wrap(ClientMessage message, SharedToken? token) =>
         new(Path, new ClientEnvelope(message) { Proof = GatewayToken.ProofOf(token) }, localAffinity: true);
 
     protected override void PreStart()
@@ -66,14 +65,14 @@ internal sealed class ClientGatewayActor : ReceiveActor
         _tracker.Stopped.PipeTo(Self, success: _ => new HasStopped());
     }
 
-    // A session that fails is over for its client too.
+    // A failed session is not restarted. Its client notices the silence and starts a new one.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
     private void Handle(ClientMessage message, ImmutableArray<byte> proof)
     {
         if (!_tracker.IsReady)
         {
-            GiveClientsAway();
+            RedirectClients();
             return;
         }
 
@@ -84,7 +83,7 @@ internal sealed class ClientGatewayActor : ReceiveActor
             && GatewayToken.Reject(message) is { } rejection
         )
         {
-            if (_news.IsNews(nameof(GatewayToken)))
+            if (_logThrottle.ShouldLog(nameof(GatewayToken)))
             {
                 _log.GatewayTokenRejected(Sender);
             }
@@ -99,26 +98,26 @@ internal sealed class ClientGatewayActor : ReceiveActor
                 Serve(calls, Sender);
                 break;
             case ClientMessage.Follow follow:
-                Session(follow.Session)?.Tell(follow);
+                GetOrStartSession(follow.Session)?.Tell(follow);
                 break;
             case ClientMessage.Unfollow(var session, _):
-                Tell(session, message);
+                ForwardToSession(session, message);
                 break;
             case ClientMessage.Heard(var session, _):
-                Tell(session, message);
+                ForwardToSession(session, message);
                 break;
         }
     }
 
     /// <summary>
-    /// A shard stays down here, and a client whose calls need it would wait for ever, with all its other calls behind them; or the tracker
-    /// has stopped, and each message would go to another node. A receptionist that stops tells its clients, who go to another one.
+    /// Stops the receptionist, which makes its clients connect to another node. Otherwise, calls to a shard that is down would block
+    /// their clients forever. If the tracker has stopped, every message would take an extra hop.
     /// </summary>
-    private void GiveClientsAway()
+    private void RedirectClients()
     {
-        if (!_hasGivenAway)
+        if (!_hasRedirected)
         {
-            _hasGivenAway = true;
+            _hasRedirected = true;
             _log.GatewayStopped();
             ClusterClientReceptionist.Get(Context.System).Underlying.Tell(PoisonPill.Instance);
         }
@@ -126,22 +125,22 @@ internal sealed class ClientGatewayActor : ReceiveActor
 
     private void Stop()
     {
-        GiveClientsAway();
+        RedirectClients();
         Context.Stop(Self);
     }
 
     private void Serve(ClientMessage.ClientCalls calls, IActorRef client)
     {
-        if (_served.Add(client))
+        if (_busyClients.Add(client))
         {
             _calls
                 .ServeAsync(calls)
-                .PipeTo(Self, success: results => new Served(client, results), failure: fault => new Unserved(client, fault));
+                .PipeTo(Self, success: results => new Served(client, results), failure: error => new ServeFailed(client, error));
         }
     }
 
-    /// <summary>Of a session that is over, the client hears no more, and begins another.</summary>
-    private void Tell(ulong number, ClientMessage message)
+    /// <summary>Forwards a message to the sender's session. If that has ended, the client gets no response and starts a new one.</summary>
+    private void ForwardToSession(ulong number, ClientMessage message)
     {
         if (_sessions.TryGetValue(Sender, out var session) && session.Number == number)
         {
@@ -150,9 +149,10 @@ internal sealed class ClientGatewayActor : ReceiveActor
     }
 
     /// <summary>
-    /// The session of this number, begun if there is none; whatever else the client had begun is over. Null if there are too many.
+    /// Returns the sender's session with this number. A new number replaces the sender's previous session. Returns null if the session
+    /// limit is reached.
     /// </summary>
-    private IActorRef? Session(ulong number)
+    private IActorRef? GetOrStartSession(ulong number)
     {
         if (_sessions.TryGetValue(Sender, out var session))
         {
@@ -182,7 +182,7 @@ internal sealed class ClientGatewayActor : ReceiveActor
 
     private sealed record Served(IActorRef Client, ClientMessage.ClientResults Results);
 
-    private sealed record Unserved(IActorRef Client, Exception Fault);
+    private sealed record ServeFailed(IActorRef Client, Exception Error);
 
     private sealed record SessionEnded(IActorRef Client, ulong Number);
 }

@@ -3,29 +3,28 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Clients;
 
 /// <summary>
-/// What one program outside the cluster reads through this node: all topics in one row of numbered news, of which a window is under way.
-/// What does not fit waits in the subscriptions of the topics, which go to the present state in one diff when they lag. Ends when the
-/// client is silent.
+/// Sends the subscriptions of one <see cref="PresenceClient"/> as a single numbered stream, with a sliding window for flow control. The
+/// backlog stays in the topic subscriptions, which merge their diffs on overflow. Stops if the client goes silent.
 /// </summary>
 internal sealed class ClientSessionActor : ReceiveActor
 {
-    internal const int ReadingsMax = 1_000;
+    internal const int SubscriptionsMax = 1_000;
 
-    /// <summary>How much may be under way; at most 4 MiB.</summary>
+    /// <summary>The maximum number of unacknowledged messages, which total at most 4 MiB.</summary>
     internal const ulong Window = 64;
 
-    // The client says something each second.
+    // The client sends a heartbeat every second.
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
-    private readonly Dictionary<ulong, CancellationTokenSource> _readings = [];
+    private readonly Dictionary<ulong, CancellationTokenSource> _subscriptions = [];
     private readonly Queue<Next> _waiting = [];
     private readonly Tracker _tracker;
     private readonly IActorRef _client;
     private readonly ulong _session;
     private ulong _sent;
-    private ulong _heard;
+    private ulong _acknowledged;
 
-    /// <param name="client">The way to it: an actor of the receptionist.</param>
+    /// <param name="client">The receptionist's proxy actor for the client.</param>
     public ClientSessionActor(Tracker tracker, IActorRef client, ulong session)
     {
         _tracker = tracker;
@@ -34,11 +33,11 @@ internal sealed class ClientSessionActor : ReceiveActor
         SetReceiveTimeout(SilenceMax);
         Receive<ReceiveTimeout>(_ => Context.Stop(Self));
         Receive<ClientMessage.Follow>(Begin);
-        Receive<ClientMessage.Unfollow>(unfollow => End(unfollow.Reading));
-        Receive<ClientMessage.Heard>(Continue);
+        Receive<ClientMessage.Unfollow>(unfollow => End(unfollow.SubscriptionId));
+        Receive<ClientMessage.Heard>(OnAcknowledged);
         Receive<Next>(next =>
         {
-            if (_sent - _heard < Window)
+            if (_sent - _acknowledged < Window)
             {
                 Send(next);
             }
@@ -48,125 +47,125 @@ internal sealed class ClientSessionActor : ReceiveActor
             }
         });
 
-        // The tracker has stopped, or a shard: another node may do better.
+        // The tracker or a shard has stopped. The client starts a new session, possibly on another node.
         Receive<Status.Failure>(_ => Context.Stop(Self));
     }
 
     protected override void PostStop()
     {
-        foreach (var reading in _readings.Values)
+        foreach (var cancellation in _subscriptions.Values)
         {
-            reading.Cancel();
+            cancellation.Cancel();
         }
     }
 
     private void Begin(ClientMessage.Follow follow)
     {
-        if (_readings.ContainsKey(follow.Reading))
+        if (_subscriptions.ContainsKey(follow.SubscriptionId))
         {
             return;
         }
 
-        if (RefusalOf(follow.Topic) is { } refusal)
+        if (FindRejection(follow.Topic) is { } refusal)
         {
-            Tell(follow.Reading, NewsKind.Change, [], refusal);
+            Tell(follow.SubscriptionId, NewsKind.Change, [], refusal);
             return;
         }
 
-        var end = new CancellationTokenSource();
-        _readings[follow.Reading] = end;
-        ReadAsync(follow, Self, end.Token).PipeTo(Self);
+        var cancellation = new CancellationTokenSource();
+        _subscriptions[follow.SubscriptionId] = cancellation;
+        ReadAsync(follow, Self, cancellation.Token).PipeTo(Self);
     }
 
-    private string? RefusalOf(string topic)
+    private string? FindRejection(string topic)
     {
         try
         {
             _tracker.Settings.CheckTopic(topic);
-            return _readings.Count < ReadingsMax ? null : $"more than {ReadingsMax} topics for one client";
+            return _subscriptions.Count < SubscriptionsMax ? null : $"more than {SubscriptionsMax} topics for one client";
         }
-        catch (LimitExceededException refused)
+        catch (LimitExceededException rejected)
         {
-            return refused.Message;
+            return rejected.Message;
         }
     }
 
-    private void End(ulong reading)
+    private void End(ulong subscriptionId)
     {
-        if (_readings.Remove(reading, out var end))
+        if (_subscriptions.Remove(subscriptionId, out var cancellation))
         {
-            end.Cancel();
+            cancellation.Cancel();
         }
     }
 
-    private void Continue(ClientMessage.Heard heard)
+    private void OnAcknowledged(ClientMessage.Heard ack)
     {
-        _heard = Math.Clamp(heard.Number, _heard, _sent);
+        _acknowledged = Math.Clamp(ack.Number, _acknowledged, _sent);
         var before = _sent;
-        while (_sent - _heard < Window && _waiting.TryDequeue(out var next))
+        while (_sent - _acknowledged < Window && _waiting.TryDequeue(out var next))
         {
             Send(next);
         }
 
-        if (_sent == before && _sent == _heard)
+        if (_sent == before && _sent == _acknowledged)
         {
-            Tell(reading: 0, NewsKind.Change, []);
+            Tell(subscriptionId: 0, NewsKind.Change, []);
         }
     }
 
     private void Send(Next next)
     {
-        if (_readings.ContainsKey(next.Reading))
+        if (_subscriptions.ContainsKey(next.SubscriptionId))
         {
-            Tell(next.Reading, next.Kind, next.Events);
-            next.Taken.SetResult();
+            Tell(next.SubscriptionId, next.Kind, next.Events);
+            next.Sent.SetResult();
         }
     }
 
-    private void Tell(ulong reading, NewsKind kind, ImmutableArray<PresenceEvent> events, string? refusal = null) =>
-        _client.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_sent, reading, kind, events, refusal)));
+    private void Tell(ulong subscriptionId, NewsKind kind, ImmutableArray<PresenceEvent> events, string? refusal = null) =>
+        _client.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_sent, subscriptionId, kind, events, refusal)));
 
-    /// <summary>Owns the subscription, so that it ends whenever the reading does. Reads on only when the last news were taken.</summary>
-    private async Task ReadAsync(ClientMessage.Follow follow, IActorRef self, CancellationToken end)
+    /// <summary>Reads a subscription until it is cancelled, and waits until each part has been sent before it reads the next.</summary>
+    private async Task ReadAsync(ClientMessage.Follow follow, IActorRef self, CancellationToken cancellation)
     {
         try
         {
-            await using var subscription = await _tracker.SubscribeAsync(follow.Topic, end);
+            await using var subscription = await _tracker.SubscribeAsync(follow.Topic, cancellation);
             ImmutableArray<PresenceEvent>? last = null;
-            foreach (var part in NewsParts.Of(subscription.TakeSnapshot().Select(PresenceEvent.Joined)))
+            foreach (var part in EventChunks.Of(subscription.TakeSnapshot().Select(PresenceEvent.Joined)))
             {
                 if (last is { } previous)
                 {
-                    await HandAsync(NewsKind.PartOfState, previous);
+                    await SendAsync(NewsKind.PartOfState, previous);
                 }
 
                 last = part;
             }
 
-            await HandAsync(NewsKind.EndOfState, last!.Value);
+            await SendAsync(NewsKind.EndOfState, last!.Value);
 
-            await foreach (var diff in subscription.Diffs(end))
+            await foreach (var diff in subscription.Diffs(cancellation))
             {
-                foreach (var part in NewsParts.Of(diff.Events))
+                foreach (var part in EventChunks.Of(diff.Events))
                 {
-                    await HandAsync(NewsKind.Change, part);
+                    await SendAsync(NewsKind.Change, part);
                 }
             }
         }
-        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
-            // The client wants no more, or has gone.
+            // The client has unsubscribed or disconnected.
         }
 
-        Task HandAsync(NewsKind kind, ImmutableArray<PresenceEvent> events)
+        Task SendAsync(NewsKind kind, ImmutableArray<PresenceEvent> events)
         {
-            var taken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            self.Tell(new Next(follow.Reading, kind, events, taken), ActorRefs.NoSender);
-            return taken.Task.WaitAsync(end);
+            var sent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            self.Tell(new Next(follow.SubscriptionId, kind, events, sent), ActorRefs.NoSender);
+            return sent.Task.WaitAsync(cancellation);
         }
     }
 
-    /// <summary>Does not come from the client, so it does not keep the session alive.</summary>
-    private sealed record Next(ulong Reading, NewsKind Kind, ImmutableArray<PresenceEvent> Events, TaskCompletionSource Taken)
+    /// <summary>The next part to send. It does not come from the client, so it must not keep the session alive.</summary>
+    private sealed record Next(ulong SubscriptionId, NewsKind Kind, ImmutableArray<PresenceEvent> Events, TaskCompletionSource Sent)
         : INotInfluenceReceiveTimeout;
 }

@@ -3,54 +3,54 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>A topic that a program outside the cluster follows, for all its readers.</summary>
+/// <summary>A <see cref="PresenceClient"/>'s copy of one topic, shared by all of its subscriptions to that topic.</summary>
 internal sealed class FollowedTopic(string topic)
 {
-    // What has come of a state that is not complete.
-    private readonly List<PresenceEvent> _state = [];
+    // The parts of the snapshot that have arrived so far.
+    private readonly List<PresenceEvent> _snapshotParts = [];
 
     public string Topic { get; } = topic;
 
-    /// <summary>Its present name in the session.</summary>
-    public ulong Reading { get; private set; }
+    /// <summary>The id of the topic's subscription in the current gateway session.</summary>
+    public ulong SubscriptionId { get; private set; }
 
-    /// <summary>Its state has not come in whole since it began to be read.</summary>
-    public bool IsStateAwaited { get; private set; }
+    /// <summary>Whether the snapshot is still incomplete.</summary>
+    public bool AwaitsSnapshot { get; private set; }
 
-    /// <summary>Who is in it, as was last told; null before the first state is complete.</summary>
+    /// <summary>The latest known presences; null until the first snapshot is complete.</summary>
     public TopicView? View { get; private set; }
 
     public List<Subscription> Readers { get; } = [];
 
-    /// <summary>Starts reading the topic from scratch, beginning with its state.</summary>
-    public void Begin(ulong reading)
+    /// <summary>Starts a new gateway subscription, which begins with a snapshot.</summary>
+    public void Begin(ulong subscriptionId)
     {
-        Reading = reading;
-        IsStateAwaited = true;
-        _state.Clear();
+        SubscriptionId = subscriptionId;
+        AwaitsSnapshot = true;
+        _snapshotParts.Clear();
     }
 
     /// <returns>Whether the events are consistent with those received before.</returns>
     public bool Apply(NewsKind kind, ImmutableArray<PresenceEvent> events)
     {
-        if (!IsStateAwaited)
+        if (!AwaitsSnapshot)
         {
             return kind == NewsKind.Change && View!.After(events) is { } after && Offer(new TopicDiff(View, after, events));
         }
 
-        _state.AddRange(events);
+        _snapshotParts.AddRange(events);
         return kind switch
         {
             NewsKind.PartOfState => true,
-            NewsKind.EndOfState => TopicView.Empty(Topic, View?.Version ?? 0).After(_state) is { } state && Complete(state),
+            NewsKind.EndOfState => TopicView.Empty(Topic, View?.Version ?? 0).After(_snapshotParts) is { } state && Complete(state),
             _ => false,
         };
     }
 
     private bool Complete(TopicView state)
     {
-        IsStateAwaited = false;
-        _state.Clear();
+        AwaitsSnapshot = false;
+        _snapshotParts.Clear();
         if (View is not null)
         {
             return Offer(TopicDiff.Between(View, state));
@@ -65,7 +65,7 @@ internal sealed class FollowedTopic(string topic)
     {
         View = diff.After;
 
-        // Who lags asks for the present state when it has read what came before.
+        // A reader whose queue overflows subscribes again after it has drained the queue.
         Readers.RemoveAll(reader => !reader.Offer(diff));
         return true;
     }

@@ -7,30 +7,29 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Clients;
 
 /// <summary>
-/// Follows topics from outside the cluster, and is to the readers of its program what shard and publisher are to those of a node. When a
-/// number is missing or the gateway is silent it begins another session, maybe at another node, in which each topic starts from its state:
-/// readers get one diff from what they have to that.
+/// Serves the subscriptions of a <see cref="PresenceClient"/> from a gateway session. If a message is lost or the gateway goes silent,
+/// it starts a new session, possibly on another node. Each reader then gets one diff from its last state to the new snapshot.
 /// </summary>
 internal sealed class FollowingActor : ReceiveActor, IWithTimers
 {
-    // Half of what a gateway sends without hearing from its client.
-    private const ulong UnheardMax = ClientSessionActor.Window / 2;
+    // Acknowledge at half of the window, so that the gateway need not pause.
+    private const ulong UnacknowledgedMax = ClientSessionActor.Window / 2;
 
-    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     // By then the cluster client has noticed that its contact is gone.
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(5);
 
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly Dictionary<string, FollowedTopic> _topics = new(StringComparer.Ordinal);
-    private readonly Dictionary<ulong, FollowedTopic> _readings = [];
+    private readonly Dictionary<ulong, FollowedTopic> _subscriptions = [];
     private readonly IActorRef _cluster;
     private readonly SharedToken? _token;
     private ulong _session;
-    private ulong _lastReading;
-    private ulong _heard;
-    private ulong _told;
-    private TimeSpan _heardAt;
+    private ulong _lastSubscriptionId;
+    private ulong _received;
+    private ulong _acknowledged;
+    private TimeSpan _receivedAt;
 
     /// <param name="cluster">The cluster client.</param>
     public FollowingActor(IActorRef cluster, SharedToken? token)
@@ -38,13 +37,13 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
         (_cluster, _token) = (cluster, token);
         Receive<SubscribeCall>(subscribe => Begin(subscribe.Subscription));
         Receive<PublisherMessages.Unsubscribe>(unsubscribe => End(unsubscribe.Subscription));
-        Receive<ClientEnvelope>(envelope => Hear((ClientMessage.News)envelope.Message));
-        Receive<Look>(_ => LookAfter());
+        Receive<ClientEnvelope>(envelope => OnNews((ClientMessage.News)envelope.Message));
+        Receive<Tick>(_ => OnTick());
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => Timers.StartPeriodicTimer("look", new Look(), Tick);
+    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
 
     private static TimeSpan Now() => Context.System.Scheduler.MonotonicClock;
 
@@ -58,14 +57,14 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
         if (!_topics.TryGetValue(subscription.Topic, out var topic))
         {
             _topics[subscription.Topic] = topic = new FollowedTopic(subscription.Topic);
-            if (_readings.Count == 0)
+            if (_subscriptions.Count == 0)
             {
                 BeginSession();
             }
             else
             {
                 Begin(topic);
-                SayFollow(topic);
+                SendFollow(topic);
             }
         }
 
@@ -84,97 +83,98 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
             if (topic.Readers.Count == 0)
             {
                 Forget(topic);
-                Say(new ClientMessage.Unfollow(_session, topic.Reading));
+                Send(new ClientMessage.Unfollow(_session, topic.SubscriptionId));
             }
         }
     }
 
     private void BeginSession()
     {
-        var isAnswered = _heard > 0;
+        var isConnected = _received > 0;
         _session = (ulong)Random.Shared.NextInt64();
-        _heard = _told = 0;
-        _heardAt = Now();
-        _readings.Clear();
+        _received = _acknowledged = 0;
+        _receivedAt = Now();
+        _subscriptions.Clear();
         foreach (var topic in _topics.Values)
         {
             Begin(topic);
         }
 
-        AskForStates(isAnswered);
+        RequestSnapshots(isConnected);
     }
 
     private void Begin(FollowedTopic topic)
     {
-        topic.Begin(++_lastReading);
-        _readings[topic.Reading] = topic;
+        topic.Begin(++_lastSubscriptionId);
+        _subscriptions[topic.SubscriptionId] = topic;
     }
 
     /// <summary>
-    /// Says again which topics are followed: it may be lost with a connection while the news of other topics go on. To be asked twice
-    /// changes nothing.
+    /// Repeats the requests for all missing snapshots. A request can be lost while other topics keep flowing, and the gateway ignores
+    /// duplicates.
     /// </summary>
-    /// <param name="isAnswered">
-    /// If not, one topic is enough to find out when a node answers: the cluster client logs each message that it cannot send.
+    /// <param name="isConnected">
+    /// Whether a gateway has responded. If not, only one topic is requested, because ClusterClient logs each message that it cannot
+    /// send.
     /// </param>
-    private void AskForStates(bool isAnswered)
+    private void RequestSnapshots(bool isConnected)
     {
-        foreach (var topic in _topics.Values.Where(topic => topic.IsStateAwaited).Take(isAnswered ? int.MaxValue : 1))
+        foreach (var topic in _topics.Values.Where(topic => topic.AwaitsSnapshot).Take(isConnected ? int.MaxValue : 1))
         {
-            SayFollow(topic);
+            SendFollow(topic);
         }
     }
 
-    private void SayFollow(FollowedTopic topic) => Say(new ClientMessage.Follow(_session, topic.Reading, topic.Topic));
+    private void SendFollow(FollowedTopic topic) => Send(new ClientMessage.Follow(_session, topic.SubscriptionId, topic.Topic));
 
     private void Forget(FollowedTopic topic)
     {
         _topics.Remove(topic.Topic);
-        _readings.Remove(topic.Reading);
+        _subscriptions.Remove(topic.SubscriptionId);
     }
 
-    private void LookAfter()
+    private void OnTick()
     {
-        if (_readings.Count == 0)
+        if (_subscriptions.Count == 0)
         {
             return;
         }
 
-        if (Now() - _heardAt > SilenceMax)
+        if (Now() - _receivedAt > SilenceMax)
         {
             _log.GatewayResubscribing(_topics.Count);
             BeginSession();
         }
         else
         {
-            SayHeard();
-            AskForStates(isAnswered: _heard > 0);
+            SendAck();
+            RequestSnapshots(isConnected: _received > 0);
         }
     }
 
-    private void Hear(ClientMessage.News news)
+    private void OnNews(ClientMessage.News news)
     {
         if (news.Session != _session)
         {
             return;
         }
 
-        _heardAt = Now();
-        if (news.Number != _heard + 1 || (_readings.TryGetValue(news.Reading, out var topic) && !Apply(topic, news)))
+        _receivedAt = Now();
+        if (news.Number != _received + 1 || (_subscriptions.TryGetValue(news.SubscriptionId, out var topic) && !Apply(topic, news)))
         {
             _log.GatewayUpdateLost(_topics.Count);
             BeginSession();
             return;
         }
 
-        _heard = news.Number;
-        if (_heard - _told >= UnheardMax)
+        _received = news.Number;
+        if (_received - _acknowledged >= UnacknowledgedMax)
         {
-            SayHeard();
+            SendAck();
         }
     }
 
-    /// <returns>Whether it fits what was heard before.</returns>
+    /// <returns>Whether the message is consistent with the earlier ones.</returns>
     private bool Apply(FollowedTopic topic, ClientMessage.News news)
     {
         if (news.Refusal is not { } refusal)
@@ -187,13 +187,13 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
         return true;
     }
 
-    private void SayHeard()
+    private void SendAck()
     {
-        _told = _heard;
-        Say(new ClientMessage.Heard(_session, _heard));
+        _acknowledged = _received;
+        Send(new ClientMessage.Heard(_session, _received));
     }
 
-    private void Say(ClientMessage message) => _cluster.Tell(ClientGatewayActor.From(message, _token));
+    private void Send(ClientMessage message) => _cluster.Tell(ClientGatewayActor.Wrap(message, _token));
 
-    private sealed record Look;
+    private sealed record Tick;
 }

@@ -6,7 +6,7 @@ namespace PresenceTracker.Clients;
 /// <remarks>An eavesdropper can reuse a proof at the gateway, but cannot recover the token or join the cluster with it.</remarks>
 internal static class GatewayToken
 {
-    // Differs from every statement of the handshake and of discovery.
+    // The signed text differs from those of the handshake and of discovery, so the proof is not valid there.
     private static ReadOnlySpan<byte> Statement => "gateway\0"u8;
 
     public static ImmutableArray<byte> ProofOf(SharedToken? token) => token?.Prove(Statement) ?? default;
@@ -26,7 +26,7 @@ internal static class GatewayToken
                 return new ClientMessage.News(
                     follow.Session,
                     Number: 1,
-                    follow.Reading,
+                    follow.SubscriptionId,
                     NewsKind.Change,
                     [],
                     RefusedByClusterException.TokenRequired

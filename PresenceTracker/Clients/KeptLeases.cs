@@ -2,26 +2,26 @@ using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>The leases that a program outside the cluster keeps, in the order in which they are to be renewed.</summary>
-/// <param name="duration">Of each lease.</param>
+/// <summary>The leases that a <see cref="PresenceClient"/> keeps alive, ordered by their next renewal.</summary>
+/// <param name="duration">The duration of each lease.</param>
 internal sealed class KeptLeases(TimeSpan duration)
 {
-    // Each lease can miss two of them.
+    // Renewing three times per lease duration tolerates missed renewals.
     private const int RenewalsPerLease = 3;
 
-    private const int RenewalsMin = 1_000;
+    private const int CompactionThreshold = 1_000;
 
-    // A node that starts lists what another held before only from the next renewal on.
+    // After a node is replaced, its leases reappear only at their next renewal. So even long leases are renewed this often.
     private static readonly TimeSpan RenewalIntervalMax = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<PresenceId, KeptLease> _leases = [];
 
-    // Each lease once, at a time at which it was due; it may have been renewed since, or forgotten.
+    // One entry per lease. An entry is stale if the lease has been renewed or forgotten since it was queued.
     private readonly PriorityQueue<KeptLease, TimeSpan> _renewals = new();
 
     public IEnumerable<PresenceId> Ids => _leases.Keys;
 
-    /// <summary>Is renewed now, and due again after a third of its duration, or after a minute.</summary>
+    /// <summary>Records a renewal. The next one is due after a third of the duration, or after a minute if that is sooner.</summary>
     public KeptLease Keep(PresenceId id, Meta meta, TimeSpan now)
     {
         var interval = duration / RenewalsPerLease;
@@ -42,27 +42,27 @@ internal sealed class KeptLeases(TimeSpan duration)
     public void Forget(PresenceId id)
     {
         _leases.Remove(id);
-        if (_renewals.Count < RenewalsMin || _renewals.Count < 2 * _leases.Count)
+        if (_renewals.Count < CompactionThreshold || _renewals.Count < 2 * _leases.Count)
             return;
 
-        // Those of forgotten leases would stay until they are due, which may take hours.
+        // Rebuild the queue, because the entries of forgotten leases would otherwise stay until they are due.
         _renewals.Clear();
         foreach (var lease in _leases.Values)
             _renewals.Enqueue(lease, lease.RenewAt);
     }
 
-    /// <summary>The cluster has answered a call.</summary>
-    /// <param name="refusal">Null if it has taken it.</param>
-    public void Settle(ClientCall.OfLease call, string? refusal)
+    /// <summary>Records the cluster's response to a call.</summary>
+    /// <param name="refusal">The reason for a rejection, or null if the call succeeded.</param>
+    public void Settle(ClientCall.WriteLease call, string? refusal)
     {
         if (call.Lease is not { } lease)
             return;
 
-        (lease.IsInHand, lease.Refusal) = (false, refusal);
+        (lease.IsInFlight, lease.Refusal) = (false, refusal);
         if (refusal is not null)
         {
-            // It has changed nothing: what the cluster had taken before is kept, unless something else was asked for meanwhile.
-            call.GiveUp();
+            // A rejected call changes nothing. Go back to the last accepted meta, unless a newer call has replaced it.
+            call.Abandon();
             if (lease.Accepted is { } before && ReferenceEquals(lease.Meta, call.Call.Meta))
                 lease.Meta = before;
         }
@@ -72,11 +72,11 @@ internal sealed class KeptLeases(TimeSpan duration)
         }
     }
 
-    /// <summary>Forgets a lease that no caller waits for or has been told of, once it is known whether the cluster lists it.</summary>
-    /// <returns>Its end, if the cluster does.</returns>
+    /// <summary>Forgets a lease if all of its calls were rejected or abandoned, and none is still in flight.</summary>
+    /// <returns>The call that ends the lease if the cluster lists it; otherwise null.</returns>
     public LeaseCall? EndIfUnwanted(KeptLease lease)
     {
-        if (lease.Callers > 0 || lease.IsInHand || !IsKept(lease))
+        if (lease.Callers > 0 || lease.IsInFlight || !IsKept(lease))
             return null;
 
         Forget(lease.Id);
@@ -111,20 +111,20 @@ internal sealed class KeptLease(PresenceId id)
 {
     public PresenceId Id { get; } = id;
 
-    /// <summary>With which it is renewed: the latest that was asked for and not refused.</summary>
+    /// <summary>The meta to send with renewals: the latest one that was requested and not rejected.</summary>
     public required Meta Meta { get; set; }
 
-    /// <summary>The latest that the cluster has taken; null before the first.</summary>
+    /// <summary>The latest meta that the cluster accepted, or null if there is none yet.</summary>
     public Meta? Accepted { get; set; }
 
-    /// <summary>Why the cluster has refused it last; null if it has taken it since.</summary>
+    /// <summary>Why the cluster rejected the latest call, or null if it succeeded.</summary>
     public string? Refusal { get; set; }
 
     public TimeSpan RenewAt { get; set; }
 
-    /// <summary>How many calls for it were neither refused nor given up.</summary>
+    /// <summary>The number of calls for this lease that were neither rejected nor abandoned.</summary>
     public int Callers { get; set; }
 
-    /// <summary>Whether a call about it has been said and not answered yet.</summary>
-    public bool IsInHand { get; set; }
+    /// <summary>Whether a call for this lease has been sent and not answered yet.</summary>
+    public bool IsInFlight { get; set; }
 }

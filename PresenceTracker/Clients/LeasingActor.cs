@@ -7,68 +7,68 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Clients;
 
 /// <summary>
-/// Keeps the presences of a program outside the cluster alive: renews their leases, through whichever node answers. One message is in hand
-/// at a time, and is said again until it is answered; meanwhile calls are collected for the next.
+/// Sends the calls of a <see cref="PresenceClient"/> to a gateway, and renews its leases. One batch is in flight at a time, and is
+/// resent until it is answered. New calls are collected for the next batch.
 /// </summary>
 internal sealed class LeasingActor : ReceiveActor, IWithTimers
 {
     internal const int WaitingMax = 10_000;
 
-    // So that renewals have room however many calls come.
+    // Half of each batch is reserved for renewals, so that a flood of calls cannot starve them.
     private const int CallBytesMax = WireLimits.MessageBytesMax / 2;
     private const int MessageBytesMax = WireLimits.MessageBytesMax - 1024;
 
-    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(250);
 
-    // A node gives another that holds a lease 1 s to answer.
+    // The gateway may itself wait 1 s for the node that holds a lease.
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SilenceWarning _silence = new(Context.GetLogger().AsLogger());
     private readonly KeptLeases _leases;
     private readonly Queue<ClientCall> _waiting = [];
-    private readonly List<ClientCall> _inHand = [];
+    private readonly List<ClientCall> _inFlight = [];
     private readonly IActorRef _cluster;
     private readonly SharedToken? _token;
-    private ClientMessage.ClientCalls? _said;
-    private TimeSpan _saidAt;
+    private ClientMessage.ClientCalls? _sentBatch;
+    private TimeSpan _sentAt;
     private bool _isEnding;
     private ulong _lastToken = (ulong)Random.Shared.NextInt64();
 
     /// <param name="cluster">The cluster client.</param>
-    /// <param name="duration">Of each lease.</param>
+    /// <param name="duration">The duration of each lease.</param>
     public LeasingActor(IActorRef cluster, TimeSpan duration, SharedToken? token)
     {
         (_cluster, _token) = (cluster, token);
         _leases = new KeptLeases(duration);
-        Receive<ClientCall>(Take);
-        Receive<GiveUp>(given =>
+        Receive<ClientCall>(OnCall);
+        Receive<Abandon>(abandoned =>
         {
-            given.Call.GiveUp();
-            EndIfUnwanted(given.Call);
+            abandoned.Call.Abandon();
+            EndIfUnwanted(abandoned.Call);
         });
         Receive<EndAll>(_ =>
         {
             _isEnding = true;
-            _leases.Ids.Select(id => new ClientCall.OfLease(LeaseCall.End(id))).ToList().ForEach(Enqueue);
+            _leases.Ids.Select(id => new ClientCall.WriteLease(LeaseCall.End(id))).ToList().ForEach(Enqueue);
 
-            // Those too that the program has ended a moment ago.
-            var ends = _inHand
+            // Also wait for the untrack calls that were already pending.
+            var ends = _inFlight
                 .Concat(_waiting)
-                .OfType<ClientCall.OfLease>()
+                .OfType<ClientCall.WriteLease>()
                 .Where(call => call.Call.IsEnd)
                 .Select(end => end.Completion.Task);
             Task.WhenAll(ends).PipeTo(Sender, success: _ => Done.Instance);
         });
         Receive<ClientEnvelope>(envelope => Settle((ClientMessage.ClientResults)envelope.Message));
-        Receive<Look>(_ =>
+        Receive<Tick>(_ =>
         {
-            if (_said is null)
+            if (_sentBatch is null)
             {
-                SayNext();
+                SendNextBatch();
             }
-            else if (Now() - _saidAt > ReplyTimeout)
+            else if (Now() - _sentAt > ReplyTimeout)
             {
-                Say(_said);
+                Send(_sentBatch);
                 _silence.Unanswered(Now());
             }
         });
@@ -76,13 +76,13 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => Timers.StartPeriodicTimer("look", new Look(), Tick);
+    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
 
     private static TimeSpan Now() => Context.System.Scheduler.MonotonicClock;
 
-    private void Take(ClientCall call)
+    private void OnCall(ClientCall call)
     {
-        // What is tracked now would stay listed without the program, until its lease ends.
+        // A presence tracked during shutdown would stay listed until its lease expires.
         if (_isEnding)
         {
             call.Fail(new TrackerStoppedException(ClientCall.DisposedReason));
@@ -97,97 +97,99 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
 
     private void Enqueue(ClientCall call)
     {
-        // What is wanted counts from now on: a renewal that is said later must not bring back what was ended.
-        if (call is ClientCall.OfLease { Call: { IsEnd: true } end })
+        // Update the lease table before sending, so that a later renewal cannot restore a presence that was untracked.
+        if (call is ClientCall.WriteLease { Call: { IsEnd: true } end })
         {
             _leases.Forget(end.Id);
         }
-        else if (call is ClientCall.OfLease renewal)
+        else if (call is ClientCall.WriteLease renewal)
         {
-            renewal.Want(_leases.Keep(renewal.Call.Id, renewal.Call.Meta!, Now()));
+            renewal.Retain(_leases.Keep(renewal.Call.Id, renewal.Call.Meta!, Now()));
         }
 
         _waiting.Enqueue(call);
-        if (_said is null)
-            SayNext();
+        if (_sentBatch is null)
+            SendNextBatch();
     }
 
-    private void EndIfUnwanted(ClientCall.OfLease call)
+    private void EndIfUnwanted(ClientCall.WriteLease call)
     {
         if (call.Lease is { } lease && _leases.EndIfUnwanted(lease) is { } end)
-            Enqueue(new ClientCall.OfLease(end));
+            Enqueue(new ClientCall.WriteLease(end));
     }
 
-    private void SayNext()
+    private void SendNextBatch()
     {
-        // One call about each presence, so that their order counts.
+        // At most one call per presence in a batch, because the gateway does not keep the order within a batch.
         HashSet<PresenceId> ids = [];
         var bytes = 0;
         while (
             _waiting.TryPeek(out var call)
             && (
-                call.IsGivenUp
+                call.IsAbandoned
                 || (
                     bytes + call.Bytes <= CallBytesMax
-                    && _inHand.Count < WireLimits.LeaseCallsMax / 2
-                    && (call is not ClientCall.OfLease { Call.Id: var id } || ids.Add(id))
+                    && _inFlight.Count < WireLimits.LeaseCallsMax / 2
+                    && (call is not ClientCall.WriteLease { Call.Id: var id } || ids.Add(id))
                 )
             )
         )
         {
             _waiting.Dequeue();
-            if (call.IsGivenUp)
+            if (call.IsAbandoned)
                 continue;
 
-            _inHand.Add(call);
+            _inFlight.Add(call);
             bytes += call.Bytes;
         }
 
         while (
-            _inHand.Count < WireLimits.LeaseCallsMax && _leases.NextDue(Now()) is { } due && bytes + due.EncodedBytesMax <= MessageBytesMax
+            _inFlight.Count < WireLimits.LeaseCallsMax
+            && _leases.NextDue(Now()) is { } due
+            && bytes + due.EncodedBytesMax <= MessageBytesMax
         )
         {
             var lease = _leases.Keep(due.Id, due.Meta!, Now());
             if (ids.Add(due.Id))
             {
-                _inHand.Add(new ClientCall.OfLease(due) { Lease = lease });
+                _inFlight.Add(new ClientCall.WriteLease(due) { Lease = lease });
                 bytes += due.EncodedBytesMax;
             }
         }
 
-        if (_inHand.Count > 0)
+        if (_inFlight.Count > 0)
         {
-            foreach (var call in _inHand.OfType<ClientCall.OfLease>())
-                call.Lease?.IsInHand = true;
-            Say(
-                _said = new ClientMessage.ClientCalls(
+            foreach (var call in _inFlight.OfType<ClientCall.WriteLease>())
+                call.Lease?.IsInFlight = true;
+            Send(
+                _sentBatch = new ClientMessage.ClientCalls(
                     ++_lastToken,
-                    [.. _inHand.OfType<ClientCall.OfLease>().Select(call => call.Call)],
-                    [.. _inHand.OfType<ClientCall.OfTopic>().Select(call => call.Topic)]
+                    [.. _inFlight.OfType<ClientCall.WriteLease>().Select(call => call.Call)],
+                    [.. _inFlight.OfType<ClientCall.CountTopic>().Select(call => call.Topic)]
                 )
             );
         }
     }
 
-    private void Say(ClientMessage.ClientCalls calls)
+    private void Send(ClientMessage.ClientCalls calls)
     {
-        _saidAt = Now();
-        _cluster.Tell(ClientGatewayActor.From(calls, _token));
+        _sentAt = Now();
+        _cluster.Tell(ClientGatewayActor.Wrap(calls, _token));
     }
 
     private void Settle(ClientMessage.ClientResults results)
     {
         _silence.Answered();
 
-        // A second answer to what was said twice.
-        if (results.Token != _said?.Token)
+        // A duplicate response to a batch that was resent.
+        if (results.Token != _sentBatch?.Token)
         {
             return;
         }
 
-        foreach (var (call, result) in _inHand.OfType<ClientCall.OfLease>().Zip(results.Leases))
+        foreach (var (call, result) in _inFlight.OfType<ClientCall.WriteLease>().Zip(results.Leases))
         {
-            // Nobody waits for the answer to a renewal. It goes on, so that whoever was banned is back after the ban.
+            // Log the first rejection, because no caller awaits a renewal. Renewals continue, so a banned key returns after the ban.
             if (result.Refusal is not null && call.Lease is { Accepted: not null, Refusal: null } lease)
             {
                 var failure = LogText.Escape($"{lease.Id.Key} in {lease.Id.Topic}: {result.Refusal}");
@@ -202,18 +204,18 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
                 call.Completion.TrySetResult(result.Result);
         }
 
-        foreach (var (index, call) in _inHand.OfType<ClientCall.OfTopic>().Index())
+        foreach (var (index, call) in _inFlight.OfType<ClientCall.CountTopic>().Index())
             call.Complete(results.Topics, index);
-        _inHand.Clear();
-        _said = null;
-        SayNext();
+        _inFlight.Clear();
+        _sentBatch = null;
+        SendNextBatch();
     }
 
-    /// <summary>Its caller waits no longer. A presence that no other caller wants must not stay listed for it.</summary>
-    public sealed record GiveUp(ClientCall.OfLease Call);
+    /// <summary>The caller has cancelled the call. The presence is removed unless another call has tracked it.</summary>
+    public sealed record Abandon(ClientCall.WriteLease Call);
 
     /// <summary>Ends all leases; answered when that is done. Calls that come after it fail.</summary>
     public sealed record EndAll;
 
-    private sealed record Look;
+    private sealed record Tick;
 }

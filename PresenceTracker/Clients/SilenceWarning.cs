@@ -3,24 +3,24 @@ using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>Says in the log that no node answers, once until one does: calls wait for it however long that takes.</summary>
+/// <summary>Warns once per outage that no gateway responds. Calls wait indefinitely, so the outage would otherwise go unnoticed.</summary>
 internal sealed class SilenceWarning(ILogger log)
 {
-    // Longer than it takes to find another node when one has died.
+    // Longer than a normal failover.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
     private TimeSpan? _since;
-    private bool _isSaid;
+    private bool _hasWarned;
 
-    public void Answered() => (_since, _isSaid) = (null, false);
+    public void Answered() => (_since, _hasWarned) = (null, false);
 
-    /// <param name="now">On a clock that never goes back.</param>
+    /// <param name="now">A monotonic time.</param>
     public void Unanswered(TimeSpan now)
     {
         _since ??= now;
-        if (!_isSaid && now - _since > WaitTimeout)
+        if (!_hasWarned && now - _since > WaitTimeout)
         {
-            _isSaid = true;
+            _hasWarned = true;
             log.GatewaySilent();
         }
     }

@@ -49,7 +49,7 @@ public static class Metas
         return From(all);
     }
 
-    /// <param name="parameter">Which parameter of the caller's call took the value.</param>
+    /// <param name="parameter">The name of the public method's parameter that received the value, for the error message.</param>
     internal static Meta From<TMeta>(TMeta value, string parameter) => From(value, ApplicationJson.Options, parameter);
 
     private static Meta From<TMeta>(TMeta value, JsonSerializerOptions options, string parameter) =>

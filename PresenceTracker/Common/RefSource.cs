@@ -6,8 +6,8 @@ using System.Text;
 namespace PresenceTracker;
 
 /// <summary>
-/// Makes refs: 16 characters of URL-safe base64, as Phoenix's are, from 48 bits of the process id and a counter of 48 bits. Thread-safe,
-/// and shared by all shards, so that no ref repeats after a crash of one.
+/// Generates refs, the unique ids of presence versions. Like a Phoenix ref, each has 16 characters of URL-safe Base64. They encode 48
+/// bits of the process id and a 48-bit counter. Thread-safe, and shared by all shards, so that no ref repeats after a shard restarts.
 /// </summary>
 internal sealed class RefSource(ulong processId)
 {
@@ -20,12 +20,12 @@ internal sealed class RefSource(ulong processId)
 
     public string Next()
     {
-        Span<byte> made = stackalloc byte[Length];
-        Write(processId, (ulong)Interlocked.Increment(ref _counter), made);
-        return Encoding.ASCII.GetString(made);
+        Span<byte> refUtf8 = stackalloc byte[Length];
+        Write(processId, (ulong)Interlocked.Increment(ref _counter), refUtf8);
+        return Encoding.ASCII.GetString(refUtf8);
     }
 
-    /// <summary>Writes the ref that the process makes of this number.</summary>
+    /// <summary>Writes the ref for a process id and a counter value.</summary>
     public static void Write(ulong processId, ulong number, Span<byte> destination)
     {
         Span<byte> bytes = stackalloc byte[2 * HalfBytes];
@@ -34,15 +34,15 @@ internal sealed class RefSource(ulong processId)
         Base64Url.EncodeToUtf8(bytes, destination);
     }
 
-    /// <summary>Of which number the process has made this ref; null if it has not.</summary>
-    public static ulong? NumberOf(ReadOnlySpan<byte> made, ulong processId)
+    /// <summary>Returns the counter value in a ref, or null if the process did not generate that ref.</summary>
+    public static ulong? NumberOf(ReadOnlySpan<byte> refUtf8, ulong processId)
     {
         Span<byte> bytes = stackalloc byte[2 * HalfBytes];
         Span<byte> half = stackalloc byte[HalfBytes];
         WriteHalf(processId, half);
         return
-            made.Length == Length
-            && Base64Url.DecodeFromUtf8(made, bytes, out _, out var written) == OperationStatus.Done
+            refUtf8.Length == Length
+            && Base64Url.DecodeFromUtf8(refUtf8, bytes, out _, out var written) == OperationStatus.Done
             && written == bytes.Length
             && bytes.StartsWith(half)
             ? BinaryPrimitives.ReadUInt64BigEndian(bytes[^sizeof(ulong)..]) & NumberMax

@@ -11,14 +11,14 @@ internal static class UserConnections
     private const string ReauthorizeOwner = "rights";
 
     /// <summary>Asks the node to close the user's connections.</summary>
-    public static Presence At(NodeId node, string userId) => Placeholder(node, userId, DisconnectOwner);
+    public static Presence ToDisconnect(NodeId node, string userId) => Placeholder(node, userId, DisconnectOwner);
 
     /// <summary>Asks the node to authorize the user's subscriptions again.</summary>
-    public static Presence RightsAt(NodeId node, string userId) => Placeholder(node, userId, ReauthorizeOwner);
+    public static Presence ToReauthorize(NodeId node, string userId) => Placeholder(node, userId, ReauthorizeOwner);
 
-    public static bool AreMeantBy(PresenceId id) => id.Owner == DisconnectOwner;
+    public static bool IsDisconnect(PresenceId id) => id.Owner == DisconnectOwner;
 
-    public static bool RightsAreMeantBy(PresenceId id) => id.Owner == ReauthorizeOwner;
+    public static bool IsReauthorize(PresenceId id) => id.Owner == ReauthorizeOwner;
 
     private static Presence Placeholder(NodeId node, string userId, string owner) =>
         new(

@@ -4,12 +4,12 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker;
 
 /// <summary>
-/// The bounds of the protocol. Every node refuses what is beyond them, so they are the same everywhere; the options of a node
-/// (<c>presence.limits</c>) can only be lower.
+/// The limits of the node-to-node protocol. Every node rejects messages that exceed them, so they are not configurable. The options
+/// under <c>presence.limits</c> can only be lower.
 /// </summary>
 internal static class WireLimits
 {
-    /// <summary>Half of Akka.Remote's default frame, so that one message never holds up the probes behind it for long.</summary>
+    /// <summary>Half of Akka.Remote's default frame size, so that one message never delays failure detection for long.</summary>
     public const int MessageBytesMax = 64 * 1024;
 
     public const int TopicBytesMax = 512;
@@ -22,10 +22,10 @@ internal static class WireLimits
 
     public const int MetaBytesMax = 4 * 1024;
 
-    /// <summary>The payload of a message in a topic, which travels in parts.</summary>
+    /// <summary>The payload of a topic message, which is split across frames.</summary>
     public const int TopicMessageBytesMax = 16 * 1024 * 1024;
 
-    /// <summary>What kind of message it is, or who says it.</summary>
+    /// <summary>The name or sender of a topic message, or the name of a channel.</summary>
     public const int MessageNameBytesMax = 256;
 
     /// <summary>
@@ -33,17 +33,17 @@ internal static class WireLimits
     /// </summary>
     public const int RemovalTextBytesMax = 256;
 
-    /// <summary>Messages that travel together: the shortest have a topic and a name.</summary>
+    /// <summary>The number of application messages, or parts of them, in one frame.</summary>
     public const int MessagePartsMax = 4_096;
 
-    /// <summary>A key for a connection, and the hash of a certificate.</summary>
+    /// <summary>The size of the key and of the certificate hash in a LinkOffer.</summary>
     public const int LinkKeyBytes = 32;
 
     public const int AddressBytesMax = NodeAddress.BytesMax;
 
     public const int ClusterNameBytesMax = 255;
 
-    /// <summary>The name of a setting, or one of its values, in a refusal.</summary>
+    /// <summary>The name or value of a mismatched setting in a rejected handshake.</summary>
     public const int SettingBytesMax = 255;
 
     /// <summary>
@@ -51,52 +51,48 @@ internal static class WireLimits
     /// </summary>
     public const int RefusalBytesMax = 1024;
 
-    /// <summary>
-    /// All refusals in one message: texts take twice as much in memory as on the wire, and the other results want room too.
-    /// </summary>
+    /// <summary>All error texts in one response. They double in size when decoded, and must leave room for the other results.</summary>
     public const int RefusalsBytesMax = 32 * 1024;
 
     /// <summary>A leave grace bridges a reconnect. For periods as long as a day, use a lease.</summary>
     public static readonly TimeSpan LeaveGraceMax = TimeSpan.FromDays(1);
 
-    /// <summary>A sender counts 48 bytes for each entry beside its texts (as the core does).</summary>
+    /// <summary>A sender budgets 48 bytes for each entry, plus its texts.</summary>
     public const int EntriesMax = MessageBytesMax / 48;
 
     public const int RemovalsMax = MessageBytesMax / Removal.EncodedBytesMax;
 
-    /// <summary>As many as a lease core puts into one message.</summary>
+    /// <summary>The number of lease calls in one message.</summary>
     public const int LeaseCallsMax = 1_000;
 
     public const int ShardsMax = 256;
 
     public const int BucketsPerShardMax = 1024;
 
-    /// <summary>As many as a message holds that is full of hashes.</summary>
+    /// <summary>The number of digest hashes that fit in one message.</summary>
     public const int BucketsMax = MessageBytesMax / sizeof(ulong);
 
-    /// <summary>A sender counts 48 bytes for each context beside its address (as the core does).</summary>
+    /// <summary>A sender budgets 48 bytes for each digest context, plus its address.</summary>
     public const int ContextsMax = MessageBytesMax / 48;
 
-    /// <summary>As many as a membership core puts into one message.</summary>
+    /// <summary>The number of membership updates in one message.</summary>
     public const int UpdatesMax = MembershipOptions.UpdatesPerMessageMax;
 
-    /// <summary>As many as an answer of the membership core names.</summary>
+    /// <summary>The number of overlay neighbors listed in one ack.</summary>
     public const int NeighborsMax = MembershipOptions.NeighborsMax;
 
-    /// <summary>As many as the widest views put into one shuffle.</summary>
+    /// <summary>The number of nodes in one overlay shuffle, with the largest allowed views.</summary>
     public const int ShuffledNodesMax = 201;
 
-    /// <summary>As many as the broadcast core puts into one message.</summary>
+    /// <summary>The number of broadcast ids in one IHave message.</summary>
     public const int AnnouncementsMax = BroadcastOptions.AnnouncementsMax;
 
-    /// <summary>No walk through any cluster is as long.</summary>
+    /// <summary>More hops than any random walk or broadcast needs.</summary>
     public const int HopsMax = 1_000;
 
-    /// <summary>As many as the membership core knows addresses.</summary>
+    /// <summary>The number of addresses that membership can track.</summary>
     public const int NodesMax = 1000;
 
-    /// <summary>
-    /// A sender of a welcome takes as many members into it, and counts 32 bytes for each beside its address (as the core does).
-    /// </summary>
+    /// <summary>The member list in a Welcome. A sender budgets 32 bytes for each member, plus its address.</summary>
     public const int MembersBytesMax = 56 * 1024;
 }

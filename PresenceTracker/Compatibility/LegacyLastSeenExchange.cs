@@ -15,14 +15,14 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
     private const int KeysPerPage = 10_000;
 
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
-    private static readonly byte[] Question = "null"u8.ToArray();
+    private static readonly byte[] RequestPayload = "null"u8.ToArray();
 
-    private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly NodeRequests<DepartedKey[]> _requests = new();
     private readonly ConcurrentDictionary<NodeId, bool> _nodesWithKeys = new();
 
     /// <summary>Completes when this node has an answer, or has stopped waiting for one.</summary>
-    public Task Asked => _asked.Task;
+    public Task Loaded => _loaded.Task;
 
     public async Task RunAsync(Tracker tracker)
     {
@@ -35,10 +35,10 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
                 if (message.Kind != NodeMessageKind.Content)
                     continue;
 
-                if (message.Content.Span.SequenceEqual(Question))
+                if (message.Content.Span.SequenceEqual(RequestPayload))
                     await AnswerAsync(message.From, channel, tracker.Clock.GetUtcNow());
                 else
-                    Take(message, tracker.Clock.GetUtcNow());
+                    ImportPage(message, tracker.Clock.GetUtcNow());
             }
         }
         catch (PresenceException)
@@ -47,7 +47,8 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
         }
     }
 
-    // The oldest node knows the most. If it knows no key, the next one is asked. Readiness waits for one timeout at most.
+    // Ask the oldest node first, because it has the most history. If it has no keys, ask the next. Readiness waits for one timeout at
+    // most.
     private async Task AskAsync(Tracker tracker, NodeChannel channel)
     {
         try
@@ -60,14 +61,14 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
             {
                 var lastPage = await _requests.AskAsync(
                     node,
-                    (_, token) => channel.SendAsync(Question, node, token),
+                    (_, token) => channel.SendAsync(RequestPayload, node, token),
                     AnswerTimeout,
                     CancellationToken.None
                 );
                 if (_nodesWithKeys.ContainsKey(node))
                     return;
                 if (lastPage is null)
-                    _asked.TrySetResult();
+                    _loaded.TrySetResult();
             }
         }
         catch (PresenceException)
@@ -76,7 +77,7 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
         }
         finally
         {
-            _asked.TrySetResult();
+            _loaded.TrySetResult();
         }
     }
 
@@ -100,7 +101,7 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
         }
     }
 
-    private void Take(NodeMessage answer, DateTimeOffset now)
+    private void ImportPage(NodeMessage answer, DateTimeOffset now)
     {
         try
         {
@@ -114,7 +115,7 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
         }
         catch (JsonException)
         {
-            // No release writes that.
+            // Ignore a malformed page.
         }
     }
 

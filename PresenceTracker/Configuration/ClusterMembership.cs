@@ -2,7 +2,7 @@ using Akka.Configuration;
 
 namespace PresenceTracker.Configuration;
 
-/// <summary>Whether Akka.Cluster says which nodes are peers, and what does not go together with that.</summary>
+/// <summary>Decides whether membership comes from Akka.Cluster, and reports the settings that conflict with that decision.</summary>
 internal static class ClusterMembership
 {
     internal const string SeedNodes = "akka.cluster.seed-nodes";
@@ -10,16 +10,24 @@ internal static class ClusterMembership
 
     private const string Roles = "akka.cluster.roles";
 
-    /// <summary>What a configuration says of a system that does not run yet.</summary>
+    /// <summary>Whether the configuration selects the cluster provider. Use it for an actor system that is not running yet.</summary>
     public static bool HasProvider(Config? config) =>
         config?.GetString(Provider, "") is { } provider
         && (provider == "cluster" || provider.StartsWith("Akka.Cluster.ClusterActorRefProvider", StringComparison.Ordinal));
 
     /// <param name="system">The name of the actor system; null if it is not known yet.</param>
-    /// <param name="hasProvider">As the running system says, for Akka.Hosting sets its provider past the configuration.</param>
-    public static bool IsAsked(Config config, PresenceSettings settings, string? system, bool hasProvider, List<ConfigurationFault> faults)
+    /// <param name="hasProvider">
+    /// Whether the system uses the cluster provider. Akka.Hosting sets the provider without changing the HOCON.
+    /// </param>
+    public static bool UsesAkkaCluster(
+        Config config,
+        PresenceSettings settings,
+        string? system,
+        bool hasProvider,
+        List<ConfigurationFault> faults
+    )
     {
-        // 0.1.0 did not see a provider that Akka.Hosting had set, so its users named seeds. Their nodes go on as they are.
+        // Release 0.1 did not detect a provider set by Akka.Hosting, so its users configured seeds. Those nodes keep using them.
         var hasOwnDiscovery = settings.MembershipKind == "auto" && !HasProvider(config) && settings.DiscoverySettings().Any();
         var isInCluster = hasProvider && settings.MembershipKind != "own" && !hasOwnDiscovery;
         if (!hasProvider && settings.MembershipKind == "akka-cluster")
@@ -29,7 +37,7 @@ internal static class ClusterMembership
             );
         }
 
-        foreach (var (key, value) in isInCluster ? settings.DiscoverySettings() : settings.UsesOfCluster())
+        foreach (var (key, value) in isInCluster ? settings.DiscoverySettings() : settings.AkkaClusterSettings())
         {
             faults.Add(
                 new ConfigurationFault(
@@ -55,10 +63,10 @@ internal static class ClusterMembership
         return isInCluster;
     }
 
-    // One of another name, or without TLS where the nodes speak it, would never answer, and each node would begin a cluster of its own.
+    // A seed node with the wrong system name or protocol would never respond, and each node would form its own cluster.
     private static void CheckSeedNodes(Config config, PresenceSettings settings, string? system, List<ConfigurationFault> faults)
     {
-        var hasTls = settings.TlsCertificate is not null || settings.HasTlsOfAkka;
+        var hasTls = settings.TlsCertificate is not null || settings.IsAkkaTlsEnabled;
         var allowed =
             $"{(hasTls ? "akka.ssl.tcp" : "akka.tcp")}://{system ?? "SYSTEM"}@HOST:PORT{(hasTls ? ", because the nodes speak TLS" : "")}";
         faults.AddRange(

@@ -4,24 +4,24 @@ using Akka.Configuration;
 
 namespace PresenceTracker.Configuration;
 
-/// <summary>Settings of which each can be used, but not with the others: the node would start, and be alone or without TLS.</summary>
+/// <summary>Finds settings that are valid individually but conflict, so that the node would start isolated or without TLS.</summary>
 internal static class Contradictions
 {
-    // One of them, such as Akka.Management's bootstrap, may have the node join others.
+    // An extension such as Akka.Management's Cluster Bootstrap can join a cluster without seed nodes.
     private const string Extensions = "akka.extensions";
 
-    /// <summary>In a system of ours, which only its configuration can have join others.</summary>
-    /// <param name="own">What was configured, without defaults.</param>
-    public static IEnumerable<ConfigurationFault> In(RemotingAddress address, Config own, PresenceSettings settings)
+    /// <summary>Checks an actor system that we create, in which no application code can join a cluster.</summary>
+    /// <param name="userConfig">The user's configuration, without defaults.</param>
+    public static IEnumerable<ConfigurationFault> In(RemotingAddress address, Config userConfig, PresenceSettings settings)
     {
-        var host = own.GetString(PresenceConfig.PublicHost, address.PublicHost ?? address.BindHost);
+        var host = userConfig.GetString(PresenceConfig.PublicHost, address.PublicHost ?? address.BindHost);
         foreach (var fault in OfAddress(host, settings))
             yield return fault;
 
         if (
             settings.IsInAkkaCluster
-            && own.GetStringList(ClusterMembership.SeedNodes, []).Count == 0
-            && own.GetStringList(Extensions, []).Count == 0
+            && userConfig.GetStringList(ClusterMembership.SeedNodes, []).Count == 0
+            && userConfig.GetStringList(Extensions, []).Count == 0
         )
         {
             yield return new ConfigurationFault(
@@ -31,11 +31,11 @@ internal static class Contradictions
             );
         }
 
-        if (settings is { TlsCertificate: not null, HasTlsOfAkka: false } && own.HasPath(PresenceConfig.EnableTls))
+        if (settings is { TlsCertificate: not null, IsAkkaTlsEnabled: false } && userConfig.HasPath(PresenceConfig.EnableTls))
         {
             yield return new ConfigurationFault(
                 PresenceConfig.EnableTls,
-                own.GetString(PresenceConfig.EnableTls),
+                userConfig.GetString(PresenceConfig.EnableTls),
                 "on or no value, because presence.tls has a certificate"
             );
         }
@@ -46,16 +46,16 @@ internal static class Contradictions
     /// </summary>
     public static IEnumerable<ConfigurationFault> OfFile(Hocon.HoconDocument file, RemotingAddress address)
     {
-        var usual = new PresenceTrackerOptions();
+        var defaults = new PresenceTrackerOptions();
         foreach (
             var (key, given, byDefault, name) in new[]
             {
-                (PresenceConfig.BindPort, $"{address.BindPort}", $"{usual.NodePort}", nameof(usual.NodePort)),
-                (PresenceConfig.BindHost, address.BindHost, usual.NodeHost, nameof(usual.NodeHost)),
+                (PresenceConfig.BindPort, $"{address.BindPort}", $"{defaults.NodePort}", nameof(defaults.NodePort)),
+                (PresenceConfig.BindHost, address.BindHost, defaults.NodeHost, nameof(defaults.NodeHost)),
             }
         )
         {
-            // A container listens everywhere, and the file says where more exactly.
+            // The container image sets 0.0.0.0, and a file may narrow that to one address.
             if (given != byDefault && given != $"{IPAddress.Any}" && file.Config.GetString(key, given) is var written && written != given)
             {
                 yield return new ConfigurationFault(key, written, $"no value, because {name} is {given}") { Source = file.SourceOf(key) };
@@ -69,7 +69,7 @@ internal static class Contradictions
     /// </param>
     public static IEnumerable<ConfigurationFault> OfAddress(string host, PresenceSettings settings)
     {
-        if (IsLoopback(host) && FirstOfAnotherMachine(settings.Seeds) is { } seed)
+        if (IsLoopback(host) && FirstRemoteAddress(settings.Seeds) is { } seed)
         {
             yield return new ConfigurationFault(
                 PresenceConfig.PublicHost,
@@ -82,16 +82,16 @@ internal static class Contradictions
     /// <summary>
     /// The first address that belongs to another machine; null if none does, as far as can be determined without DNS lookups.
     /// </summary>
-    public static string? FirstOfAnotherMachine(IEnumerable<string> addresses) => addresses.FirstOrDefault(IsOfAnotherMachine);
+    public static string? FirstRemoteAddress(IEnumerable<string> addresses) => addresses.FirstOrDefault(IsRemote);
 
     public static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    private static bool IsOfAnotherMachine(string seed) =>
-        IPEndPoint.TryParse(seed, out var at) && !IPAddress.IsLoopback(at.Address) && !IsOwn(at.Address);
+    private static bool IsRemote(string seed) =>
+        IPEndPoint.TryParse(seed, out var endPoint) && !IPAddress.IsLoopback(endPoint.Address) && !IsLocal(endPoint.Address);
 
-    // To list the addresses of this machine takes rights that a service may lack; to bind to one does not.
-    private static bool IsOwn(IPAddress address)
+    // Test by binding, because listing the network interfaces needs permissions that a service may lack.
+    private static bool IsLocal(IPAddress address)
     {
         try
         {

@@ -83,7 +83,7 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
     private IPAddress[] AddressesOf(string host) =>
         IPAddress.TryParse(host, out var address) ? [address] : [.. resolve(host).Where(found => !MachineAddress.IsLinkLocal(found))];
 
-    // False only if that is certain. An address of another machine may be translated to the bind address.
+    // Returns false only if the node is certainly unreachable. NAT may translate another machine's address to the bind address.
     private bool CanServe(IPAddress[] bound, IPAddress[] advertised, bool isName)
     {
         if (bound.Length == 0 || advertised.Length == 0 || bound.Any(IsAny) || bound.Intersect(advertised).Any())

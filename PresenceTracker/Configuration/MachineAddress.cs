@@ -9,14 +9,15 @@ internal static class MachineAddress
 {
     private const string Auto = "auto";
 
-    /// <summary>Whether the node must find the address that it advertises.</summary>
-    public static bool IsWanted(string? publicHost) => string.Equals(publicHost, Auto, StringComparison.OrdinalIgnoreCase);
+    /// <summary>Whether the public host is <c>auto</c>, so that the node must find the address to advertise.</summary>
+    public static bool IsAuto(string? publicHost) => string.Equals(publicHost, Auto, StringComparison.OrdinalIgnoreCase);
 
     /// <returns>Null if there is no address, or several that are equally likely.</returns>
-    public static string? Find() => Choose(OfInterfaces());
+    public static string? Find() => Choose(InterfaceAddresses());
 
     /// <summary>Returns the addresses at which other machines may reach this one. Empty if they cannot be listed.</summary>
-    public static IPAddress[] All() => [.. OfInterfaces().Select(one => one.Address).Where(address => !IsLinkLocal(address))];
+    public static IPAddress[] All() =>
+        [.. InterfaceAddresses().Select(candidate => candidate.Address).Where(address => !IsLinkLocal(address))];
 
     /// <summary>Whether the machine has IPv6 addresses and no IPv4 address.</summary>
     public static bool AreIpv6Only(IPAddress[] addresses) =>
@@ -25,17 +26,22 @@ internal static class MachineAddress
     /// <summary>Such an address is valid on one link only. Unconfigured machines and cloud metadata services use them.</summary>
     public static bool IsLinkLocal(IPAddress address) => address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];
 
-    /// <summary>Prefers IPv4 to IPv6, and then an interface with a gateway to the virtual networks beside it.</summary>
+    /// <summary>
+    /// Picks the address to advertise. Prefers IPv4, and then an interface with a gateway, which virtual networks usually lack.
+    /// </summary>
     public static string? Choose(IEnumerable<(IPAddress Address, bool HasGateway)> addresses)
     {
         var best = addresses
-            .Where(one => !IsLinkLocal(one.Address))
-            .GroupBy(one => (IsIpv4: one.Address.AddressFamily == AddressFamily.InterNetwork, one.HasGateway), one => one.Address)
+            .Where(candidate => !IsLinkLocal(candidate.Address))
+            .GroupBy(
+                candidate => (IsIpv4: candidate.Address.AddressFamily == AddressFamily.InterNetwork, candidate.HasGateway),
+                candidate => candidate.Address
+            )
             .MaxBy(group => group.Key);
         return best?.Distinct().ToList() is [var only] ? only.ToString() : null;
     }
 
-    private static List<(IPAddress Address, bool HasGateway)> OfInterfaces()
+    private static List<(IPAddress Address, bool HasGateway)> InterfaceAddresses()
     {
         try
         {

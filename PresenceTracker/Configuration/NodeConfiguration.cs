@@ -3,9 +3,9 @@ using PresenceTracker.Security;
 
 namespace PresenceTracker.Configuration;
 
-/// <summary>What a node is started with: read and checked as a whole, before anything listens.</summary>
-/// <param name="Config">Of its actor system.</param>
-/// <param name="Tls">Null if there is none.</param>
+/// <summary>The complete configuration of a node, validated before it opens a port.</summary>
+/// <param name="Config">The configuration of the actor system.</param>
+/// <param name="Tls">Null if <c>presence.tls</c> is not set.</param>
 internal sealed record NodeConfiguration(Config Config, PresenceSettings Settings, NodeTls? Tls)
 {
     /// <summary>Whether any source sets the port, even to its default.</summary>

@@ -42,17 +42,14 @@ internal static class NodeSection
     public static void Read(IConfiguration section, PresenceTrackerOptions options)
     {
         options.HasSection = true;
-        Apply(new SectionSource(Names, options.FaultsOfSection).Read(section), options);
+        Apply(new SectionSource(Names, options.SectionFaults).Read(section), options);
     }
 
     /// <summary>Sets the properties that have no key in <c>reference.conf</c>, and passes the other values on.</summary>
     public static void Apply(IReadOnlyCollection<SettingValue> source, PresenceTrackerOptions options)
     {
         var values = new SettingValues().Override(source);
-        var reader = new SettingsReader(
-            key => values[key] is { } value ? value with { Text = value.Joined } : null,
-            options.FaultsOfSection
-        );
+        var reader = new SettingsReader(key => values[key] is { } value ? value with { Text = value.Joined } : null, options.SectionFaults);
         if (reader.Text(Host) is { } host)
             options.NodeHost = host;
         if (reader.Read(Port, Ports, PlainText.Whole) is { } port)

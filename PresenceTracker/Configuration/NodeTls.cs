@@ -15,21 +15,20 @@ namespace PresenceTracker.Security;
 /// </summary>
 internal sealed class NodeTls
 {
-    private static readonly TimeSpan LastMonth = TimeSpan.FromDays(30);
+    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
 
     private readonly X509Certificate2 _certificate;
     private readonly X509Certificate2Collection _authorities;
 
-    // Akka.Remote sends the node's own certificate alone. So each finds those between that and the authority in its own file, as its issuer
-    // has written it.
-    private readonly X509Certificate2Collection _between;
+    // Akka.Remote sends only the leaf certificate, so a node validates its peers with the intermediates from its own certificate file.
+    private readonly X509Certificate2Collection _intermediates;
 
-    private NodeTls(X509Certificate2 certificate, X509Certificate2Collection authorities, X509Certificate2Collection between) =>
-        (_certificate, _authorities, _between) = (certificate, authorities, between);
+    private NodeTls(X509Certificate2 certificate, X509Certificate2Collection authorities, X509Certificate2Collection intermediates) =>
+        (_certificate, _authorities, _intermediates) = (certificate, authorities, intermediates);
 
     /// <summary>Reads the files that the settings name.</summary>
-    /// <param name="faults">What of them cannot be used is added here.</param>
-    /// <returns>Null if the settings name none, or there are faults.</returns>
+    /// <param name="faults">Receives an error for each unusable file.</param>
+    /// <returns>Null if TLS is not configured, or a file is unusable.</returns>
     public static NodeTls? Load(PresenceSettings settings, List<ConfigurationFault> faults)
     {
         if (settings is not { TlsCertificate: { } certificateFile, TlsKey: { } keyFile, TlsAuthority: { } authorityFile })
@@ -45,13 +44,13 @@ internal sealed class NodeTls
             certificateText is null
             || keyText is null
             || authorities is null
-            || CertificatesIn(certificateText, keyText, certificateFile, keyFile, faults) is not var (certificate, between)
+            || CertificatesIn(certificateText, keyText, certificateFile, keyFile, faults) is not var (certificate, intermediates)
         )
         {
             return null;
         }
 
-        if (FaultOf(certificate, authorities, between) is { } untrusted)
+        if (ValidationErrorOf(certificate, authorities, intermediates) is { } untrusted)
         {
             const string allowed =
                 "a currently valid certificate signed by a certificate authority in presence.tls.authority; intermediate certificates can "
@@ -60,19 +59,19 @@ internal sealed class NodeTls
             return null;
         }
 
-        return new NodeTls(certificate, authorities, between);
+        return new NodeTls(certificate, authorities, intermediates);
     }
 
-    /// <summary>Looks whether the certificate can be read that Akka's own settings name, as Akka.Remote will.</summary>
-    public static void CheckAkkas(Config config, PresenceSettings settings, List<ConfigurationFault> faults)
+    /// <summary>Checks that the certificate file in Akka.Remote's own TLS settings can be loaded.</summary>
+    public static void CheckAkkaCertificate(Config config, PresenceSettings settings, List<ConfigurationFault> faults)
     {
         const string certificate = "akka.remote.dot-netty.tcp.ssl.certificate";
-        if (!settings.HasTlsOfAkka || config.GetString($"{certificate}.path", "") is not { Length: > 0 } file)
+        if (!settings.IsAkkaTlsEnabled || config.GetString($"{certificate}.path", "") is not { Length: > 0 } file)
         {
             return;
         }
 
-        // Then Akka.Remote does not read the path, or reads a folder, of which it says itself what is wrong.
+        // In these cases, Akka.Remote ignores the path, or reads a directory and reports its own errors.
         if (
             !string.IsNullOrWhiteSpace(config.GetString($"{certificate}.common-name", ""))
             || PresenceConfig.IsOn(config, $"{certificate}.use-thumbprint-over-file", faults)
@@ -100,22 +99,22 @@ internal sealed class NodeTls
     }
 
     /// <summary>
-    /// Warns each day of the last month of the certificate, or of one that it hangs on. They are read at the start alone, and without them
-    /// a node finds no other.
+    /// Warns daily during the last 30 days before a certificate in this node's chain expires. Certificates are only loaded at startup,
+    /// and a node with an expired one cannot connect.
     /// </summary>
-    /// <param name="stopped">Ends it.</param>
-    public async Task WarnOfEndAsync(ActorSystem system, Task stopped)
+    /// <param name="stopped">The warnings stop when this task completes.</param>
+    public async Task WarnBeforeExpiryAsync(ActorSystem system, Task stopped)
     {
-        using var chain = NewChain(_authorities, _between);
+        using var chain = NewChain(_authorities, _intermediates);
         chain.Build(_certificate);
-        var first = chain.ChainElements.Select(link => link.Certificate).MinBy(certificate => certificate.NotAfter)!;
-        var (subject, end) = (first.Subject, first.NotAfter);
+        var firstToExpire = chain.ChainElements.Select(link => link.Certificate).MinBy(certificate => certificate.NotAfter)!;
+        var (subject, expiry) = (firstToExpire.Subject, firstToExpire.NotAfter);
         var log = Logging.GetLogger(system, typeof(NodeTls)).AsLogger();
         while (!stopped.IsCompleted)
         {
-            if (end - DateTime.Now < LastMonth)
+            if (expiry - DateTime.Now < ExpiryWarningPeriod)
             {
-                log.CertificateExpiring(subject, end.ToUniversalTime());
+                log.CertificateExpiring(subject, expiry.ToUniversalTime());
             }
 
             await stopped.WaitAsync(TimeSpan.FromDays(1)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -124,10 +123,10 @@ internal sealed class NodeTls
 
     public DotNettySslSetup ToSetup() => new(_certificate, suppressValidation: false, requireMutualAuthentication: true, IsTrusted);
 
-    /// <summary>Why a node with this certificate is not let in; null if it is.</summary>
-    /// <param name="sent">What it has sent beside the certificate.</param>
-    public string? FaultOf(X509Certificate2 certificate, X509Chain? sent) =>
-        FaultOf(certificate, _authorities, [.. _between, .. sent?.ChainPolicy.ExtraStore ?? []]);
+    /// <summary>Returns why a peer's certificate is not trusted, or null if it is.</summary>
+    /// <param name="sent">The chain that the peer sent with its certificate.</param>
+    public string? ValidationErrorOf(X509Certificate2 certificate, X509Chain? sent) =>
+        ValidationErrorOf(certificate, _authorities, [.. _intermediates, .. sent?.ChainPolicy.ExtraStore ?? []]);
 
     private static string? Read(string key, string file, List<ConfigurationFault> faults)
     {
@@ -151,7 +150,7 @@ internal sealed class NodeTls
         }
         catch (CryptographicException)
         {
-            // As good as none.
+            // Reported below, like a file without certificates.
         }
 
         if (authorities.Count > 0)
@@ -163,7 +162,7 @@ internal sealed class NodeTls
         return null;
     }
 
-    /// <returns>The first certificate, with its key, and all that the file has.</returns>
+    /// <returns>The file's first certificate with its private key, and all certificates in the file. Null after an error.</returns>
     private static (X509Certificate2 Own, X509Certificate2Collection All)? CertificatesIn(
         string text,
         string key,
@@ -182,7 +181,7 @@ internal sealed class NodeTls
                 return (certificate, all);
             }
 
-            // There TLS takes no key that is in memory alone.
+            // Schannel cannot use an ephemeral private key, so import the key again through PKCS #12.
             using (certificate)
             {
                 return (X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null), all);
@@ -197,18 +196,21 @@ internal sealed class NodeTls
     }
 
     private bool IsTrusted(X509Certificate2? certificate, X509Chain? sent, string peer, SslPolicyErrors errors, ILoggingAdapter log) =>
-        certificate is not null && FaultOf(certificate, sent) is null;
+        certificate is not null && ValidationErrorOf(certificate, sent) is null;
 
-    /// <summary>Why the certificate is not one that these authorities have signed, and valid now; null if it is.</summary>
-    /// <param name="between">Where intermediate authorities may be found.</param>
-    private static string? FaultOf(X509Certificate2 certificate, X509Certificate2Collection authorities, X509Certificate2Collection between)
+    /// <summary>Returns why the certificate has no currently valid chain to these authorities, or null if it has one.</summary>
+    /// <param name="intermediates">Candidates for the intermediate certificates of the chain.</param>
+    private static string? ValidationErrorOf(
+        X509Certificate2 certificate,
+        X509Certificate2Collection authorities,
+        X509Certificate2Collection intermediates
+    )
     {
-        using var chain = NewChain(authorities, between);
+        using var chain = NewChain(authorities, intermediates);
         if (chain.Build(certificate))
             return null;
 
-        // It may be the authority that has expired, and not the certificate. On Windows nothing is wrong with any of them where one is
-        // missing.
+        // Report each failing link, because it may be an authority that expired. For an incomplete chain, Windows marks no link.
         var faulty = chain.ChainElements.Where(link => link.ChainElementStatus.Length > 0).DefaultIfEmpty(chain.ChainElements[^1]);
         return string.Join(
             "; ",
@@ -223,17 +225,16 @@ internal sealed class NodeTls
         );
     }
 
-    private static X509Chain NewChain(X509Certificate2Collection authorities, X509Certificate2Collection between)
+    private static X509Chain NewChain(X509Certificate2Collection authorities, X509Certificate2Collection intermediates)
     {
         var chain = new X509Chain();
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
         chain.ChainPolicy.CustomTrustStore.AddRange(authorities);
 
-        // An authority of one's own publishes no list of what it has revoked; and nothing is fetched because a stranger's certificate says
-        // so.
+        // A private authority usually publishes no revocation list, and an untrusted certificate must not trigger downloads.
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
-        chain.ChainPolicy.ExtraStore.AddRange(between);
+        chain.ChainPolicy.ExtraStore.AddRange(intermediates);
         return chain;
     }
 }

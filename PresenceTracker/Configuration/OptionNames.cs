@@ -14,7 +14,7 @@ internal sealed class OptionNames(IEnumerable<string> names)
         .. from name in names where !name.Contains('.', StringComparison.Ordinal) orderby name.Length select (WordsOf(name), name),
     ];
 
-    // The options in a section whose last part has several words, by that part.
+    // Nested options by their last name, such as fan-out for gossip.fan-out. Single words are left out, because they are ambiguous.
     private readonly ILookup<string, string> _withoutSection = names
         .Where(name => name.LastIndexOf('.') is > 0 and var dot && name.IndexOf('-', dot) > 0)
         .ToLookup(name => Spelling.Letters(name[name.LastIndexOf('.')..]), StringComparer.Ordinal);

@@ -4,16 +4,16 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Configuration;
 
-/// <summary>Values as people write them, wherever they do.</summary>
+/// <summary>Parses setting values leniently, in the same way for every configuration source.</summary>
 internal static class PlainText
 {
-    /// <summary>What <see cref="Flag"/> takes, for messages to people.</summary>
+    /// <summary>Describes the values that <see cref="Flag"/> accepts, for error messages.</summary>
     public const string Flags = "on or off, true or false";
 
-    /// <summary>What is allowed where <see cref="IsPlaceholder"/> holds, for messages to people.</summary>
+    /// <summary>The expected value in the error message for a placeholder. See <see cref="IsPlaceholder"/>.</summary>
     public const string InPlaceOfPlaceholder = "a real secret instead of the placeholder";
 
-    /// <returns>Null if it is neither.</returns>
+    /// <returns>Null if the text is not a boolean.</returns>
     public static bool? Flag(string text) =>
         text.Trim().ToUpperInvariant() switch
         {
@@ -22,31 +22,30 @@ internal static class PlainText
             _ => null,
         };
 
-    /// <summary>A number as people write it, or templates: Helm makes <c>1e+06</c> of 1000000.</summary>
-    /// <returns>Null if it is none.</returns>
+    /// <summary>Parses a number. Accepts exponents, because Helm renders 1000000 as <c>1e+06</c>.</summary>
+    /// <returns>Null if the text is not a number.</returns>
     public static decimal? Number(string text) =>
         decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    /// <summary>The same without a fraction.</summary>
-    /// <returns>Null if it is none, or beyond what an <see cref="int"/> holds.</returns>
+    /// <summary>Parses a whole number, in any form that <see cref="Number"/> accepts.</summary>
+    /// <returns>Null if the text is not a whole number in the range of <see cref="int"/>.</returns>
     public static int? Whole(string text) =>
         Number(text) is { } number && number == decimal.Truncate(number) && number is >= int.MinValue and <= int.MaxValue
             ? (int)number
             : null;
 
     /// <summary>
-    /// A size with its unit in the one spelling that HOCON takes: <c>2 KB</c> and <c>2 kib</c> are <c>2 kB</c> and <c>2 KiB</c>.
+    /// Normalizes the case of a size's unit for HOCON: <c>2 KB</c> becomes <c>2 kB</c>, and <c>2 kib</c> becomes <c>2 KiB</c>.
     /// </summary>
     public static string Unit(string size) =>
         size.ToUpperInvariant().Replace("KB", "kB", StringComparison.Ordinal).Replace("IB", "iB", StringComparison.Ordinal);
 
-    /// <summary>A list that is written as a text, with commas, semicolons or line breaks between its members.</summary>
+    /// <summary>Splits text into items at commas, semicolons and line breaks.</summary>
     public static string[] Items(string? text) =>
         (text ?? "").Split([',', ';', '\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>
-    /// What stands in single quotes, for where they cannot belong to it. People take them for quotes; HOCON, files of variables for Docker
-    /// and the prompt of Windows do not.
+    /// Removes surrounding single quotes. HOCON, Docker env files and the Windows command prompt keep them as part of the value.
     /// </summary>
     public static string Unquoted(string text) =>
         text is ['\'', .. { Length: > 0 } quoted, '\''] && !quoted.Contains('\'', StringComparison.Ordinal) ? quoted : text;
@@ -58,9 +57,9 @@ internal static class PlainText
     public static bool IsPlaceholder(string text) => text.Trim() is "..." or "…" or ['$', '{', .., '}'] or ['$', '(', .., ')'];
 
     /// <summary>
-    /// An address with its port as nodes advertise theirs: that is how .NET spells it, so <c>[FD00:0::4]:4053</c> and <c>fd00::4:4053</c>
-    /// are <c>[fd00::4]:4053</c>. Names are in small letters, as Akka has them, and all else is left as it is. Without brackets a last part
-    /// of fewer than four digits belongs to the address.
+    /// Normalizes <c>host:port</c> to the form that nodes advertise. <c>[FD00:0::4]:4053</c> and <c>fd00::4:4053</c> become
+    /// <c>[fd00::4]:4053</c>, and host names become lowercase. Without brackets, a last group of fewer than four digits is part of the
+    /// IPv6 address. Invalid text is only trimmed.
     /// </summary>
     public static string Address(string text)
     {
@@ -75,6 +74,6 @@ internal static class PlainText
             : text;
     }
 
-    /// <summary>Whether it is a whole IPv6 address, of which the last part only looks like a port.</summary>
+    /// <summary>Whether the text is a bare IP address, such as an IPv6 address whose last group looks like a port.</summary>
     public static bool LacksPort(string address) => address is not ['[', ..] && IPAddress.TryParse(address, out _);
 }

@@ -12,13 +12,13 @@ public static class PresenceConfig
     private const string SystemMessages = "akka.actor.serializers.akka-system-msg";
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
-    /// <summary>The host under which other nodes know this one.</summary>
+    /// <summary>The host that the node advertises.</summary>
     internal const string PublicHost = $"{Tcp}.public-hostname";
 
-    /// <summary>What sets the host that a node listens on.</summary>
+    /// <summary>The host that the node listens on.</summary>
     internal const string BindHost = $"{Tcp}.hostname";
 
-    /// <summary>What sets the port that a node listens on.</summary>
+    /// <summary>The port that the node listens on.</summary>
     internal const string BindPort = $"{Tcp}.port";
 
     /// <summary>The port that other nodes connect to; 0 for the port that the node listens on.</summary>
@@ -27,15 +27,15 @@ public static class PresenceConfig
     /// <summary>Whether Akka.Remote resolves host names to IPv6 addresses instead of IPv4 addresses.</summary>
     internal const string DnsUseIpv6 = $"{Tcp}.dns-use-ipv6";
 
-    /// <summary>Whether nodes speak TLS.</summary>
+    /// <summary>Whether Akka.Remote uses TLS.</summary>
     internal const string EnableTls = $"{Tcp}.enable-ssl";
 
-    /// <summary>The threads of the tracker, apart from the pool that user code may block.</summary>
+    /// <summary>The tracker's dispatcher. It has dedicated threads, because application code may block the thread pool.</summary>
     internal const string Dispatcher = "presence.dispatcher";
 
     /// <summary>
-    /// Of which members the receptionist tells programs outside Akka.Cluster. It must stand in the configuration of a system from the
-    /// start, because the extension puts its own defaults over whatever is added later.
+    /// The role of the members to which the receptionist directs clients. It must be set when the actor system is created, because the
+    /// receptionist's defaults override any configuration that is added later.
     /// </summary>
     internal const string ReceptionistRole = "akka.cluster.client.receptionist.role";
 
@@ -71,16 +71,16 @@ public static class PresenceConfig
             computed.Set(EnableTls, "on");
         if (own?.GetString("presence.cluster.role", "") is { Length: > 0 } role)
             computed.Set(ReceptionistRole, role);
-        foreach (var setting in RemotingSetting.All.Where(setting => !hasCluster || setting.Scope != SettingScope.TrackerAlone))
+        foreach (var setting in RemotingSetting.All.Where(setting => !hasCluster || setting.Scope != SettingScope.TrackerOnly))
         {
             computed.Set(setting.Key, setting.Value);
         }
 
         // Ours come first, because they replace the executor that is recommended for other actor systems.
         var config = ConfigurationFactory
-            .ParseString(OfOurSystemsOnly)
+            .ParseString(OwnedSystemHocon)
             .WithFallback(computed.Build())
-            .WithFallback(ConfigurationFactory.ParseString(hasCluster ? "" : NothingButPresence))
+            .WithFallback(ConfigurationFactory.ParseString(hasCluster ? "" : TrackerOnlyHocon))
             .WithFallback(Reference);
         return own is null ? config : own.WithFallback(config);
     }
@@ -113,12 +113,12 @@ public static class PresenceConfig
     public static ImmutableArray<SettingDifference> DifferencesFrom(Config config) =>
         [
             .. RemotingSetting
-                .All.Where(setting => setting.IsAdvice)
+                .All.Where(setting => setting.IsRecommended)
                 .Select(setting => setting.DifferenceIn(config))
                 .OfType<SettingDifference>(),
         ];
 
-    /// <summary>Adds a fault if that is not said by on or off.</summary>
+    /// <summary>Reads a boolean setting. Reports an error and returns false if the value is invalid.</summary>
     internal static bool IsOn(Config config, string key, List<ConfigurationFault> faults)
     {
         try
@@ -139,14 +139,13 @@ public static class PresenceConfig
     internal static string MessageDispatcher(Config config) =>
         config.GetString($"{RemoteDispatcher}.executor", "") == HoconTypeNames.Executor ? RemoteDispatcher : Dispatcher;
 
-    /// <summary>Whether the system takes no part in remote death-watch and deployment, as systems of ours do.</summary>
+    /// <summary>Whether remote death watch and deployment are disabled, as in an actor system that only runs the tracker.</summary>
     internal static bool RefusesSystemMessages(Config config) => config.GetString(SystemMessages) == HoconTypeNames.RefusingSerializer;
 
-    // Selections, identification, system messages: harmless as such, but two of them (numbers 16 and 22) carry exceptions, of which Akka
-    // builds whatever type the peer names that has a constructor for serialization, and a selection in a selection a few thousand times
-    // over costs the reader its stack. The tracker needs none of them, so here their numbers are unknown. Akka.Cluster needs them, and a
-    // user's own system may.
-    private const string NothingButPresence = $$"""
+    // Disables the serializers for actor selections, Identify and system messages, which the tracker does not need. Two of them (ids 16
+    // and 22) deserialize exceptions, and instantiate any type with a serialization constructor that a peer names. Deeply nested
+    // selections overflow the receiver's stack. Akka.Cluster needs these serializers, and an application's system may too.
+    private const string TrackerOnlyHocon = $$"""
         akka {
           actor.serializers {
             akka-containers = "{{HoconTypeNames.RefusingSerializer}}"
@@ -157,8 +156,8 @@ public static class PresenceConfig
         }
         """;
 
-    // Lost nodes are dialled about every second for an hour, and what is told them goes to the dead letters: that is no news each time.
-    private const string OfOurSystemsOnly = $$"""
+    // Dead letters are not logged, because a lost node is contacted about every second for an hour, and each attempt produces one.
+    private const string OwnedSystemHocon = $$"""
         akka {
           loglevel = INFO
           log-dead-letters = off
@@ -179,7 +178,7 @@ public static class PresenceConfig
         }
         """;
 
-    /// <summary>What of an address cannot be used.</summary>
+    /// <summary>Validates the hosts and ports of an address.</summary>
     internal static ImmutableArray<ConfigurationFault> FaultsOf(RemotingAddress address)
     {
         List<ConfigurationFault> faults = [];
@@ -198,9 +197,9 @@ public static class PresenceConfig
 
         static bool HasPort(string host) => host.Contains(':', StringComparison.Ordinal) && Uri.CheckHostName(host) != UriHostNameType.IPv6;
 
-        void Check(bool holds, string key, string value, string allowed)
+        void Check(bool isValid, string key, string value, string allowed)
         {
-            if (!holds)
+            if (!isValid)
             {
                 faults.Add(new ConfigurationFault($"{Tcp}.{key}", value, allowed));
             }

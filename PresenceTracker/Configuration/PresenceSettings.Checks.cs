@@ -60,7 +60,9 @@ public sealed partial class PresenceSettings
 
     internal void CheckOwner(string ownerId) => CheckText("owner", ownerId, OwnerBytesMax);
 
-    /// <param name="option">Where the limit is set, or the parameter that took the text; null for a setting of that name.</param>
+    /// <param name="option">
+    /// The option or parameter to name in the error. Null for the setting under <c>presence.limits</c> with the limit's name.
+    /// </param>
     private static void CheckText(string limit, string text, int bytesMax, string? option = null)
     {
         ArgumentNullException.ThrowIfNull(text, limit);

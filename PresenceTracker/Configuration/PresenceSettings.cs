@@ -8,12 +8,12 @@ namespace PresenceTracker.Configuration;
 /// </summary>
 public sealed partial class PresenceSettings
 {
-    // Who asks others for help needs some of the period for their answers.
+    // Leaves part of the protocol period for the indirect probes.
     private const double ProbeShareMax = 0.9;
 
     private const int DiscoveryNamesMax = 16;
 
-    // Our guess: no plugin of Akka.Discovery has longer ones.
+    // Akka.Discovery defines no limit. We assume that no plugin uses longer names.
     private const int ServiceNameBytesMax = 255;
 
     private static readonly TimeSpan AutoFlushWindowMin = TimeSpan.FromMilliseconds(5);
@@ -324,16 +324,16 @@ public sealed partial class PresenceSettings
     /// <summary>The maximum size in bytes of the messages queued for one subscriber. 1 KiB to 1 GiB. Default: 4 MiB.</summary>
     public int MessageSubscriberQueueBytesMax { get; }
 
-    /// <summary>Whether Akka's own settings switch TLS on.</summary>
-    internal bool HasTlsOfAkka { get; private set; }
+    /// <summary>Whether TLS is enabled in Akka.Remote's settings.</summary>
+    internal bool IsAkkaTlsEnabled { get; private set; }
 
-    /// <summary>Whether Akka.Cluster says which nodes are peers.</summary>
+    /// <summary>Whether membership comes from Akka.Cluster.</summary>
     internal bool IsInAkkaCluster { get; private set; }
 
     /// <inheritdoc cref="PresenceTrackerOptions.DiscoveryCallback"/>
     internal Func<string, CancellationToken, Task<IEnumerable<string>>>? DiscoveryCallback { get; private init; }
 
-    /// <summary>The settings by which this node would meet others, with their values; empty if it is to be alone.</summary>
+    /// <summary>Returns the seed and discovery settings that are set, with their values.</summary>
     internal ImmutableArray<(string Key, string Value)> DiscoverySettings()
     {
         ImmutableArray<(string Key, string Value)> settings =
@@ -348,8 +348,8 @@ public sealed partial class PresenceSettings
         return settings.RemoveAll(setting => setting.Value.Length == 0);
     }
 
-    /// <summary>The settings that have a meaning in Akka.Cluster alone, with their values; those that are set.</summary>
-    internal ImmutableArray<(string Key, string Value)> UsesOfCluster()
+    /// <summary>Returns the settings that are set and that require Akka.Cluster, with their values.</summary>
+    internal ImmutableArray<(string Key, string Value)> AkkaClusterSettings()
     {
         ImmutableArray<(string Key, string Value)> uses =
         [
@@ -370,9 +370,13 @@ public sealed partial class PresenceSettings
         return faults.Count == 0 ? settings : throw new PresenceConfigurationException([.. faults]);
     }
 
-    /// <summary>As <see cref="From"/>, with the faults beside what was read; where there are some, the settings are of no use.</summary>
+    /// <summary>
+    /// Like <see cref="From"/>, but adds errors to a list instead of throwing. The result must not be used if there are any.
+    /// </summary>
     /// <param name="system">The name of the actor system; null if it is not known yet.</param>
-    /// <param name="hasCluster">Whether the system is a member of Akka.Cluster; null if only <paramref name="config"/> can say so.</param>
+    /// <param name="hasCluster">
+    /// Whether the system is a member of an Akka.Cluster; null to infer that from <paramref name="config"/>.
+    /// </param>
     internal static PresenceSettings Read(
         Config config,
         List<ConfigurationFault> faults,
@@ -384,8 +388,8 @@ public sealed partial class PresenceSettings
         var withDefaults = SettingsShape.Check(config, faults);
         var reader = new SettingsReader(key => HoconSource.ValueOf(withDefaults, key), faults);
         var settings = new PresenceSettings(reader) { DiscoveryCallback = discoveryCallback };
-        settings.HasTlsOfAkka = PresenceConfig.IsOn(config, PresenceConfig.EnableTls, faults);
-        settings.IsInAkkaCluster = ClusterMembership.IsAsked(
+        settings.IsAkkaTlsEnabled = PresenceConfig.IsOn(config, PresenceConfig.EnableTls, faults);
+        settings.IsInAkkaCluster = ClusterMembership.UsesAkkaCluster(
             config,
             settings,
             system,

@@ -13,7 +13,7 @@ public sealed class PresenceTrackerOptions
 {
     private const string Multicast = "discovery.multicast";
 
-    // The keys of the options that have been assigned, for those whose value cannot show it.
+    // The options that were set explicitly, among those whose default value is not null.
     private ImmutableHashSet<string> _assigned = [];
 
     /// <summary>The host name or IP address to listen on for other nodes. Default: 127.0.0.1 (this machine only).</summary>
@@ -127,7 +127,7 @@ public sealed class PresenceTrackerOptions
     internal SettingValues SectionValues { get; private set; } = new();
 
     /// <summary>The errors in the configuration section that these options were read from.</summary>
-    internal List<ConfigurationFault> FaultsOfSection { get; private set; } = [];
+    internal List<ConfigurationFault> SectionFaults { get; private set; } = [];
 
     /// <summary>Whether the options were read from a section, which then replaces the default <c>Presence</c> section.</summary>
     internal bool HasSection { get; set; }
@@ -135,7 +135,7 @@ public sealed class PresenceTrackerOptions
     /// <summary>How long a forwarded call waits for the node that holds the presence. Only tests change it.</summary>
     internal TimeSpan AnswerWait { get; set; } = new LeaseOptions().AnswerWait;
 
-    /// <summary>Every node of a cluster must name its actor system alike: the name is part of the addresses of actors.</summary>
+    /// <summary>The name of the actor system. It is part of every actor address, so it must be the same on all nodes.</summary>
     internal const string SystemName = "presence";
 
     /// <summary>
@@ -148,7 +148,7 @@ public sealed class PresenceTrackerOptions
         return [.. faults];
     }
 
-    /// <exception cref="PresenceConfigurationException">An option cannot be used; names all.</exception>
+    /// <exception cref="PresenceConfigurationException">One or more options are invalid. The exception lists all of them.</exception>
     internal NodeConfiguration Read()
     {
         List<ConfigurationFault> faults = [];
@@ -159,7 +159,7 @@ public sealed class PresenceTrackerOptions
     {
         var copy = (PresenceTrackerOptions)MemberwiseClone();
         copy.SectionValues = new SettingValues().Override(SectionValues);
-        copy.FaultsOfSection = [.. FaultsOfSection];
+        copy.SectionFaults = [.. SectionFaults];
         return copy;
     }
 
@@ -185,7 +185,7 @@ public sealed class PresenceTrackerOptions
     private NodeConfiguration? Read(List<ConfigurationFault> faults)
     {
         var address = InMemory ? new RemotingAddress($"{IPAddress.Loopback}", 0) : ReadAddress(faults);
-        faults.AddRange(FaultsOfSection);
+        faults.AddRange(SectionFaults);
         List<SettingValue> values = [.. SectionValues, .. ValuesInCode()];
         if (!InMemory)
             faults.AddRange(EmptySecret.FaultsIn(values));
@@ -203,10 +203,10 @@ public sealed class PresenceTrackerOptions
         List<ConfigurationFault> found = [];
         var settings = PresenceSettings.Read(own, found, SystemName, discoveryCallback: InMemory ? null : DiscoveryCallback);
         var tls = NodeTls.Load(settings, found);
-        NodeTls.CheckAkkas(own, settings, found);
+        NodeTls.CheckAkkaCertificate(own, settings, found);
         found.AddRange(Contradictions.In(address, own, settings));
 
-        // A value that overrides the file has no line in it.
+        // Add the file and line to an error only if the value came from the file.
         faults.AddRange(
             found.Select(fault =>
                 text?.SourceOf(fault.Key) is null && !options.HasPath(fault.Key) ? fault with { Source = file?.SourceOf(fault.Key) } : fault
@@ -226,8 +226,8 @@ public sealed class PresenceTrackerOptions
 
     private RemotingAddress ReadAddress(List<ConfigurationFault> faults)
     {
-        var publicHost = MachineAddress.IsWanted(NodePublicHost) ? MachineAddress.Find() : NodePublicHost;
-        if (MachineAddress.IsWanted(NodePublicHost) && Contradictions.IsLoopback(NodeHost))
+        var publicHost = MachineAddress.IsAuto(NodePublicHost) ? MachineAddress.Find() : NodePublicHost;
+        if (MachineAddress.IsAuto(NodePublicHost) && Contradictions.IsLoopback(NodeHost))
         {
             faults.Add(
                 new ConfigurationFault(

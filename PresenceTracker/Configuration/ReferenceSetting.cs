@@ -17,7 +17,7 @@ internal sealed record ReferenceSetting(string Key, string Default, string Summa
 
     public static ReferenceSetting? Find(string key) => All.FirstOrDefault(setting => setting.Key == key);
 
-    // Sections and settings each have a line of their own there, and a setting has its comment right above it.
+    // Relies on the layout of reference.conf: one section or setting per line, and each comment directly above its setting.
     private static IEnumerable<ReferenceSetting> Read(string text)
     {
         var sections = new Stack<string>();

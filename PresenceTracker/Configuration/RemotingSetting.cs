@@ -8,22 +8,31 @@ namespace PresenceTracker.Configuration;
 /// </summary>
 internal enum SettingScope
 {
-    /// <summary>Each, also one of a user: tried with death-watch through a pause of 12 s (docs/internals/decisions.md, 14).</summary>
+    /// <summary>
+    /// Any actor system, including an application's. Tested with death watch across a 12 s pause (decision 14 in
+    /// docs/internals/decisions.md).
+    /// </summary>
     Every,
 
-    /// <summary>Those whose wire carries no messages of an application.</summary>
+    /// <summary>Actor systems that we create, which carry no messages of the application's actors.</summary>
     Ours,
 
-    /// <summary>Those whose wire carries the messages of the tracker and no others, nor those of Akka.Cluster.</summary>
-    TrackerAlone,
+    /// <summary>Actor systems that we create and that do not use Akka.Cluster.</summary>
+    TrackerOnly,
 }
 
-/// <summary>A setting of Akka that presence wants otherwise than its default.</summary>
+/// <summary>An Akka.NET setting for which the tracker prefers a non-default value.</summary>
 /// <param name="Key">The full key.</param>
-/// <param name="Value">What it is set to in systems of ours.</param>
-/// <param name="Suits">Whether what a configuration has there is as good.</param>
-/// <param name="Consequence">What follows if it is not.</param>
-internal sealed record RemotingSetting(SettingScope Scope, string Key, string Value, Func<Config, string, bool> Suits, string Consequence)
+/// <param name="Value">The value in the actor systems that we create.</param>
+/// <param name="IsSatisfied">Whether the value in a given configuration is acceptable.</param>
+/// <param name="Consequence">The effect of an unacceptable value, for the log.</param>
+internal sealed record RemotingSetting(
+    SettingScope Scope,
+    string Key,
+    string Value,
+    Func<Config, string, bool> IsSatisfied,
+    string Consequence
+)
 {
     private const string Remote = "akka.remote";
     private const string FrameSize = $"{Remote}.dot-netty.tcp.maximum-frame-size";
@@ -62,13 +71,13 @@ internal sealed record RemotingSetting(SettingScope Scope, string Key, string Va
             "after a refused connection, messages to that node are dropped for this long, which delays recovery from a network partition"
         ),
         AtMost(
-            SettingScope.TrackerAlone,
+            SettingScope.TrackerOnly,
             $"{Remote}.dot-netty.tcp.connection-timeout",
             TimeSpan.FromSeconds(2),
             "an unanswered connection attempt blocks the next one for this long, which delays recovery from a network partition"
         ),
         AtMost(
-            SettingScope.TrackerAlone,
+            SettingScope.TrackerOnly,
             $"{Remote}.handshake-timeout",
             TimeSpan.FromSeconds(2),
             "with a transport other than dot-netty.tcp, a lost handshake blocks the next connection attempt for this long"
@@ -80,25 +89,24 @@ internal sealed record RemotingSetting(SettingScope Scope, string Key, string Va
             "a node that is silent for this long is quarantined until one of the two processes restarts"
         ),
         AtMost(
-            SettingScope.TrackerAlone,
+            SettingScope.TrackerOnly,
             $"{Remote}.transport-failure-detector.heartbeat-interval",
             TimeSpan.FromSeconds(1),
             "a connection that silently drops packets is detected later"
         ),
         AtMost(
-            SettingScope.TrackerAlone,
+            SettingScope.TrackerOnly,
             $"{Remote}.transport-failure-detector.acceptable-heartbeat-pause",
             TimeSpan.FromSeconds(3),
             "a connection that silently drops packets stays open for this long, and outgoing data is buffered in memory"
         ),
         AtLeastBytes(
-            SettingScope.TrackerAlone,
+            SettingScope.TrackerOnly,
             FrameSize,
             80_000,
             "messages of up to 64 KiB plus their addresses do not fit in a frame and are dropped"
         ),
-        // The option that .NET sets for this lets processes share a port, on Unix too. A port that another process has just left can be
-        // taken again at once without it.
+        // .NET's ReuseAddress option lets several processes share a port, on Unix too. A restarted node can rebind its port without it.
         new(
             SettingScope.Every,
             $"{Remote}.dot-netty.tcp.tcp-reuse-addr",
@@ -119,10 +127,10 @@ internal sealed record RemotingSetting(SettingScope Scope, string Key, string Va
     /// Whether the tracker recommends this setting for an application's own actor system. The frame size is recommended as a minimum,
     /// because smaller frames lose messages. Its scope is not <c>Every</c>, because setting that value would lower Akka's default.
     /// </summary>
-    public bool IsAdvice => Scope == SettingScope.Every || Key == FrameSize;
+    public bool IsRecommended => Scope == SettingScope.Every || Key == FrameSize;
 
     public SettingDifference? DifferenceIn(Config config) =>
-        Suits(config, Key) ? null : new SettingDifference(Key, config.GetString(Key) ?? "not set", Value, Consequence);
+        IsSatisfied(config, Key) ? null : new SettingDifference(Key, config.GetString(Key) ?? "not set", Value, Consequence);
 
     private static RemotingSetting Exactly(SettingScope scope, string key, string value, string consequence) =>
         new(scope, key, value, (config, path) => config.GetString(path) == value, consequence);

@@ -55,7 +55,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     public void Requires(string key, string value, string other, bool isOtherSet)
     {
         if (!isOtherSet)
-            Fault(key, value, $"no value, unless {OriginOf(other)} is set");
+            ReportError(key, value, $"no value, unless {OriginOf(other)} is set");
     }
 
     /// <summary>Reads text that an error message must not show. Null if it is empty.</summary>
@@ -71,7 +71,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         }
 
         var isPlaceholder = text is not null && PlainText.IsPlaceholder(text);
-        Fault(
+        ReportError(
             key,
             isPlaceholder ? text! : Hidden,
             isPlaceholder
@@ -81,7 +81,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         return null;
     }
 
-    /// <summary>Null if it is empty.</summary>
+    /// <summary>Reads an absolute file path. Null if the value is empty.</summary>
     public string? AbsolutePath(string key)
     {
         var path = Read(key, "no value, or an absolute file path", text =>
@@ -102,7 +102,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     public int Integer(string key, int min, int max, int? preset = null) => OptionalInteger(key, min, max, preset) ?? min;
 
-    /// <summary>Null if it is not set.</summary>
+    /// <summary>Reads a whole number. Null if it is not set.</summary>
     public int? OptionalInteger(string key, int min, int max, int? preset = null) =>
         Read(
             key,
@@ -162,13 +162,13 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         var addresses = items.Select(PlainText.Unquoted).Select(PlainText.Address).ToList();
         if (addresses.Count > countMax)
         {
-            Fault(key, $"{addresses.Count} addresses", expected);
+            ReportError(key, $"{addresses.Count} addresses", expected);
             return [];
         }
 
         foreach (var address in addresses.Where(address => !isValid(address) || PlainText.LacksPort(address)))
         {
-            Fault(key, address, expected);
+            ReportError(key, address, expected);
         }
 
         return [.. addresses];
@@ -181,7 +181,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         if (missing.Count < keys.Length)
         {
             missing.ForEach(key =>
-                Fault(key, "", $"an absolute file path, because {string.Join(" or ", keys.Except(missing).Select(OriginOf))} is set")
+                ReportError(key, "", $"an absolute file path, because {string.Join(" or ", keys.Except(missing).Select(OriginOf))} is set")
             );
         }
     }
@@ -212,7 +212,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     private T? Checked<T>(string key, string shown, string expected, T? parsed)
     {
         if (parsed is null)
-            Fault(key, shown, expected);
+            ReportError(key, shown, expected);
         return parsed;
     }
 
@@ -235,7 +235,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         }
     }
 
-    private void Fault(string key, string shown, string expected)
+    private void ReportError(string key, string shown, string expected)
     {
         _invalid.Add(key);
         report(values(key)!, shown, expected);

@@ -4,8 +4,8 @@ using Akka.Configuration.Hocon;
 namespace PresenceTracker.Configuration;
 
 /// <summary>
-/// Whether the configuration has sections where <c>reference.conf</c> has them, and no keys that it lacks. Akka says nothing of either: a
-/// value in the place of a section hides all settings below it, and an unknown key is never read.
+/// Checks the structure of a configuration against <c>reference.conf</c>. Akka.NET silently ignores an unknown key, and lets a plain
+/// value hide a whole section.
 /// </summary>
 internal static class SettingsShape
 {
@@ -17,55 +17,54 @@ internal static class SettingsShape
 
     private static readonly ImmutableArray<string> Sections = [.. Keys.Where(IsSection)];
 
-    // By their section and the letters of their name.
+    // The canonical name of each key, by its section and its normalized spelling.
     private static readonly Dictionary<(string Section, string Letters), string> Names = Keys.Append(Akka)
         .ToDictionary(key => (SectionOf(key), Spelling.Letters(NameOf(key))), NameOf);
 
     /// <returns>
-    /// The configuration with its defaults. A section with a value in its place has defaults alone, so that one mistake is one fault.
+    /// The configuration with its defaults. A section that was replaced by a plain value gets its defaults back, so that one mistake
+    /// causes only one error.
     /// </returns>
     public static Config Check(Config config, List<ConfigurationFault> faults)
     {
-        faults.AddRange(NearRoots(config).Select(name => Unknown("", name)));
-        var whole = config.WithFallback(PresenceConfig.Reference);
+        faults.AddRange(MisspelledRoots(config).Select(name => Unknown("", name)));
+        var merged = config.WithFallback(PresenceConfig.Reference);
         foreach (var section in Sections)
         {
             var reference = PresenceConfig.Reference.GetValue(section);
             var known = reference.GetObject().Items;
-            if (whole.GetValue(section) is var value && !value.IsObject())
+            if (merged.GetValue(section) is var value && !value.IsObject())
             {
                 var expected = $"a section, with keys such as {section}.{known.Keys.First()}";
                 faults.Add(new ConfigurationFault(section, HoconSource.Describe(value), expected));
-                whole = At(section, reference).WithFallback(whole);
+                merged = At(section, reference).WithFallback(merged);
             }
 
-            foreach (var (key, given) in whole.GetValue(section).GetObject().Items.ExceptBy(known.Keys, item => item.Key).ToList())
+            foreach (var (key, given) in merged.GetValue(section).GetObject().Items.ExceptBy(known.Keys, item => item.Key).ToList())
             {
-                // Akka.Hosting makes leavegrace of LeaveGrace in .NET's configuration. What its options set has the name that we know, and
-                // rules.
-                var name = Respelt(section, key);
-                var isSet = name != key && $"{whole.GetValue($"{section}.{name}")}" != $"{known[name]}";
+                // Akka.Hosting turns LeaveGrace from .NET configuration into leavegrace. Options set in code use the canonical name,
+                // and take priority.
+                var name = CanonicalName(section, key);
+                var isSet = name != key && $"{merged.GetValue($"{section}.{name}")}" != $"{known[name]}";
                 if (name == key || (isSet && given.IsObject()))
                     faults.Add(Unknown(section, key));
                 else if (!isSet)
-                    whole = At($"{section}.{name}", given).WithFallback(whole);
+                    merged = At($"{section}.{name}", given).WithFallback(merged);
             }
         }
 
-        return whole;
+        return merged;
     }
 
-    /// <summary>
-    /// As <c>reference.conf</c> spells it: <c>leaveGrace</c> is <c>leave-grace</c>, and <c>Presence</c> is <c>presence</c>.
-    /// </summary>
-    /// <param name="section">The full key of the section that it stands in; empty for none.</param>
-    public static string Respelt(string section, string name) => Names.GetValueOrDefault((section, Spelling.Letters(name)), name);
+    /// <summary>Returns a name as <c>reference.conf</c> spells it, for example <c>leave-grace</c> for <c>leaveGrace</c>.</summary>
+    /// <param name="section">The full key of the enclosing section; empty for the root.</param>
+    public static string CanonicalName(string section, string name) => Names.GetValueOrDefault((section, Spelling.Letters(name)), name);
 
     /// <summary>
-    /// What a text of settings for a node alone has beside <c>presence</c> and <c>akka</c>, and is no section of another program. It is
-    /// read if a value names it, as the dispatcher may, or by an extension of Akka.
+    /// Reports top-level keys other than <c>presence</c> and <c>akka</c> that are probably mistakes. A key is accepted if it looks like
+    /// another program's section, if a value refers to it (as to a dispatcher), or if an Akka.NET extension might read it.
     /// </summary>
-    /// <param name="used">What other settings of the text refer to.</param>
+    /// <param name="used">The top-level keys that substitutions refer to.</param>
     public static IEnumerable<ConfigurationFault> UnknownRoots(Config config, IReadOnlySet<string> used)
     {
         if (config.Root.GetObject() is not { } root || config.GetStringList(Extensions, []).Count > 0)
@@ -77,22 +76,22 @@ internal static class SettingsShape
         return root
             .Items.Where(item =>
                 item.Key is not (Root or Akka)
-                && !IsOfAnother(item.Key, item.Value)
+                && !IsForeignSection(item.Key, item.Value)
                 && !used.Contains(item.Key)
                 && !named.Value.Contains(item.Key)
             )
             .Select(item => Unknown("", item.Key));
     }
 
-    private static bool IsOfAnother(string name, HoconValue value) =>
+    private static bool IsForeignSection(string name, HoconValue value) =>
         value.IsObject()
         && !HasSettings(value)
         && !Names.ContainsKey((Root, Spelling.Letters(name)))
         && Spelling.Distance(name, Root) > 2
         && Spelling.Distance(name, Akka) > 1;
 
-    // In a user's own actor system the other sections are those of the application.
-    private static IEnumerable<string> NearRoots(Config config)
+    // Finds only misspellings of "presence", because an application's actor system can have any other section.
+    private static IEnumerable<string> MisspelledRoots(Config config)
     {
         for (var layer = config; layer is not null; layer = layer.Fallback)
         {
@@ -114,13 +113,13 @@ internal static class SettingsShape
         : value.IsString() ? [value.GetString() ?? ""]
         : value.GetArray().SelectMany(TextsOf);
 
-    // Parents come before what is below them.
+    // Returns each section before its children.
     private static IEnumerable<string> KeysFrom(string path) =>
         IsSection(path)
             ? PresenceConfig.Reference.GetValue(path).GetObject().Items.Keys.SelectMany(key => KeysFrom($"{path}.{key}")).Prepend(path)
             : [path];
 
-    // The dispatcher is Akka's: it may have any of the keys that Akka knows, or be the name of another dispatcher.
+    // The dispatcher is not checked. It can have any key that Akka.NET knows, or be the name of another dispatcher.
     private static bool IsSection(string path) => path != PresenceConfig.Dispatcher && PresenceConfig.Reference.GetValue(path).IsObject();
 
     private static Config At(string path, HoconValue value) => new ConfigBuilder().Set(path, value).Build();

@@ -10,7 +10,7 @@ namespace PresenceTracker.Configuration;
 /// </summary>
 internal static partial class TimeText
 {
-    /// <summary>What <see cref="Parse"/> takes, for messages to people.</summary>
+    /// <summary>Examples of what <see cref="Parse"/> accepts, for error messages.</summary>
     public const string Forms = "such as 500 ms, 30 s, 5 m or 00:00:30";
 
     private const int LengthMax = 64;
@@ -25,7 +25,7 @@ internal static partial class TimeText
         ("us", TimeSpan.FromMicroseconds(1)),
     ];
 
-    /// <returns>Null if it is no time, or one that .NET cannot hold.</returns>
+    /// <returns>Null if the text is not a duration, or overflows <see cref="TimeSpan"/>.</returns>
     public static TimeSpan? Parse(string text)
     {
         text = text.Trim();
@@ -36,8 +36,8 @@ internal static partial class TimeText
 
         try
         {
-            return Counted().Match(text) is { Success: true } counted ? Sum(counted)
-                : Clock().Match(text) is { Success: true } clock ? Sum(clock)
+            return UnitFormat().Match(text) is { Success: true } units ? Sum(units)
+                : ClockFormat().Match(text) is { Success: true } clock ? Sum(clock)
                 : text.StartsWith('P') ? XmlConvert.ToTimeSpan(text)
                 : text.Trim('0', '.').Length == 0 && text.Contains('0', StringComparison.Ordinal) ? TimeSpan.Zero
                 : null;
@@ -48,14 +48,14 @@ internal static partial class TimeText
         }
     }
 
-    /// <summary>As short as it can be said, for messages to people.</summary>
+    /// <summary>Formats a duration for messages, in the largest unit that divides it evenly.</summary>
     public static string Write(TimeSpan time)
     {
         var (name, length) = Units.FirstOrDefault(unit => time >= unit.Length && time.Ticks % unit.Length.Ticks == 0, Units[^2]);
         return string.Create(CultureInfo.InvariantCulture, $"{time / length} {name}");
     }
 
-    // The groups are named after the units, and each has the numbers that stand before one.
+    // Each regex group is named after a unit, and captures the numbers with that unit.
     private static TimeSpan Sum(Match match) =>
         new(
             Units.Sum(unit =>
@@ -85,9 +85,9 @@ internal static partial class TimeText
             """,
         RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace | RegexOptions.CultureInvariant
     )]
-    private static partial Regex Counted();
+    private static partial Regex UnitFormat();
 
-    // Of .NET's own parser 24:00:00 is 24 days.
+    // TimeSpan.Parse is not used, because it reads 24:00:00 as 24 days.
     [GeneratedRegex(@"^(?:(?<d>\d+)(?:\.|:(?=\d+:\d+:\d)))?(?<h>\d+):(?<min>\d\d?)(?::(?<s>\d\d?(?:\.\d+)?))?$")]
-    private static partial Regex Clock();
+    private static partial Regex ClockFormat();
 }

@@ -6,19 +6,19 @@ namespace PresenceTracker.Diagnostics;
 /// <summary>Logs which nodes join and leave. It uses its own log category, so that these entries can be read separately.</summary>
 internal sealed class MembershipLog(ActorSystem system)
 {
-    // Addresses come from the wire.
+    // A sender can claim any address, so the number of remembered addresses is limited.
     private const int OutsidersMax = 1_000;
 
-    // Members hear of a new one at different times; and one that was killed and started anew gets in only when its last life has been
-    // removed.
-    private static readonly TimeSpan AdmissionMax = TimeSpan.FromSeconds(30);
+    // A legitimate node can be rejected for this long: members learn of it at different times, and a restarted node is admitted only
+    // after its previous incarnation has been removed.
+    private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = Logging.GetLogger(system, typeof(MembershipLog)).AsLogger();
 
-    // Since when each has spoken to this node; for ever, once the log has said it.
+    // When each node outside the cluster first contacted this one. TimeSpan.MaxValue once the warning has been logged.
     private readonly Dictionary<string, TimeSpan> _outsiders = new(StringComparer.Ordinal);
 
-    /// <summary>Says once of each node that it will not be a peer, though it speaks to this one: the two list different people.</summary>
+    /// <summary>Warns once about each node that keeps contacting this one but is not a member of its Akka.Cluster.</summary>
     public void Write(MembershipViolation violation)
     {
         if (violation is not { Kind: MembershipViolationKind.OutsideCluster, Address: { } address })
@@ -30,15 +30,15 @@ internal sealed class MembershipLog(ActorSystem system)
             if (_outsiders.Count < OutsidersMax)
                 _outsiders[address] = now;
         }
-        else if (now - since >= AdmissionMax)
+        else if (now - since >= WarningDelay)
         {
             _outsiders[address] = TimeSpan.MaxValue;
             _log.PeerOutsideCluster(address);
         }
     }
 
-    /// <summary>These nodes are peers now.</summary>
-    public void LetIn(IEnumerable<string> addresses)
+    /// <summary>Forgets the earlier rejections of nodes that are now peers.</summary>
+    public void OnAdmitted(IEnumerable<string> addresses)
     {
         foreach (var address in addresses)
         {

@@ -17,7 +17,7 @@ internal static class PresenceActivities
             return null;
         }
 
-        // What the caller does next is no part of it.
+        // Restore the current activity, so that the caller's next operations do not become children of this one.
         var current = Activity.Current;
         var activity = Source.StartActivity(name)?.SetTag("presence.topic", topic);
         Activity.Current = current;
@@ -42,7 +42,7 @@ internal static class PresenceActivities
         }
     }
 
-    /// <summary>A node has joined, and holds what the others hold.</summary>
+    /// <summary>Records a span from the node's start until it has joined and synchronized.</summary>
     public static void CaughtUp(DateTimeOffset startedAt, string node) =>
         Source
             .StartActivity("presence.catch_up", ActivityKind.Internal, parentContext: default, startTime: startedAt)

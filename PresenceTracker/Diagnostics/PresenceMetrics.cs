@@ -6,14 +6,13 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Diagnostics;
 
 /// <summary>
-/// All metrics of the tracker, under the meter <c>PresenceTracker</c>. Observable instruments are read on demand from the state that the
-/// node's components have published. Thread-safe.
+/// The meter <c>PresenceTracker</c> of a node, and its counters. The gauges are in <see cref="Actors.NodeGauges"/>. Thread-safe.
 /// </summary>
 internal sealed class PresenceMetrics : IDisposable
 {
     public const string MeterName = "PresenceTracker";
 
-    // What a stranger calls itself must not become a series: it can call itself anything.
+    // The peer tag for all senders that are not members. They can claim any address, which would create unbounded time series.
     public const string UnknownPeer = "unknown";
 
     private readonly NodeDirectory _nodes;
@@ -41,8 +40,8 @@ internal sealed class PresenceMetrics : IDisposable
         _nodes = nodes;
         _node = Tag("node", nodes.Self.Address);
 
-        // Tells the nodes of one process apart. Prometheus has what a measurement says of itself as it is, and what its meter says under
-        // another name.
+        // The tag distinguishes several nodes in one process. Each measurement repeats it, because the Prometheus exporter renames a
+        // meter's tags.
         Meter = new Meter(new MeterOptions(MeterName) { Tags = [_node] });
         _gossipSent = Meter.CreateCounter<long>(
             "presence.gossip.sent",

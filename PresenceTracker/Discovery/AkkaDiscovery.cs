@@ -5,14 +5,11 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Discovery;
 
-/// <summary>
-/// A service that Akka.Discovery knows, by whatever plugin the application has: the pods of Kubernetes, a table of Azure, machines of AWS
-/// with a tag.
-/// </summary>
+/// <summary>Discovers nodes with the application's Akka.Discovery plugin, for example for Kubernetes, Azure or AWS.</summary>
 /// <param name="method">The plugin.</param>
 /// <param name="self">The address that this node advertises.</param>
-/// <param name="countMax">How many addresses are taken.</param>
-/// <param name="resolve">Asks for the addresses of a name.</param>
+/// <param name="countMax">The maximum number of addresses to use.</param>
+/// <param name="resolve">Resolves a host name to its addresses.</param>
 internal sealed class AkkaDiscovery(
     ServiceDiscovery method,
     PresenceSettings settings,
@@ -21,10 +18,10 @@ internal sealed class AkkaDiscovery(
     Func<string, CancellationToken, Task<IPAddress[]>> resolve
 ) : IDiscovery
 {
-    // As Akka.Management asks.
+    // The same timeout that Akka.Management uses.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly IPAddress? _own = IPAddress.TryParse(NodeAddress.HostOf(self), out var address) ? address : null;
+    private readonly IPAddress? _ownAddress = IPAddress.TryParse(NodeAddress.HostOf(self), out var address) ? address : null;
     private readonly int _ownPort = int.Parse(self.AsSpan(self.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
 
     private readonly Lookup _service = new(
@@ -37,44 +34,44 @@ internal sealed class AkkaDiscovery(
 
     public DiscoverySource Source => DiscoverySource.Akka;
 
-    public async Task<Finding> LookAsync(CancellationToken cancellation)
+    public async Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
         ImmutableList<ServiceDiscovery.ResolvedTarget> targets;
         try
         {
-            // On a thread of the pool and with a limit of our own: plugins are of many hands.
+            // A third-party plugin may block or ignore its timeout, so use the thread pool and a timeout of our own.
             var answer = await Task.Run(() => method.Lookup(_service, WaitTimeout), cancellation).WaitAsync(2 * WaitTimeout, cancellation);
             targets = answer.Addresses;
         }
-        catch (Exception unanswered) when (!cancellation.IsCancellationRequested)
+        catch (Exception failure) when (!cancellation.IsCancellationRequested)
         {
-            return Finding.Nothing(DiscoveryFaultKind.Unresolved, $"the lookup failed: {unanswered.GetBaseException().Message}");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"the lookup failed: {failure.GetBaseException().Message}");
         }
 
         if (targets.IsEmpty)
         {
-            return Finding.Nothing(DiscoveryFaultKind.Unresolved, "it lists no nodes, including this one");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "it lists no nodes, including this one");
         }
 
         var found = await Task.WhenAll(targets.Take(countMax).Select(target => AddressesAsync(target, cancellation)));
-        var all = Finding.Of(found, DiscoveryFault.Beyond(countMax, targets.Count, "nodes"));
+        var all = DiscoveryResult.Of(found, DiscoveryFault.IfOverLimit(countMax, targets.Count, "nodes"));
         return all with { Addresses = all.Addresses?.Sort(StringComparer.Ordinal) };
     }
 
-    /// <summary>Nodes advertise what this one does: a name, or an address of the same family.</summary>
-    private async Task<Finding> AddressesAsync(ServiceDiscovery.ResolvedTarget target, CancellationToken cancellation)
+    /// <summary>Converts a target to the form that this node advertises: a host name, or an IP address of the same family.</summary>
+    private async Task<DiscoveryResult> AddressesAsync(ServiceDiscovery.ResolvedTarget target, CancellationToken cancellation)
     {
         var port = settings.DiscoveryPort > 0 ? settings.DiscoveryPort : target.Port ?? _ownPort;
         var address = target.Address ?? (IPAddress.TryParse(target.Host, out var host) ? host : null);
-        if (_own is not null && address?.AddressFamily == _own.AddressFamily)
+        if (_ownAddress is not null && address?.AddressFamily == _ownAddress.AddressFamily)
         {
-            return Finding.Of([$"{new IPEndPoint(address, port)}"]);
+            return DiscoveryResult.Of([$"{new IPEndPoint(address, port)}"]);
         }
 
         var named = $"{target.Host}:{port}".ToLowerInvariant();
         return !NodeAddress.IsValid(named)
-                ? Finding.Nothing(DiscoveryFaultKind.Unresolved, $"it has a node at {named}, which is not a valid address")
-            : _own is null ? Finding.Of([named])
-            : await new DnsDiscovery(named, self, countMax, resolve).LookAsync(cancellation);
+                ? DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"it has a node at {named}, which is not a valid address")
+            : _ownAddress is null ? DiscoveryResult.Of([named])
+            : await new DnsDiscovery(named, self, countMax, resolve).PollAsync(cancellation);
     }
 }

@@ -4,50 +4,50 @@ using System.Text.Unicode;
 namespace PresenceTracker.Discovery;
 
 /// <summary>
-/// The datagram by which a node tells its LAN where it is: four letters and a version, the name of its cluster and the address that it
-/// advertises, each after a byte with its length, and the proof that it has the cluster's token if there is one. After the gossip strategy
-/// of libcluster.
+/// The multicast datagram with which a node announces itself, modeled on libcluster's gossip strategy. It contains four magic bytes, a
+/// version byte, the cluster name, the advertised address and, if the cluster has a token, a proof of it. Each text is preceded by a
+/// length byte.
 /// </summary>
 internal static class Beacon
 {
-    /// <summary>No longer one is taken.</summary>
+    /// <summary>The size of the largest valid datagram.</summary>
     public const int BytesMax = 5 + 1 + NameBytesMax + 1 + NodeAddress.BytesMax + (2 * SharedToken.ProofBytes);
 
     private const int NameBytesMax = 255;
     private const byte Version = 1;
 
-    private static readonly byte[] Head = "PTrk"u8.ToArray();
+    private static readonly byte[] Magic = "PTrk"u8.ToArray();
 
     public static byte[] Write(string clusterName, string address, SharedToken? token)
     {
         var name = Encoding.UTF8.GetBytes(clusterName);
-        var at = Encoding.UTF8.GetBytes(address);
-        byte[] said = [.. Head, Version, (byte)name.Length, .. name, (byte)at.Length, .. at];
-        return token is null ? said : [.. said, .. token.Prove(Statement(said))];
+        var addressUtf8 = Encoding.UTF8.GetBytes(address);
+        byte[] body = [.. Magic, Version, (byte)name.Length, .. name, (byte)addressUtf8.Length, .. addressUtf8];
+        return token is null ? body : [.. body, .. token.Prove(SignedBytes(body))];
     }
 
-    /// <returns>The address that it names, or what it is instead, if it is no beacon of this cluster.</returns>
+    /// <returns>The announced address, or the reason why the datagram is not a valid beacon of this cluster.</returns>
     public static (string? Address, DiscoveryFaultKind? Fault) Read(
         ReadOnlySpan<byte> datagram,
         ReadOnlySpan<byte> clusterName,
         SharedToken? token
     )
     {
-        if (datagram.Length > BytesMax || !datagram.StartsWith(Head) || datagram.Length == Head.Length)
+        if (datagram.Length > BytesMax || !datagram.StartsWith(Magic) || datagram.Length == Magic.Length)
         {
             return (null, DiscoveryFaultKind.Malformed);
         }
 
-        // Whatever a later version says is for its own.
-        if (datagram[Head.Length] != Version)
+        // Another version may have a different layout.
+        if (datagram[Magic.Length] != Version)
         {
             return (null, DiscoveryFaultKind.Foreign);
         }
 
-        var rest = datagram[(Head.Length + 1)..];
+        var rest = datagram[(Magic.Length + 1)..];
         if (
-            !TakeText(ref rest, out var name)
-            || !TakeText(ref rest, out var at)
+            !TryReadText(ref rest, out var name)
+            || !TryReadText(ref rest, out var addressUtf8)
             || !(rest.IsEmpty || SharedToken.IsProofLength(rest.Length))
         )
         {
@@ -59,16 +59,16 @@ internal static class Beacon
             return (null, DiscoveryFaultKind.Foreign);
         }
 
-        if (token is null ? !rest.IsEmpty : rest.IsEmpty || !token.IsProven(Statement(datagram[..^rest.Length]), rest))
+        if (token is null ? !rest.IsEmpty : rest.IsEmpty || !token.IsProven(SignedBytes(datagram[..^rest.Length]), rest))
         {
             return (null, DiscoveryFaultKind.WrongToken);
         }
 
-        var address = Utf8.IsValid(at) ? Encoding.UTF8.GetString(at) : "";
+        var address = Utf8.IsValid(addressUtf8) ? Encoding.UTF8.GetString(addressUtf8) : "";
         return NodeAddress.IsValid(address) ? (address, null) : (null, DiscoveryFaultKind.Malformed);
     }
 
-    private static bool TakeText(ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> text)
+    private static bool TryReadText(ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> text)
     {
         text = [];
         if (rest.IsEmpty || rest.Length <= rest[0])
@@ -81,6 +81,6 @@ internal static class Beacon
         return true;
     }
 
-    // No message of the handshake is proven with these words.
-    private static byte[] Statement(ReadOnlySpan<byte> said) => [.. "beacon\0"u8, .. said];
+    // The prefix keeps a beacon's proof from being valid in a handshake.
+    private static byte[] SignedBytes(ReadOnlySpan<byte> body) => [.. "beacon\0"u8, .. body];
 }

@@ -20,9 +20,9 @@ internal sealed class CallbackDiscovery(
 
     public DiscoverySource Source => DiscoverySource.Callback;
 
-    public async Task<Finding> LookAsync(CancellationToken cancellation)
+    public async Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
-        var timedOut = Finding.Nothing(DiscoveryFaultKind.Unresolved, $"it did not complete within {TimeText.Write(Timeout)}");
+        var timedOut = DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"it did not complete within {TimeText.Write(Timeout)}");
 
         // Calls to a callback that ignores its token must not pile up.
         if (_call is { IsCompleted: false })
@@ -41,11 +41,11 @@ internal sealed class CallbackDiscovery(
         {
             return timeout.IsCancellationRequested
                 ? timedOut
-                : Finding.Nothing(DiscoveryFaultKind.Unresolved, $"it threw {failure.GetType().Name}: {failure.Message}");
+                : DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"it threw {failure.GetType().Name}: {failure.Message}");
         }
     }
 
-    private Finding Validate(List<string> returned)
+    private DiscoveryResult Validate(List<string> returned)
     {
         var byValidity = returned
             .Take(countMax)
@@ -66,6 +66,6 @@ internal sealed class CallbackDiscovery(
             faults.Add(new DiscoveryFault(DiscoveryFaultKind.TooMany, 1, $"only the first {countMax} of its addresses are used"));
         }
 
-        return new Finding([.. byValidity[true]], [.. faults]);
+        return new DiscoveryResult([.. byValidity[true]], [.. faults]);
     }
 }

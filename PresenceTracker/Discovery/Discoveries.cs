@@ -4,13 +4,13 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Discovery;
 
-/// <summary>The ways to find nodes that the settings of a node name.</summary>
+/// <summary>Creates the discovery methods that a node's settings enable.</summary>
 internal static class Discoveries
 {
     /// <param name="self">The address that the node advertises.</param>
-    /// <param name="system">Whose Akka.Discovery is asked.</param>
-    /// <param name="bindHost">Where it listens.</param>
-    /// <exception cref="PresenceConfigurationException">Akka.Discovery is to be asked, and has no method that works.</exception>
+    /// <param name="system">The actor system that provides Akka.Discovery.</param>
+    /// <param name="bindHost">The host that the node listens on.</param>
+    /// <exception cref="PresenceConfigurationException">Akka.Discovery is enabled, but its method cannot be loaded.</exception>
     public static ImmutableArray<IDiscovery> From(PresenceSettings settings, string self, ActorSystem system, string bindHost)
     {
         var all = ImmutableArray.CreateBuilder<IDiscovery>();
@@ -69,7 +69,7 @@ internal static class Discoveries
         {
             return Akka.Discovery.Discovery.Get(system).Default;
         }
-        // Whatever a plugin throws that lacks a setting of its own.
+        // A misconfigured plugin can throw any type of exception.
         catch (Exception unusable)
         {
             var text = system.Settings.Config.GetString(method, "");

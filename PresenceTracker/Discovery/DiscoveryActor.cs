@@ -12,18 +12,18 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
 {
     public const string Name = "discovery";
 
-    /// <summary>So many looks from the start come each second: others may start at the same moment, and be found a little later.</summary>
-    public const int EagerLooks = 10;
+    /// <summary>The number of initial polls that run one second apart, so that nodes that start together find each other quickly.</summary>
+    public const int StartupPolls = 10;
 
-    private static readonly TimeSpan EagerInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StartupInterval = TimeSpan.FromSeconds(1);
 
     private readonly PresenceMetrics _metrics;
     private readonly DiscoveryOptions _options;
     private readonly ImmutableArray<DiscoveryState> _methods;
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly LoopbackWarning _loopback;
-    private Discovered _told = new([], AwaitsMore: true);
+    private Discovered _reported = new([], AwaitsMore: true);
 
     public DiscoveryActor(PresenceMetrics metrics, DiscoveryOptions options)
     {
@@ -31,8 +31,8 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         _options = options;
         _methods = [.. options.Discoveries.Select(discovery => new DiscoveryState(discovery))];
         _loopback = new LoopbackWarning(_log, options.Self);
-        Receive<LookDue>(due => Look(_methods[due.Method]));
-        Receive<Looked>(looked => Take(looked.Method, looked.Finding));
+        Receive<PollDue>(due => Poll(_methods[due.Method]));
+        Receive<Polled>(polled => OnPolled(polled.Method, polled.Result));
         Receive<Status.Failure>(failure => throw new InvalidOperationException("A discovery method failed.", failure.Cause));
     }
 
@@ -40,78 +40,78 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
 
     protected override void PreStart()
     {
-        // By multicast such a node hears of no other machine, so that there would never be anything to warn of later.
+        // Warn now, because a node on loopback receives no multicast from other machines, so no result would trigger the warning.
         if (_methods.Any(method => method.Discovery.Source == DiscoverySource.Multicast))
-            _loopback.Say("Multicast discovery is enabled");
+            _loopback.Warn("Multicast discovery is enabled");
 
         var self = Self;
         foreach (var (index, method) in _methods.Index())
         {
-            // Whatever the world does, one such message waits at most.
+            // Coalesce the notifications, so that at most one is in the mailbox.
             method.Discovery.Begin(() =>
             {
                 if (method.TryClaimHint())
                 {
-                    self.Tell(new LookDue(index));
+                    self.Tell(new PollDue(index));
                 }
             });
-            Look(method);
+            Poll(method);
         }
     }
 
     protected override void PostStop()
     {
-        _ending.Cancel();
-        _ending.Dispose();
+        _stopping.Cancel();
+        _stopping.Dispose();
         foreach (var method in _methods)
         {
             method.Discovery.Dispose();
         }
     }
 
-    private void Look(DiscoveryState method)
+    private void Poll(DiscoveryState method)
     {
         method.ForgetHint();
-        if (method.IsLooking)
+        if (method.IsPolling)
         {
-            method.LooksAgain = true;
+            method.MustPollAgain = true;
             return;
         }
 
-        method.IsLooking = true;
-        method.LooksAgain = false;
-        method.Looks++;
-        method.Discovery.LookAsync(_ending.Token).PipeTo(Self, success: finding => new Looked(method, finding));
+        method.IsPolling = true;
+        method.MustPollAgain = false;
+        method.PollCount++;
+        method.Discovery.PollAsync(_stopping.Token).PipeTo(Self, success: result => new Polled(method, result));
     }
 
-    private void Take(DiscoveryState method, Finding finding)
+    private void OnPolled(DiscoveryState method, DiscoveryResult result)
     {
-        method.IsLooking = false;
-        foreach (var fault in finding.Faults)
+        method.IsPolling = false;
+        foreach (var fault in result.Faults)
         {
             _metrics.DiscoveryFailed(method.Discovery.Source.ToString(), fault.Kind.ToString(), fault.Count);
         }
 
-        if (method.IsNews(finding.Faults) is { } news)
+        if (method.UpdateStatus(result.Faults) is { } status)
         {
-            _log.DiscoveryStatusChanged(method.Discovery.Name, news);
+            _log.DiscoveryStatusChanged(method.Discovery.Name, status);
         }
 
-        method.Found = finding.Addresses ?? method.Found;
-        TellMonitor();
-        if (method.LooksAgain)
+        method.Found = result.Addresses ?? method.Found;
+        ReportToMonitor();
+        if (method.MustPollAgain)
         {
-            Look(method);
+            Poll(method);
         }
         else
         {
             var index = _methods.IndexOf(method);
-            var isEager = method.Looks < EagerLooks && EagerInterval < _options.Interval;
-            Timers.StartSingleTimer(index, new LookDue(index), isEager ? EagerInterval : _options.Interval);
+            var isStartup = method.PollCount < StartupPolls && StartupInterval < _options.Interval;
+            Timers.StartSingleTimer(index, new PollDue(index), isStartup ? StartupInterval : _options.Interval);
         }
     }
 
-    private void TellMonitor()
+    private void ReportToMonitor()
     {
         ImmutableArray<string> all =
         [
@@ -119,27 +119,27 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         ];
         var hasOthers = all.Any(address => address != _options.Self);
         var found = new Discovered(all, AwaitsMore: !hasOthers && _methods.Any(method => method.Found is null));
-        if (found.AwaitsMore == _told.AwaitsMore && found.Addresses.SequenceEqual(_told.Addresses, StringComparer.Ordinal))
+        if (found.AwaitsMore == _reported.AwaitsMore && found.Addresses.SequenceEqual(_reported.Addresses, StringComparer.Ordinal))
         {
             return;
         }
 
         _log.NodesDiscovered(string.Join(", ", all));
-        _loopback.Consider(all);
-        _told = found;
+        _loopback.WarnIfRemote(all);
+        _reported = found;
         Context.Parent.Tell(found);
     }
 
-    private sealed record LookDue(int Method);
+    private sealed record PollDue(int Method);
 
-    private sealed record Looked(DiscoveryState Method, Finding Finding);
+    private sealed record Polled(DiscoveryState Method, DiscoveryResult Result);
 }
 
 /// <summary>The addresses found by all sources. Replaces the previous result.</summary>
 /// <param name="AwaitsMore">Whether no other node has been found yet and some source has not yet been polled successfully.</param>
 internal sealed record Discovered(ImmutableArray<string> Addresses, bool AwaitsMore);
 
-/// <summary>One way to find nodes, and how far it has come. Used by one actor alone, except for its hint.</summary>
+/// <summary>The polling state of one discovery method. Only <see cref="TryClaimHint"/> may be called outside the actor.</summary>
 internal sealed class DiscoveryState(IDiscovery discovery)
 {
     private int _hasHint;
@@ -147,33 +147,31 @@ internal sealed class DiscoveryState(IDiscovery discovery)
 
     public IDiscovery Discovery { get; } = discovery;
 
-    /// <summary>What it has found last; null if it has not found anything yet.</summary>
+    /// <summary>The last addresses found; null until a poll succeeds.</summary>
     public ImmutableArray<string>? Found { get; set; }
 
-    public bool IsLooking { get; set; }
+    public bool IsPolling { get; set; }
 
-    /// <summary>Whether there was a reason to look while it was looking.</summary>
-    public bool LooksAgain { get; set; }
+    /// <summary>Whether another poll was requested during the current one.</summary>
+    public bool MustPollAgain { get; set; }
 
-    public long Looks { get; set; }
+    public long PollCount { get; set; }
 
     /// <summary>Returns true only for the first change hint since the last poll began. Thread-safe.</summary>
     public bool TryClaimHint() => Interlocked.Exchange(ref _hasHint, 1) == 0;
 
     public void ForgetHint() => Volatile.Write(ref _hasHint, 0);
 
-    /// <summary>
-    /// The description of the source's errors, unless it is the same as last time. Unchanged errors are not reported again.
-    /// </summary>
-    public string? IsNews(ImmutableArray<DiscoveryFault> faults)
+    /// <summary>Records a poll's errors. Returns the status to log, or null if it has not changed since the last poll.</summary>
+    public string? UpdateStatus(ImmutableArray<DiscoveryFault> faults)
     {
-        var told = string.Join("; ", faults.Select(fault => fault.Detail).OfType<string>());
-        if (told == _faults)
+        var status = string.Join("; ", faults.Select(fault => fault.Detail).OfType<string>());
+        if (status == _faults)
         {
             return null;
         }
 
-        _faults = told;
-        return told.Length > 0 ? told : "recovered";
+        _faults = status;
+        return status.Length > 0 ? status : "recovered";
     }
 }

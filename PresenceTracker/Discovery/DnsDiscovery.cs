@@ -22,15 +22,15 @@ internal sealed class DnsDiscovery(
     private readonly string _name = NodeAddress.HostOf(nameAndPort);
     private readonly int _port = int.Parse(nameAndPort.AsSpan(nameAndPort.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
 
-    // A node advertises one address. Where names resolve to those of both families, it is that of the family which this node advertises
-    // too: dialled under the other one, a node answers nothing.
+    // A node responds only at the one address that it advertises. If a name has both IPv4 and IPv6 addresses, assume that the other
+    // nodes advertise the same family as this one.
     private readonly AddressFamily? _family = IPAddress.TryParse(NodeAddress.HostOf(self), out var address) ? address.AddressFamily : null;
 
     public string Name { get; } = $"the name {nameAndPort}";
 
     public DiscoverySource Source => DiscoverySource.Dns;
 
-    public async Task<Finding> LookAsync(CancellationToken cancellation)
+    public async Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
         IPAddress[] resolved;
         try
@@ -39,7 +39,7 @@ internal sealed class DnsDiscovery(
         }
         catch (Exception unresolved) when (unresolved is SocketException or ArgumentException)
         {
-            return Finding.Nothing(DiscoveryFaultKind.Unresolved, $"it does not resolve: {unresolved.Message}");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"it does not resolve: {unresolved.Message}");
         }
 
         var addresses = resolved
@@ -50,7 +50,7 @@ internal sealed class DnsDiscovery(
             .Order(StringComparer.Ordinal)
             .ToImmutableArray();
         return addresses.IsEmpty
-            ? Finding.Nothing(DiscoveryFaultKind.Unresolved, "it resolves to no address of the IP family that this node advertises")
-            : new Finding([.. addresses.Take(countMax)], DiscoveryFault.Beyond(countMax, addresses.Length, "addresses"));
+            ? DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "it resolves to no address of the IP family that this node advertises")
+            : new DiscoveryResult([.. addresses.Take(countMax)], DiscoveryFault.IfOverLimit(countMax, addresses.Length, "addresses"));
     }
 }

@@ -10,15 +10,15 @@ namespace PresenceTracker.Discovery;
 /// <param name="countMax">The maximum number of addresses to use.</param>
 internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
 {
-    /// <summary>What is read of it: more than as many addresses as are taken need.</summary>
+    /// <summary>The maximum number of bytes to read, which is enough for the maximum number of addresses.</summary>
     public const int BytesMax = 512 * 1024;
 
-    private const int LinesTold = 3;
+    private const int InvalidLinesLogged = 3;
     private const char Comment = '#';
 
-    private readonly Lock _access = new();
+    private readonly Lock _lock = new();
     private FileSystemWatcher? _watcher;
-    private bool _hasEnded;
+    private bool _isDisposed;
     private Action _changed = () => { };
 
     public string Name { get; } = $"the file {path}";
@@ -27,21 +27,21 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
 
     public void Begin(Action changed) => _changed = changed;
 
-    // On a thread of the pool: on a mounted volume that does not answer, already the opening of a file takes its time.
-    public Task<Finding> LookAsync(CancellationToken cancellation) => Task.Run(() => ReadAsync(cancellation), cancellation);
+    // Use the thread pool, because even opening a file blocks on an unresponsive network volume.
+    public Task<DiscoveryResult> PollAsync(CancellationToken cancellation) => Task.Run(() => ReadAsync(cancellation), cancellation);
 
     public void Dispose()
     {
-        lock (_access)
+        lock (_lock)
         {
-            _hasEnded = true;
+            _isDisposed = true;
             _watcher?.Dispose();
         }
     }
 
-    private async Task<Finding> ReadAsync(CancellationToken cancellation)
+    private async Task<DiscoveryResult> ReadAsync(CancellationToken cancellation)
     {
-        // First, so that no change between reading and watching is missed.
+        // Watch before reading, so that no change is missed in between.
         Watch();
         try
         {
@@ -56,19 +56,19 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
             var bytes = new byte[Math.Min(file.Length, BytesMax) + 1];
             var length = await file.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellation);
             using var text = new StreamReader(new MemoryStream(bytes, 0, Math.Min(length, BytesMax)));
-            return Read(await text.ReadToEndAsync(cancellation), isCut: length > BytesMax);
+            return Read(await text.ReadToEndAsync(cancellation), isTruncated: length > BytesMax);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or NotSupportedException)
         {
-            return Finding.Nothing(DiscoveryFaultKind.Unreadable, $"it cannot be read: {unreadable.Message}");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unreadable, $"it cannot be read: {unreadable.Message}");
         }
     }
 
-    private Finding Read(string text, bool isCut)
+    private DiscoveryResult Read(string text, bool isTruncated)
     {
         var addresses = new SortedSet<string>(StringComparer.Ordinal);
         var bad = new List<string>();
-        var beyond = 0;
+        var overLimit = 0;
         foreach (var (index, line) in text.ReplaceLineEndings("\n").Split('\n').Index())
         {
             var address = PlainText.Address(line.Split(Comment)[0]);
@@ -83,7 +83,7 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
             }
             else if (addresses.Count == countMax)
             {
-                beyond++;
+                overLimit++;
             }
             else
             {
@@ -94,30 +94,30 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
         var faults = ImmutableArray.CreateBuilder<DiscoveryFault>();
         if (bad.Count > 0)
         {
-            var rest = bad.Count > LinesTold ? $", and {bad.Count - LinesTold} more" : "";
+            var rest = bad.Count > InvalidLinesLogged ? $", and {bad.Count - InvalidLinesLogged} more" : "";
             faults.Add(
                 new DiscoveryFault(
                     DiscoveryFaultKind.BadLine,
                     bad.Count,
-                    $"invalid address (expected {NodeAddress.Form}): {string.Join("; ", bad.Take(LinesTold))}{rest}"
+                    $"invalid address (expected {NodeAddress.Form}): {string.Join("; ", bad.Take(InvalidLinesLogged))}{rest}"
                 )
             );
         }
 
-        faults.AddRange(DiscoveryFault.Beyond(countMax, addresses.Count + beyond, "addresses"));
-        if (isCut)
+        faults.AddRange(DiscoveryFault.IfOverLimit(countMax, addresses.Count + overLimit, "addresses"));
+        if (isTruncated)
         {
             faults.Add(new DiscoveryFault(DiscoveryFaultKind.TooMany, 1, $"it is longer than {BytesMax} bytes, so the rest is ignored"));
         }
 
-        return new Finding([.. addresses], faults.DrainToImmutable());
+        return new DiscoveryResult([.. addresses], faults.DrainToImmutable());
     }
 
     private void Watch()
     {
-        lock (_access)
+        lock (_lock)
         {
-            if (_watcher is null && !_hasEnded)
+            if (_watcher is null && !_isDisposed)
             {
                 _watcher = NewWatcher();
             }
@@ -138,7 +138,7 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
         }
         catch (Exception unwatchable) when (unwatchable is IOException or ArgumentException or UnauthorizedAccessException)
         {
-            // There is no such folder yet, or too much is watched on this machine: it is read as often all the same, and tried again then.
+            // The directory does not exist yet, or the system's watch limit is reached. Polling still works, and retries the watch.
             watcher?.Dispose();
             return null;
         }

@@ -5,10 +5,10 @@ namespace PresenceTracker.Discovery;
 /// </summary>
 internal interface IDiscovery : IDisposable
 {
-    /// <summary>For the log.</summary>
+    /// <summary>Describes the source in log messages.</summary>
     string Name { get; }
 
-    /// <summary>Which way it is, for metrics.</summary>
+    /// <summary>The kind of source, for metrics.</summary>
     DiscoverySource Source { get; }
 
     /// <summary>
@@ -17,13 +17,13 @@ internal interface IDiscovery : IDisposable
     /// </summary>
     void Begin(Action changed) { }
 
-    /// <summary>Looks once. Never called again before it has completed.</summary>
-    Task<Finding> LookAsync(CancellationToken cancellation);
+    /// <summary>Polls the source once. Calls never overlap.</summary>
+    Task<DiscoveryResult> PollAsync(CancellationToken cancellation);
 
     void IDisposable.Dispose() { }
 }
 
-/// <summary>In which ways nodes are found.</summary>
+/// <summary>The kinds of discovery method. The names are metric tag values.</summary>
 internal enum DiscoverySource
 {
     Dns,

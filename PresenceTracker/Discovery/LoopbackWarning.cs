@@ -11,22 +11,22 @@ namespace PresenceTracker.Discovery;
 /// <param name="self">The host and port that the node advertises.</param>
 internal sealed class LoopbackWarning(ILogger log, string self)
 {
-    private bool _isDue = Contradictions.IsLoopback(NodeAddress.HostOf(self));
+    private bool _shouldWarn = Contradictions.IsLoopback(NodeAddress.HostOf(self));
 
-    /// <param name="addresses">Where other nodes may be, with or without a port.</param>
-    public void Consider(IEnumerable<string> addresses)
+    /// <param name="addresses">Discovered node addresses, with or without a port.</param>
+    public void WarnIfRemote(IEnumerable<string> addresses)
     {
-        if (_isDue && Contradictions.FirstOfAnotherMachine(addresses) is { } other)
-            Say($"Discovered a node at {other}");
+        if (_shouldWarn && Contradictions.FirstRemoteAddress(addresses) is { } other)
+            Warn($"Discovered a node at {other}");
     }
 
-    /// <param name="why">What it has to do with other machines.</param>
-    public void Say(string why)
+    /// <param name="situation">The start of the warning, which explains why other machines are involved.</param>
+    public void Warn(string situation)
     {
-        if (!_isDue)
+        if (!_shouldWarn)
             return;
 
-        _isDue = false;
-        log.LoopbackAdvertised(why, self, PresenceConfig.PublicHost);
+        _shouldWarn = false;
+        log.LoopbackAdvertised(situation, self, PresenceConfig.PublicHost);
     }
 }

@@ -5,16 +5,16 @@ using System.Text;
 namespace PresenceTracker.Discovery;
 
 /// <summary>
-/// Nodes on one LAN tell each other by multicast where they are: with each look one datagram, and what was heard meanwhile is what it
-/// finds. One that does not say the name of this cluster, and prove its token, touches nothing.
+/// Discovers nodes on a LAN. Each poll multicasts one <see cref="Beacon"/> and returns the recently announced addresses. Datagrams
+/// without this cluster's name and token proof are only counted.
 /// </summary>
 internal sealed class MulticastDiscovery : IDiscovery
 {
-    // Twice as many as the largest cluster sends in its busiest second. What comes beyond waits in the socket, and is lost there.
+    // Twice the peak rate of the largest cluster. Excess datagrams stay in the socket's buffer, or are dropped there.
     private const int DatagramsPerSecondMax = 2_000;
 
-    // A node that is not heard of for so long is none to contact first any more; with the longest interval, three of its beacons.
-    private static readonly TimeSpan Kept = TimeSpan.FromMinutes(3);
+    // Three beacons at the longest discovery interval.
+    private static readonly TimeSpan Retention = TimeSpan.FromMinutes(3);
 
     private readonly IPEndPoint _group;
     private readonly IPAddress _interface;
@@ -22,17 +22,16 @@ internal sealed class MulticastDiscovery : IDiscovery
     private readonly string _self;
     private readonly SharedToken? _token;
     private readonly Func<byte[]> _beacon;
-    private readonly HeardNodes _heard;
+    private readonly AnnouncedNodes _announced;
     private readonly long[] _faults = new long[Enum.GetValues<DiscoveryFaultKind>().Length];
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _stopping = new();
     private Action _changed = () => { };
     private volatile Socket? _socket;
-    private volatile SocketException? _deaf;
+    private volatile SocketException? _receiveError;
 
-    /// <param name="group">IPv4.</param>
+    /// <param name="group">The IPv4 multicast group and port.</param>
     /// <param name="bindHost">
-    /// Where this node listens. If it is an IPv4 address, the group is joined on the network of that address; else where the system's
-    /// routes say.
+    /// The host that this node listens on. An IPv4 address selects the interface; otherwise the system's routing table does.
     /// </param>
     /// <param name="self">The address that this node advertises.</param>
     /// <param name="countMax">How many addresses are remembered.</param>
@@ -53,7 +52,7 @@ internal sealed class MulticastDiscovery : IDiscovery
 
         // Written for each send, because the token can be rotated.
         _beacon = () => Beacon.Write(clusterName, self, token);
-        _heard = new HeardNodes(countMax, Kept, clock);
+        _announced = new AnnouncedNodes(countMax, Retention, clock);
         _interface = IPAddress.TryParse(bindHost, out var own) && own.AddressFamily == AddressFamily.InterNetwork ? own : IPAddress.Any;
         Name = $"the multicast group {group}";
     }
@@ -64,16 +63,16 @@ internal sealed class MulticastDiscovery : IDiscovery
 
     public void Begin(Action changed) => _changed = changed;
 
-    public async Task<Finding> LookAsync(CancellationToken cancellation)
+    public async Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
         DiscoveryFault? unreachable = null;
         try
         {
-            if (_deaf is { } deaf)
+            if (_receiveError is { } receiveError)
             {
-                _deaf = null;
+                _receiveError = null;
                 Leave();
-                unreachable = Unreachable(deaf);
+                unreachable = Unreachable(receiveError);
             }
 
             var socket = _socket ??= Join();
@@ -81,25 +80,25 @@ internal sealed class MulticastDiscovery : IDiscovery
         }
         catch (SocketException failed)
         {
-            // The interface may be another one when it is back, and the group has to be joined again then.
+            // Discard the socket. When the network returns, the group may have to be joined on a different interface.
             Leave();
             unreachable = Unreachable(failed);
         }
 
-        var heard = _heard.Take();
+        var addresses = _announced.GetAddresses();
         var faults = Enum.GetValues<DiscoveryFaultKind>()
             .Select(kind => new DiscoveryFault(kind, Interlocked.Exchange(ref _faults[(int)kind], 0), Detail: null))
             .Where(fault => fault.Count > 0);
 
-        // That nobody was heard says nothing: perhaps nobody has spoken yet.
-        return new Finding(heard.IsEmpty ? null : heard, unreachable is null ? [.. faults] : [unreachable, .. faults]);
+        // Silence does not prove that there are no nodes: they may not have sent a beacon yet.
+        return new DiscoveryResult(addresses.IsEmpty ? null : addresses, unreachable is null ? [.. faults] : [unreachable, .. faults]);
     }
 
     public void Dispose()
     {
-        _ending.Cancel();
+        _stopping.Cancel();
         _socket?.Dispose();
-        _ending.Dispose();
+        _stopping.Dispose();
     }
 
     private static DiscoveryFault Unreachable(SocketException fault) =>
@@ -107,9 +106,9 @@ internal sealed class MulticastDiscovery : IDiscovery
 
     private void Leave()
     {
-        var left = _socket;
+        var socket = _socket;
         _socket = null;
-        left?.Dispose();
+        socket?.Dispose();
     }
 
     private Socket Join()
@@ -117,13 +116,13 @@ internal sealed class MulticastDiscovery : IDiscovery
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
         {
-            // Several nodes of one machine listen on the port, and each hears all.
+            // Lets several nodes on one machine share the port. Each receives every datagram.
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
             socket.Bind(new IPEndPoint(IPAddress.Any, _group.Port));
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.AddMembership, new MulticastOption(_group.Address, _interface));
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.MulticastInterface, _interface.GetAddressBytes());
 
-            // No router passes it on.
+            // A TTL of 1 keeps beacons on the local network.
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.MulticastTimeToLive, 1);
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.MulticastLoopback, true);
         }
@@ -133,61 +132,61 @@ internal sealed class MulticastDiscovery : IDiscovery
             throw;
         }
 
-        _ = HearAsync(socket, _ending.Token);
+        _ = ReceiveLoopAsync(socket, _stopping.Token);
         return socket;
     }
 
-    private async Task HearAsync(Socket socket, CancellationToken ending)
+    private async Task ReceiveLoopAsync(Socket socket, CancellationToken cancellation)
     {
-        // One byte more than is taken shows that there were more.
+        // The extra byte reveals an oversized datagram.
         var buffer = new byte[Beacon.BytesMax + 1];
-        using var second = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1));
         try
         {
             while (true)
             {
-                var isOver = second.WaitForNextTickAsync(ending).AsTask();
-                for (var datagrams = 0; datagrams < DatagramsPerSecondMax && !isOver.IsCompleted; datagrams++)
+                var nextSecond = timer.WaitForNextTickAsync(cancellation).AsTask();
+                for (var datagrams = 0; datagrams < DatagramsPerSecondMax && !nextSecond.IsCompleted; datagrams++)
                 {
-                    Hear(buffer.AsSpan(0, await ReceiveAsync(socket, buffer, ending)));
+                    OnDatagram(buffer.AsSpan(0, await ReceiveAsync(socket, buffer, cancellation)));
                 }
 
-                await isOver;
+                await nextSecond;
             }
         }
         catch (SocketException failed)
         {
-            // The next look tells it, and tries to hear again.
+            // The next poll reports the error and opens a new socket.
             if (_socket == socket)
-                _deaf = failed;
+                _receiveError = failed;
         }
         catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)
         {
-            // The node stops, or the next look has a socket of its own.
+            // The node is stopping, or the socket was replaced.
         }
     }
 
-    private static async ValueTask<int> ReceiveAsync(Socket socket, byte[] buffer, CancellationToken ending)
+    private static async ValueTask<int> ReceiveAsync(Socket socket, byte[] buffer, CancellationToken cancellation)
     {
         try
         {
-            return await socket.ReceiveAsync(buffer, SocketFlags.None, ending);
+            return await socket.ReceiveAsync(buffer, SocketFlags.None, cancellation);
         }
         catch (SocketException tooLong) when (tooLong.SocketErrorCode == SocketError.MessageSize)
         {
-            // As Windows says it; elsewhere the buffer is full.
+            // Windows throws for an oversized datagram. Other systems truncate it to the buffer's length.
             return buffer.Length;
         }
     }
 
-    private void Hear(ReadOnlySpan<byte> datagram)
+    private void OnDatagram(ReadOnlySpan<byte> datagram)
     {
         var (address, fault) = Beacon.Read(datagram, _clusterName, _token);
         if (address is not null && address != _self)
         {
-            var isNews = _heard.Hear(address);
-            fault = isNews is null ? DiscoveryFaultKind.TooMany : null;
-            if (isNews == true)
+            var isNew = _announced.Record(address);
+            fault = isNew is null ? DiscoveryFaultKind.TooMany : null;
+            if (isNew == true)
             {
                 _changed();
             }

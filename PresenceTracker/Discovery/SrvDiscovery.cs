@@ -3,36 +3,33 @@ using DnsClient;
 
 namespace PresenceTracker.Discovery;
 
-/// <summary>
-/// A service whose SRV records (RFC 2782) say where its nodes are, each with a port of its own, such as a named port of a headless service
-/// of Kubernetes.
-/// </summary>
+/// <summary>Discovers nodes and their ports from DNS SRV records (RFC 2782), such as those of a Kubernetes headless service.</summary>
 /// <param name="service">As <c>_service._proto.name</c>.</param>
 /// <param name="self">The address that this node advertises.</param>
-/// <param name="countMax">How many addresses are taken.</param>
-/// <param name="names">Asks name servers, which .NET does for addresses alone.</param>
-/// <param name="resolve">Asks for the addresses of a name.</param>
+/// <param name="countMax">The maximum number of addresses to use.</param>
+/// <param name="dns">The client for SRV queries, which .NET's resolver does not support.</param>
+/// <param name="resolve">Resolves a host name to its addresses.</param>
 internal sealed class SrvDiscovery(
     string service,
     string self,
     int countMax,
-    ILookupClient names,
+    ILookupClient dns,
     Func<string, CancellationToken, Task<IPAddress[]>> resolve
 ) : IDiscovery
 {
-    // Nodes advertise what this one does: the names in the records, or the addresses of these.
-    private readonly bool _isByName = !IPAddress.TryParse(NodeAddress.HostOf(self), out _);
+    // Assumes that all nodes advertise the same form as this one: host names or IP addresses.
+    private readonly bool _advertisesName = !IPAddress.TryParse(NodeAddress.HostOf(self), out _);
 
     public string Name { get; } = $"the service {service}";
 
     public DiscoverySource Source => DiscoverySource.Dns;
 
-    public async Task<Finding> LookAsync(CancellationToken cancellation)
+    public async Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
         string[] nodes;
         try
         {
-            var answer = await names.QueryAsync(service, QueryType.SRV, cancellationToken: cancellation);
+            var answer = await dns.QueryAsync(service, QueryType.SRV, cancellationToken: cancellation);
             nodes =
             [
                 .. answer
@@ -43,27 +40,27 @@ internal sealed class SrvDiscovery(
         }
         catch (ArgumentException)
         {
-            // Each query looks for name servers anew, and says so if there are none.
-            return Finding.Nothing(DiscoveryFaultKind.Unresolved, "no name server is configured");
+            // DnsClient looks for name servers on each query, and throws this exception if it finds none.
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "no name server is configured");
         }
-        catch (Exception unanswered) when (unanswered is DnsResponseException or DnsResponseParseException or DnsXidMismatchException)
+        catch (Exception failure) when (failure is DnsResponseException or DnsResponseParseException or DnsXidMismatchException)
         {
-            return Finding.Nothing(DiscoveryFaultKind.Unresolved, $"no name server responded: {unanswered.Message}");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"no name server responded: {failure.Message}");
         }
 
         if (nodes.Length == 0)
         {
-            return Finding.Nothing(DiscoveryFaultKind.Unresolved, "it has no SRV records");
+            return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "it has no SRV records");
         }
 
-        var beyond = DiscoveryFault.Beyond(countMax, nodes.Length, "records");
-        var taken = nodes.Take(countMax).Where(node => NodeAddress.IsValid(node));
-        if (_isByName)
+        var overLimit = DiscoveryFault.IfOverLimit(countMax, nodes.Length, "records");
+        var valid = nodes.Take(countMax).Where(node => NodeAddress.IsValid(node));
+        if (_advertisesName)
         {
-            return new Finding([.. taken], beyond);
+            return new DiscoveryResult([.. valid], overLimit);
         }
 
-        var found = await Task.WhenAll(taken.Select(node => new DnsDiscovery(node, self, countMax, resolve).LookAsync(cancellation)));
-        return Finding.Of(found, beyond);
+        var found = await Task.WhenAll(valid.Select(node => new DnsDiscovery(node, self, countMax, resolve).PollAsync(cancellation)));
+        return DiscoveryResult.Of(found, overLimit);
     }
 }

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace PresenceTracker.Errors;
 
-/// <summary>As much of a caller's text as a message can show.</summary>
+/// <summary>Truncates a caller's text for use in an error message.</summary>
 internal static class Excerpt
 {
     private const int CharactersMax = 100;
@@ -14,11 +14,11 @@ internal static class Excerpt
             return text;
         }
 
-        // Not between the halves of a surrogate pair.
+        // Do not split a surrogate pair.
         var length = char.IsHighSurrogate(text[CharactersMax - 1]) ? CharactersMax - 1 : CharactersMax;
         return string.Concat(text.AsSpan(0, length), "…");
     }
 
-    // No character is longer than four bytes.
+    // Decodes only as much as is needed. A character takes at most four bytes of UTF-8.
     public static string Of(ReadOnlySpan<byte> utf8) => Of(Encoding.UTF8.GetString(utf8[..Math.Min(utf8.Length, 4 * (CharactersMax + 1))]));
 }

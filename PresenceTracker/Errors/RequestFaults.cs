@@ -14,10 +14,10 @@ internal static class RequestFaults
         {
             RequestFault.Crashed(var shard, var cause) => new ShardUnavailableException(shard, cause),
             RequestFault.StaysDown(var shard) => new ShardUnavailableException(shard, cause: null),
-            RequestFault.TooManyWait(var max) when max.ToString(CultureInfo.InvariantCulture) is var most => new LimitExceededException(
+            RequestFault.TooManyWait(var max) when max.ToString(CultureInfo.InvariantCulture) is var limit => new LimitExceededException(
                 "waiting-writes",
-                $"more than {most} at one time",
-                $"at most {most} waiting for a restarting shard",
+                $"more than {limit} at one time",
+                $"at most {limit} waiting for a restarting shard",
                 option: LimitExceededException.CallLater
             )
             {

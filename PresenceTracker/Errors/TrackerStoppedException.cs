@@ -9,7 +9,7 @@ public class TrackerStoppedException(string reason) : PresenceException($"the pr
     /// <summary>Why the tracker stopped.</summary>
     public string Reason { get; } = reason;
 
-    /// <summary>If it was asked to because the host of this process ends: the clock of that host. Null otherwise.</summary>
+    /// <summary>The host's clock if the tracker stopped because the host is shutting down; otherwise null.</summary>
     internal TimeProvider? HostClock { get; init; }
 
     private protected override PresenceErrorCode DefaultCode => PresenceErrorCode.Unavailable;

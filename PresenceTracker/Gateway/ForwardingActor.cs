@@ -3,44 +3,44 @@ using System.Runtime.CompilerServices;
 namespace PresenceTracker.Gateway;
 
 /// <summary>
-/// One subscription of an actor: hands it the snapshot and each diff, or each message, in the gateway's name, for as long as it lives. Once
-/// a window of them is under way it waits until the subscriber has come to their end; a subscription that is read so slowly takes its
-/// reader to the present state in one diff, or leaves messages out.
+/// Forwards one subscription to an actor, with the gateway as the sender: a snapshot and diffs, or topic messages. After each
+/// <see cref="Window"/> items, it waits until the subscriber has processed them. If the subscription overflows meanwhile, diffs are
+/// merged and messages are dropped.
 /// </summary>
 internal sealed class ForwardingActor : ReceiveActor
 {
-    /// <summary>How many of them the subscriber may have in its mailbox.</summary>
+    /// <summary>The maximum number of forwarded items in the subscriber's mailbox.</summary>
     internal const int Window = 64;
 
-    private readonly CancellationTokenSource _end = new();
+    private readonly CancellationTokenSource _stopping = new();
     private readonly Tracker _tracker;
     private readonly IActorRef _subscriber;
-    private readonly TrackerMessage _wish;
+    private readonly TrackerMessage _request;
     private int _inFlight;
 
-    /// <param name="wish">What the subscriber has said to subscribe.</param>
-    public ForwardingActor(Tracker tracker, IActorRef subscriber, TrackerMessage wish)
+    /// <param name="request">The subscriber's Subscribe or SubscribeMessages request.</param>
+    public ForwardingActor(Tracker tracker, IActorRef subscriber, TrackerMessage request)
     {
         _tracker = tracker;
         _subscriber = subscriber;
-        _wish = wish;
+        _request = request;
         Receive<Next>(next =>
         {
-            _subscriber.Tell(next.News, Context.Parent);
+            _subscriber.Tell(next.Item, Context.Parent);
             if (++_inFlight < Window)
             {
-                next.Taken.SetResult();
+                next.Forwarded.SetResult();
                 return;
             }
 
-            // Every actor answers it in the order of its mailbox, whatever its code does.
+            // Every actor replies to Identify automatically, in mailbox order, so the reply acknowledges the window.
             _inFlight = 0;
             _subscriber.Tell(new Identify(next), Self);
         });
-        Receive<ActorIdentity>(answer => ((Next)answer.MessageId).Taken.SetResult());
+        Receive<ActorIdentity>(answer => ((Next)answer.MessageId).Forwarded.SetResult());
         Receive<Status.Failure>(failure =>
         {
-            Context.Parent.Tell(new GatewayActor.Failed(_subscriber, _wish, failure));
+            Context.Parent.Tell(new GatewayActor.Failed(_subscriber, _request, failure));
             Context.Stop(Self);
         });
         Receive<Terminated>(_ => Context.Stop(Self));
@@ -49,55 +49,55 @@ internal sealed class ForwardingActor : ReceiveActor
     protected override void PreStart()
     {
         Context.Watch(_subscriber);
-        ForwardAsync(Self, _end.Token).PipeTo(Self);
+        ForwardAsync(Self, _stopping.Token).PipeTo(Self);
     }
 
-    protected override void PostStop() => _end.Cancel();
+    protected override void PostStop() => _stopping.Cancel();
 
-    /// <summary>Reads on only when the last news were taken.</summary>
-    private async Task ForwardAsync(IActorRef self, CancellationToken end)
+    /// <summary>Reads the subscription, and waits until each item has been forwarded before it reads the next.</summary>
+    private async Task ForwardAsync(IActorRef self, CancellationToken cancellationToken)
     {
         try
         {
             await foreach (
-                var news in _wish is TrackerMessage.SubscribeMessages messages
-                    ? MessagesAsync(messages, end)
-                    : ChangesAsync(((TrackerMessage.Subscribe)_wish).Topic, end)
+                var item in _request is TrackerMessage.SubscribeMessages messages
+                    ? MessagesAsync(messages, cancellationToken)
+                    : ChangesAsync(((TrackerMessage.Subscribe)_request).Topic, cancellationToken)
             )
             {
-                var taken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                self.Tell(new Next(news, taken), ActorRefs.NoSender);
-                await taken.Task.WaitAsync(end);
+                var forwarded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                self.Tell(new Next(item, forwarded), ActorRefs.NoSender);
+                await forwarded.Task.WaitAsync(cancellationToken);
             }
         }
-        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The subscriber has gone or wants no more.
+            // The subscriber has stopped or unsubscribed.
         }
     }
 
-    private async IAsyncEnumerable<object> ChangesAsync(string topic, [EnumeratorCancellation] CancellationToken end)
+    private async IAsyncEnumerable<object> ChangesAsync(string topic, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await using var subscription = await _tracker.SubscribeAsync(topic, end);
+        await using var subscription = await _tracker.SubscribeAsync(topic, cancellationToken);
         yield return subscription.TakeSnapshot();
-        await foreach (var diff in subscription.Diffs(end))
+        await foreach (var diff in subscription.Diffs(cancellationToken))
         {
             yield return diff;
         }
     }
 
     private async IAsyncEnumerable<object> MessagesAsync(
-        TrackerMessage.SubscribeMessages wish,
-        [EnumeratorCancellation] CancellationToken end
+        TrackerMessage.SubscribeMessages request,
+        [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        await using var subscription = await _tracker.SubscribeMessagesAsync(wish.Topic, end);
-        yield return wish;
-        await foreach (var message in subscription.Messages(end))
+        await using var subscription = await _tracker.SubscribeMessagesAsync(request.Topic, cancellationToken);
+        yield return request;
+        await foreach (var message in subscription.Messages(cancellationToken))
         {
             yield return message;
         }
     }
 
-    private sealed record Next(object News, TaskCompletionSource Taken);
+    private sealed record Next(object Item, TaskCompletionSource Forwarded);
 }

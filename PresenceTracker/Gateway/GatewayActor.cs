@@ -3,26 +3,26 @@ using PresenceTracker.Owners;
 namespace PresenceTracker.Gateway;
 
 /// <summary>
-/// The tracker for those who prefer messages to methods. Reads, writes and diffs go past it, so that it is no bottleneck: each call is
-/// awaited outside, and each subscription has an actor of its own.
+/// Exposes the tracker to actors through <see cref="TrackerMessage"/>. To avoid a bottleneck, results are piped directly to the sender,
+/// and each subscription has its own actor.
 /// </summary>
 internal sealed class GatewayActor : ReceiveActor
 {
     public const string Name = "presence-gateway";
 
     private readonly Tracker _tracker;
-    private readonly Dictionary<(IActorRef Subscriber, TrackerMessage Wish), Forwarding> _forwardings = [];
+    private readonly Dictionary<(IActorRef Subscriber, TrackerMessage Request), Forwarding> _forwardings = [];
 
     public GatewayActor(Tracker tracker)
     {
         _tracker = tracker;
-        Receive<TrackerMessage.Track>(m => Answer(sender => tracker.TrackAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta)));
+        Receive<TrackerMessage.Track>(m => Reply(sender => tracker.TrackAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta)));
         Receive<TrackerMessage.TrackOrUpdate>(m =>
-            Answer(sender => tracker.TrackOrUpdateAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta))
+            Reply(sender => tracker.TrackOrUpdateAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta))
         );
-        Receive<TrackerMessage.Update>(m => Answer(sender => tracker.UpdateAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta)));
-        Receive<TrackerMessage.Untrack>(m => Answer(sender => tracker.UntrackAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender))));
-        Receive<TrackerMessage.List>(m => Answer(_ => Task.FromResult(tracker.List(m.Topic))));
+        Receive<TrackerMessage.Update>(m => Reply(sender => tracker.UpdateAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta)));
+        Receive<TrackerMessage.Untrack>(m => Reply(sender => tracker.UntrackAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender))));
+        Receive<TrackerMessage.List>(m => Reply(_ => Task.FromResult(tracker.List(m.Topic))));
         Receive<TrackerMessage.Subscribe>(Subscribe);
         Receive<TrackerMessage.Unsubscribe>(m => Unsubscribe(new TrackerMessage.Subscribe(m.Topic)));
         Receive<TrackerMessage.SubscribeMessages>(Subscribe);
@@ -32,66 +32,68 @@ internal sealed class GatewayActor : ReceiveActor
         Receive<Ended>(ended => End(ended.Key));
     }
 
-    // A subscription that fails tells its subscriber and is over.
+    // A failed subscription is not restarted.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
-    private void Answer<TResult>(Func<IActorRef, Task<TResult>> call)
+    private void Reply<TResult>(Func<IActorRef, Task<TResult>> call)
     {
         Task<TResult> result;
         try
         {
             result = call(Sender);
         }
-        catch (Exception misuse)
+        catch (Exception exception)
         {
-            Sender.Tell(new Status.Failure(misuse));
+            Sender.Tell(new Status.Failure(exception));
             return;
         }
 
         result.PipeTo(Sender, Self);
     }
 
-    // What it throws at once is answered too.
+    // Async, so that a synchronous exception also reaches the sender.
     private async Task PublishAsync(TrackerMessage.Publish m) => await _tracker.PublishAsync(m.Topic, m.Name, m.Payload, m.Sender);
 
-    private void Subscribe(TrackerMessage wish)
+    private void Subscribe(TrackerMessage request)
     {
-        PresenceException? refusal = Sender switch
+        PresenceException? error = Sender switch
         {
             IActorRefScope { IsLocal: false } => new RemoteOwnerException(Sender),
             MinimalActorRef => new UnwatchableActorException(Sender),
             _ => null,
         };
-        if (refusal is not null)
+        if (error is not null)
         {
-            Sender.Tell(new Status.Failure(refusal));
+            Sender.Tell(new Status.Failure(error));
             return;
         }
 
-        var key = (Sender, wish);
+        var key = (Sender, request);
         if (!_forwardings.TryGetValue(key, out var forwarding))
         {
             Start(key);
         }
         else if (forwarding.IsEnding)
         {
-            forwarding.IsWantedAgain = true;
+            forwarding.MustRestart = true;
         }
     }
 
-    private void Unsubscribe(TrackerMessage wish)
+    private void Unsubscribe(TrackerMessage request)
     {
-        if (_forwardings.TryGetValue((Sender, wish), out var forwarding))
+        if (_forwardings.TryGetValue((Sender, request), out var forwarding))
         {
             forwarding.IsEnding = true;
-            forwarding.IsWantedAgain = false;
+            forwarding.MustRestart = false;
             Context.Stop(forwarding.Actor);
         }
     }
 
-    private void Start((IActorRef Subscriber, TrackerMessage Wish) key)
+    private void Start((IActorRef Subscriber, TrackerMessage Request) key)
     {
-        var actor = Context.ActorOf(Props.Create(() => new ForwardingActor(_tracker, key.Subscriber, key.Wish)).WithDeploy(Deploy.Local));
+        var actor = Context.ActorOf(
+            Props.Create(() => new ForwardingActor(_tracker, key.Subscriber, key.Request)).WithDeploy(Deploy.Local)
+        );
         _forwardings[key] = new Forwarding(Context.WatchWith(actor, new Ended(key)));
     }
 
@@ -100,25 +102,25 @@ internal sealed class GatewayActor : ReceiveActor
     /// </summary>
     private void Fail(Failed failed)
     {
-        if (_forwardings.TryGetValue((failed.Subscriber, failed.Wish), out var forwarding))
+        if (_forwardings.TryGetValue((failed.Subscriber, failed.Request), out var forwarding))
             forwarding.IsEnding = true;
         failed.Subscriber.Tell(failed.Failure, Self);
     }
 
-    private void End((IActorRef Subscriber, TrackerMessage Wish) key)
+    private void End((IActorRef Subscriber, TrackerMessage Request) key)
     {
         _forwardings.Remove(key, out var forwarding);
-        if (forwarding!.IsWantedAgain)
+        if (forwarding!.MustRestart)
         {
-            // Not earlier, so that no diff of the last subscription comes after the snapshot of this one.
+            // Start only now, so that no diff of the old subscription arrives after the new snapshot.
             Start(key);
         }
     }
 
     /// <summary>A subscription has failed, and its actor stops.</summary>
-    internal sealed record Failed(IActorRef Subscriber, TrackerMessage Wish, Status.Failure Failure);
+    internal sealed record Failed(IActorRef Subscriber, TrackerMessage Request, Status.Failure Failure);
 
-    private sealed record Ended((IActorRef Subscriber, TrackerMessage Wish) Key);
+    private sealed record Ended((IActorRef Subscriber, TrackerMessage Request) Key);
 
     private sealed class Forwarding(IActorRef actor)
     {
@@ -127,6 +129,6 @@ internal sealed class GatewayActor : ReceiveActor
         public bool IsEnding { get; set; }
 
         /// <summary>Whether the subscriber subscribed again before this forwarding had ended.</summary>
-        public bool IsWantedAgain { get; set; }
+        public bool MustRestart { get; set; }
     }
 }

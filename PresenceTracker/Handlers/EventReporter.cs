@@ -20,7 +20,7 @@ internal sealed class EventReporter : IDisposable
     private readonly ReportingCore _core;
     private readonly ReporterRegistration _registration;
     private readonly ReporterMetrics _metrics;
-    private readonly RareNews _warnings = new();
+    private readonly LogThrottle _warnings = new();
     private readonly Lock _gate = new();
     private readonly List<ReportingEffect> _effects = [];
     private readonly CancellationTokenSource _reading = new();
@@ -253,7 +253,7 @@ internal sealed class EventReporter : IDisposable
                 break;
             case ReportingEffect.Coalesced(var count):
                 _metrics.Coalesced(count);
-                if (_warnings.IsNews(nameof(ReportingEffect.Coalesced)))
+                if (_warnings.ShouldLog(nameof(ReportingEffect.Coalesced)))
                     HandlerLog.BacklogFull(_logger, _name, _options.BytesMax);
                 break;
         }

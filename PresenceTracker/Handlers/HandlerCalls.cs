@@ -7,7 +7,7 @@ namespace PresenceTracker.Handlers;
 /// <summary>Calls one handler and logs its exceptions. An event on which the handler throws counts as delivered.</summary>
 internal sealed class HandlerCalls(IPresenceHandler handler, ILogger logger) : IEventReceiver
 {
-    private readonly RareNews _traces = new();
+    private readonly LogThrottle _traces = new();
 
     public string Name { get; } = handler.GetType().Name;
 
@@ -20,7 +20,7 @@ internal sealed class HandlerCalls(IPresenceHandler handler, ILogger logger) : I
         catch (Exception error) when (error is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
             // A database outage fails thousands of events. Each is logged, but only a few with a stack trace.
-            var trace = _traces.IsNews($"{error.GetType()}") ? error : null;
+            var trace = _traces.ShouldLog($"{error.GetType()}") ? error : null;
             HandlerLog.EventFailed(
                 logger,
                 trace,

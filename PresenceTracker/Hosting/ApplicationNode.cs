@@ -12,52 +12,52 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// The one node of an application: its own actor system's, if it has one with the tracker in it, and else one with an actor system for
-/// presence alone. Two would know nothing of each other, and each would list half.
+/// Provides the single node of a hosted application. It uses the tracker in the application's actor system if there is one, and
+/// otherwise starts a separate system. Two trackers would each list only some of the users.
 /// </summary>
 internal sealed partial class ApplicationNode(IServiceCollection registered)
 {
-    // Of Akka.Hosting, which calls the function of AddAkka(...) as it makes this one.
-    private const string BuilderOfSystem = "Akka.Hosting.AkkaConfigurationBuilder";
+    // Akka.Hosting runs the callback of AddAkka(...) in the factory of this service.
+    private const string AkkaBuilderTypeName = "Akka.Hosting.AkkaConfigurationBuilder";
 
-    // Actor systems of applications whose tracker is elsewhere.
+    // The actor systems that must not start a tracker, because their application already has a separate one.
     private static readonly ConditionalWeakTable<ActorSystem, object> WithoutTracker = [];
 
-    private PresenceNode? _early;
+    private PresenceNode? _earlyNode;
 
     /// <exception cref="PresenceConfigurationException">
-    /// The node cannot start as it is configured, or options are set that it cannot have.
+    /// The configuration is invalid, or options are set although the tracker runs in the application's actor system.
     /// </exception>
     public PresenceNode Start(IServiceProvider services)
     {
         var options = services.GetRequiredService<IOptions<PresenceTrackerOptions>>().Value;
-        if (IsSystemBeingMade())
+        if (IsInsideSystemFactory())
         {
-            // Whoever configures it by what the tracker says cannot wait for it.
-            return _early = StartOwn(options, services, isUsed: false);
+            // The code that configures the actor system needs the tracker now, so the tracker cannot run in that system.
+            return _earlyNode = StartSeparateNode(options, services, providesTracker: false);
         }
 
-        if (services.GetService<ActorSystem>() is { } system && _early is null)
+        if (services.GetService<ActorSystem>() is { } system && _earlyNode is null)
         {
-            // First noted, then looked: a tracker that starts there at this moment sees the one or is seen by the other.
+            // Mark the system before checking it. If a tracker starts there concurrently, at least one side detects the other.
             WithoutTracker.AddOrUpdate(system, system.Name);
             if (system.HasExtension<PresenceTrackerExtension>())
             {
                 WithoutTracker.Remove(system);
                 SeparateTrackers.Remove(system);
-                CheckUnset(options, system);
+                CheckNoOptionsSet(options, system);
                 return PresenceNode.In(system);
             }
         }
 
-        return _early ?? StartOwn(options, services, IsTrackerOfNode());
+        return _earlyNode ?? StartSeparateNode(options, services, ProvidesTrackerService());
     }
 
-    /// <summary>For when the host starts: the node may be older than the application's actor system.</summary>
-    /// <exception cref="InvalidOperationException">That system has a tracker too.</exception>
-    public void CheckOne(IServiceProvider services)
+    /// <summary>Checks at host startup that a node started before the application's actor system is still the only tracker.</summary>
+    /// <exception cref="InvalidOperationException">The actor system has a tracker too.</exception>
+    public void CheckSingleTracker(IServiceProvider services)
     {
-        if (_early is not null && services.GetService<ActorSystem>() is { } system)
+        if (_earlyNode is not null && services.GetService<ActorSystem>() is { } system)
         {
             WithoutTracker.AddOrUpdate(system, system.Name);
             if (system.HasExtension<PresenceTrackerExtension>())
@@ -71,9 +71,9 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         }
     }
 
-    /// <summary>For the tracker of an actor system, before it starts.</summary>
+    /// <summary>Checks that an actor system may start a tracker.</summary>
     /// <exception cref="PresenceConfigurationException">The application that the system belongs to has a tracker already.</exception>
-    public static void CheckNoOther(ActorSystem system)
+    public static void CheckMayStartTracker(ActorSystem system)
     {
         if (WithoutTracker.TryGetValue(system, out _))
         {
@@ -91,7 +91,7 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         }
     }
 
-    private static PresenceNode StartOwn(PresenceTrackerOptions options, IServiceProvider services, bool isUsed)
+    private static PresenceNode StartSeparateNode(PresenceTrackerOptions options, IServiceProvider services, bool providesTracker)
     {
         var loggers = options.LoggerFactory ?? services.GetService<ILoggerFactory>();
         var logger = loggers?.CreateLogger<ApplicationNode>() ?? NullLogger<ApplicationNode>.Instance;
@@ -112,18 +112,18 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         {
             node = PresenceNode.Start(options, configuration, loggers);
         }
-        catch (NodeStartException taken) when (IsPortInUse(taken) && CanUseAnyPort(configuration, services))
+        catch (NodeStartException failure) when (IsPortInUse(failure) && CanUseAnyPort(configuration, services))
         {
             node = PresenceNode.Start(options, configuration.OnFreePort(), loggers);
-            UsesFreePort(logger, taken.Value, node.Tracker.Self.Address);
+            UsesFreePort(logger, failure.Value, node.Tracker.Self.Address);
         }
-        catch (NodeStartException taken) when (IsPortInUse(taken) && !hasOwnSection && !configuration.HasConfiguredPort)
+        catch (NodeStartException failure) when (IsPortInUse(failure) && !hasOwnSection && !configuration.HasConfiguredPort)
         {
             var advice = $"Set {DefaultSection.Name}:NodePort to another port or, in tests, {DefaultSection.Name}:InMemory to true.";
-            throw new NodeStartException(taken.Value, taken.Option, $"{taken.Fault}. {advice}", taken.InnerException!);
+            throw new NodeStartException(failure.Value, failure.Option, $"{failure.Fault}. {advice}", failure.InnerException!);
         }
 
-        if (isUsed)
+        if (providesTracker)
             SeparateTrackers.Add(node.System, node.Tracker, isHosted: true);
         return node;
     }
@@ -158,8 +158,10 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     )]
     private static partial void UsesFreePort(ILogger logger, string defaultAddress, string address);
 
-    /// <summary>Whether <see cref="Tracker"/> is that of this node, and not one that the application has registered itself.</summary>
-    private bool IsTrackerOfNode() =>
+    /// <summary>
+    /// Whether the <see cref="Tracker"/> service resolves to this node, and not to one that the application registered itself.
+    /// </summary>
+    private bool ProvidesTrackerService() =>
         registered.Last(service => service.ServiceType == typeof(Tracker) && !service.IsKeyedService).ImplementationFactory?.Method.Module
         == typeof(ApplicationNode).Module;
 
@@ -167,24 +169,24 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     /// Whether this thread is inside the factory of the application's actor system. Resolving the system there would run the factory again.
     /// </summary>
     /// <remarks>No public API reveals this, so it inspects the stack. See "The host process" in docs/internals/architecture.md.</remarks>
-    private bool IsSystemBeingMade()
+    private bool IsInsideSystemFactory()
     {
         // Compares tokens, because a method of a generic type has a different MethodInfo on the stack. Dynamic methods have no token.
-        var makers = registered
-            .Where(service => service.ServiceType == typeof(ActorSystem) || service.ServiceType.FullName == BuilderOfSystem)
+        var factories = registered
+            .Where(service => service.ServiceType == typeof(ActorSystem) || service.ServiceType.FullName == AkkaBuilderTypeName)
             .Select(service => service.IsKeyedService ? null : service.ImplementationFactory?.Method)
-            .Select(maker => (maker?.Module, maker?.MetadataToken))
+            .Select(factory => (factory?.Module, factory?.MetadataToken))
             .ToHashSet();
-        return makers.Count > 0
+        return factories.Count > 0
             && new StackTrace()
                 .GetFrames()
                 .Any(frame =>
-                    frame.GetMethod() is { DeclaringType: not null } method && makers.Contains((method.Module, method.MetadataToken))
+                    frame.GetMethod() is { DeclaringType: not null } method && factories.Contains((method.Module, method.MetadataToken))
                 );
     }
 
-    // They are for a system that does not exist then, and nothing is ignored in silence.
-    private static void CheckUnset(PresenceTrackerOptions options, ActorSystem system)
+    // The options only apply to an actor system that we create. Reject them instead of silently ignoring them.
+    private static void CheckNoOptionsSet(PresenceTrackerOptions options, ActorSystem system)
     {
         var defaults = new PresenceTrackerOptions();
         var set = typeof(PresenceTrackerOptions)
@@ -201,7 +203,7 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
                 $"no value, because the tracker runs in the actor system {system.Name}: set it in AddAkka(...) with "
                     + ".WithPresenceTracker(options => ...) or in HOCON"
             ))
-            .Concat(options.FaultsOfSection)
+            .Concat(options.SectionFaults)
             .ToList();
         if (set.Count > 0)
         {

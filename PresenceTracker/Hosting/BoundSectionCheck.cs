@@ -20,28 +20,28 @@ namespace PresenceTracker.Hosting;
 internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider services) : IValidateOptions<TOptions>
     where TOptions : class
 {
-    private static readonly bool IsOurs = typeof(TOptions)
+    private static readonly bool IsPresenceOptions = typeof(TOptions)
         .Assembly.GetName()
         .Name!.StartsWith(nameof(PresenceTracker), StringComparison.Ordinal);
 
-    private static readonly bool IsOfNode = typeof(TOptions) == typeof(PresenceTrackerOptions);
-    private static readonly PropertyInfo[] Properties = IsOurs ? typeof(TOptions).GetProperties() : [];
+    private static readonly bool IsNodeOptions = typeof(TOptions) == typeof(PresenceTrackerOptions);
+    private static readonly PropertyInfo[] Properties = IsPresenceOptions ? typeof(TOptions).GetProperties() : [];
 
     // The node has more settings than properties.
     private static readonly OptionNames[] Names =
     [
         new(Properties.Select(property => property.Name)),
-        .. IsOfNode ? [NodeSection.Names] : Array.Empty<OptionNames>(),
+        .. IsNodeOptions ? [NodeSection.Names] : Array.Empty<OptionNames>(),
     ];
 
-    private static readonly string Advice = IsOfNode ? " (AddPresenceTracker(section) accepts every format)" : "";
+    private static readonly string Advice = IsNodeOptions ? " (AddPresenceTracker(section) accepts every format)" : "";
 
     private int _hasWarned;
 
     public ValidateOptionsResult Validate(string? name, TOptions options)
     {
         if (
-            !IsOurs
+            !IsPresenceOptions
             || !services.GetServices<IOptionsChangeTokenSource<TOptions>>().Any(source => source.Name == name)
             || services.GetService<IConfiguration>() is not { } configuration
         )
@@ -61,7 +61,7 @@ internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider servi
         if (options is PresenceTrackerOptions node)
         {
             // The node reports all its errors together when it starts.
-            node.FaultsOfSection.AddRange(faults);
+            node.SectionFaults.AddRange(faults);
             return ValidateOptionsResult.Success;
         }
 

@@ -25,7 +25,7 @@ internal static partial class DefaultSection
     {
         var merged = options.Copy();
         List<ConfigurationFault> unknown = [];
-        var values = new SectionSource(NodeSection.Names, merged.FaultsOfSection, unknown) { Skips = options.IsSetInCode }
+        var values = new SectionSource(NodeSection.Names, merged.SectionFaults, unknown) { Skips = options.IsSetInCode }
             .Read(configuration.GetSection(Name))
             .FindAll(value => !value.IsBlank || EmptySecret.Is(value));
         NodeSection.Apply(values, merged);

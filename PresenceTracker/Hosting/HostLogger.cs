@@ -8,17 +8,17 @@ using AkkaLevel = Akka.Event.LogLevel;
 
 namespace PresenceTracker.Hosting;
 
-/// <summary>Hands what actors log to the host's logging, where it is filtered and written like everything else there.</summary>
+/// <summary>Forwards the log events of the actor system to the host's <see cref="ILoggerFactory"/>.</summary>
 internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
-    /// <summary>Has an actor system use this instead of the console, unless its own configuration names other loggers.</summary>
+    /// <summary>The HOCON that selects this logger instead of the console. It is a fallback, so configured loggers override it.</summary>
     public static readonly string Config = $"""
         akka.loggers = ["{typeof(HostLogger).FullName}, {typeof(HostLogger).Assembly.GetName().Name}"]
         akka.stdout-loglevel = OFF
         akka.stdout-logger-class = "{typeof(SilentLogger).FullName}, {typeof(SilentLogger).Assembly.GetName().Name}"
         """;
 
-    private readonly RefusedConnections _refused = new();
+    private readonly RejectedConnectionLog _rejections = new();
 
     public HostLogger()
     {
@@ -31,9 +31,9 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     {
         try
         {
-            var news = _refused.NewsOf(log);
-            log = news ?? log;
-            var level = news is null ? LevelOf(log) : Microsoft.Extensions.Logging.LogLevel.Warning;
+            var warning = _rejections.ThrottledWarningFor(log);
+            log = warning ?? log;
+            var level = warning is null ? LevelOf(log) : Microsoft.Extensions.Logging.LogLevel.Warning;
 
             // A failed start throws one exception with the cause. Akka.Remote would also log it several times, with stack traces.
             var category = CategoryOf(log);
@@ -58,11 +58,11 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         }
         catch (ObjectDisposedException)
         {
-            // A system that could not start still ends when its host is gone, and there is nowhere to say it.
+            // An actor system that failed to start can still be logging after the host has disposed its loggers.
         }
     }
 
-    // Parts of Akka.NET name themselves by a text instead of a type: Akka.Remote by this one, and the system's address.
+    // Some Akka.NET components log with a string source instead of a type. That of Akka.Remote starts with "remoting".
     internal static string CategoryOf(LogEvent log) =>
         log.LogClass != typeof(DummyClassForStringSources) ? log.LogClass.FullName!
         : log.LogSource.StartsWith("remoting", StringComparison.Ordinal) ? $"{nameof(Akka)}.{nameof(Akka.Remote)}"
@@ -71,7 +71,7 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent log) =>
         log.LogLevel() switch
         {
-            AkkaLevel.ErrorLevel or AkkaLevel.WarningLevel when IsOfConnection(log) => Microsoft.Extensions.Logging.LogLevel.Debug,
+            AkkaLevel.ErrorLevel or AkkaLevel.WarningLevel when IsConnectionNoise(log) => Microsoft.Extensions.Logging.LogLevel.Debug,
             AkkaLevel.ErrorLevel => Microsoft.Extensions.Logging.LogLevel.Error,
             AkkaLevel.WarningLevel => Microsoft.Extensions.Logging.LogLevel.Warning,
             AkkaLevel.InfoLevel => Microsoft.Extensions.Logging.LogLevel.Information,
@@ -82,21 +82,21 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     /// Whether the event reports a closed or refused connection, or an unresponsive node. Akka.Remote logs these on every connection
     /// attempt, whereas membership logs each change of a node's state once.
     /// </summary>
-    internal static bool IsOfConnection(LogEvent log) =>
+    internal static bool IsConnectionNoise(LogEvent log) =>
         (log.LogClass == typeof(OneForOneStrategy) && log.LogSource.Contains("/system/endpointManager/", StringComparison.Ordinal))
         || (log.LogClass.Name == "ProtocolStateActor" && $"{log.Message}".StartsWith("No response from remote", StringComparison.Ordinal))
-        || RefusedConnections.IsOfOne(log)
-        || IsOfMisspelledHandshake(log);
+        || RejectedConnectionLog.IsRejection(log)
+        || IsHandshakeToWrongAlias(log);
 
     // A node cannot know whether a seed advertises its name or its IP address, so it tries both, and Akka.Remote drops one of the two.
     // If neither is right, the node that connects logs that the seed does not answer.
-    private static bool IsOfMisspelledHandshake(LogEvent log) =>
+    private static bool IsHandshakeToWrongAlias(LogEvent log) =>
         log.Message is LogMessage message
         && message.Format.StartsWith("Dropping message [{0}] for non-local recipient", StringComparison.Ordinal)
         && $"{message}".Contains($"/{ActorPaths.RootName}/{Actors.ReplicaMonitorActor.Name}", StringComparison.Ordinal);
 }
 
-/// <summary>Where <see cref="HostLogger"/> finds the logging of the host that the actor system belongs to.</summary>
+/// <summary>Passes the host's logger factory to <see cref="HostLogger"/>, which Akka.NET creates by its type name.</summary>
 internal sealed class LoggerFactorySetup(ILoggerFactory factory) : Setup
 {
     private volatile bool _hasStarted;
@@ -112,8 +112,8 @@ internal sealed class LoggerFactorySetup(ILoggerFactory factory) : Setup
 }
 
 /// <summary>
-/// Takes the place of the console where Akka writes once its loggers have stopped, whatever level its settings name: past the host's
-/// logging and its filters nothing is written.
+/// Discards what Akka.NET logs after its loggers have stopped. Those events would go to the console at any log level, bypassing the
+/// host's filters.
 /// </summary>
 internal sealed class SilentLogger : MinimalLogger
 {

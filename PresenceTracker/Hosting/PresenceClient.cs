@@ -30,10 +30,10 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
 {
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ContactTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan AgainMin = TimeSpan.FromSeconds(0.2);
-    private static readonly TimeSpan AgainMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RestartBackoffMin = TimeSpan.FromSeconds(0.2);
+    private static readonly TimeSpan RestartBackoffMax = TimeSpan.FromSeconds(2);
 
-    private readonly CancellationTokenSource _end = new();
+    private readonly CancellationTokenSource _stopped = new();
     private readonly ActorSystem _system;
     private readonly IActorRef _leasing;
     private readonly IActorRef _following;
@@ -56,12 +56,15 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
             )
             .ToImmutableHashSet();
 
-        // Once it knows other nodes it never asks the contact points again. So it ends when all of these are gone, and begins anew.
+        // ClusterClient never returns to the contact points once it knows other nodes. So let it stop when all of those are gone, and
+        // restart it.
         var client = ClusterClient.Props(
             ClusterClientSettings.Create(system).WithInitialContacts(contacts).WithReconnectTimeout(ContactTimeout)
         );
         var cluster = system.ActorOf(
-            BackoffSupervisor.Props(Backoff.OnStop(client, "client", AgainMin, AgainMax, randomFactor: 0.2, maxNrOfRetries: -1)),
+            BackoffSupervisor.Props(
+                Backoff.OnStop(client, "client", RestartBackoffMin, RestartBackoffMax, randomFactor: 0.2, maxNrOfRetries: -1)
+            ),
             "cluster"
         );
         _leasing = system.ActorOf(Props.Create(() => new LeasingActor(cluster, options.Lease, settings.Token)), "leasing");
@@ -74,10 +77,10 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     /// <exception cref="LimitExceededException">The lease duration is out of range.</exception>
     public static PresenceClient Start(PresenceClientOptions options)
     {
-        // The nodes tell clients apart by their address and never dial it. So it is one that no other program has, on whatever machine.
+        // Nodes identify a client by its address but never connect to it, so the address only has to be globally unique.
         var name = $"client-{Guid.NewGuid():N}";
         var owner = (Owner.LeaseOwner)Owner.Lease(options.Lease, name);
-        var own = new PresenceTrackerOptions
+        var nodeOptions = new PresenceTrackerOptions
         {
             NodePort = 0,
             NodePublicHost = $"{name}.invalid",
@@ -85,13 +88,13 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
             Hocon = options.Hocon,
             Token = options.Token,
         };
-        if (ClientConfig.FaultsOf(options).AddRange(own.Faults()) is { IsEmpty: false } faults)
+        if (ClientConfig.FaultsOf(options).AddRange(nodeOptions.Faults()) is { IsEmpty: false } faults)
         {
             throw new PresenceConfigurationException(faults);
         }
 
-        var configuration = own.Read();
-        return new PresenceClient(PresenceNode.Listen(own, configuration, loggers: null), configuration.Settings, options, owner);
+        var configuration = nodeOptions.Read();
+        return new PresenceClient(PresenceNode.Listen(nodeOptions, configuration, loggers: null), configuration.Settings, options, owner);
     }
 
     /// <summary>Tracks a key in a topic for as long as this program runs, or updates the meta if the program already tracks it.</summary>
@@ -146,8 +149,8 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     public async Task<TopicCount> CountAsync(string topic, CancellationToken cancellationToken = default)
     {
         _settings.CheckTopic(topic);
-        var call = new ClientCall.OfTopic(topic);
-        using var end = WhenStopped(call.Fail);
+        var call = new ClientCall.CountTopic(topic);
+        using var stopRegistration = WhenStopped(call.Fail);
         _leasing.Tell(call, ActorRefs.NoSender);
         return await call.Completion.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -164,7 +167,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     public async Task<Subscription> SubscribeAsync(string topic, CancellationToken cancellationToken = default)
     {
         _settings.CheckTopic(topic);
-        var source = new SubscriptionSource(_following, _settings.SubscriberQueue, WhenStopped, () => _end.IsCancellationRequested);
+        var source = new SubscriptionSource(_following, _settings.SubscriberQueue, WhenStopped, () => _stopped.IsCancellationRequested);
         var subscription = new Subscription(topic, source, _following);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;
@@ -177,7 +180,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     /// <summary>Calls <see cref="DisposeAsync"/> and blocks until it completes.</summary>
     public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
-    // Also when the process is asked to end.
+    // Runs on disposal, and when a signal stops the process.
     private async Task<Done> LeaveAsync()
     {
         try
@@ -186,11 +189,11 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         }
         catch (AskTimeoutException)
         {
-            // No node answers: they leave when their lease ends.
+            // No node responded. The presences are removed when their leases expire.
         }
         finally
         {
-            await _end.CancelAsync().ConfigureAwait(false);
+            await _stopped.CancelAsync().ConfigureAwait(false);
         }
 
         return Done.Instance;
@@ -198,12 +201,12 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
 
     private async Task<TrackResult> CallAsync(LeaseCall lease, CancellationToken cancellationToken)
     {
-        // An end is asked for all the same: whoever leaves often has a token that is cancelled.
+        // Send an untrack even if the token is cancelled, as it often is while the caller shuts down.
         if (!lease.IsEnd)
             cancellationToken.ThrowIfCancellationRequested();
 
-        var call = new ClientCall.OfLease(lease);
-        using var end = WhenStopped(call.Fail);
+        var call = new ClientCall.WriteLease(lease);
+        using var stopRegistration = WhenStopped(call.Fail);
         _leasing.Tell(call, ActorRefs.NoSender);
         try
         {
@@ -211,17 +214,17 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         }
         catch (OperationCanceledException)
         {
-            _leasing.Tell(new LeasingActor.GiveUp(call), ActorRefs.NoSender);
+            _leasing.Tell(new LeasingActor.Abandon(call), ActorRefs.NoSender);
             throw;
         }
     }
 
     private CancellationTokenRegistration WhenStopped(Action<Exception> callback) =>
-        _end.Token.Register(() =>
+        _stopped.Token.Register(() =>
             callback(
                 new TrackerStoppedException(ClientCall.DisposedReason)
                 {
-                    HostClock = ProcessEnd.IsByHost(_system) ? TimeProvider.System : null,
+                    HostClock = ProcessEnd.IsHostHandlingSignal(_system) ? TimeProvider.System : null,
                 }
             )
         );

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// Healthy once the node has joined its cluster and holds everything that the others hold; else it says why not. Degraded while Akka.Remote
-/// has quarantined another node: this one serves what it hears of.
+/// Healthy once the node has joined its cluster and synchronized. Degraded while Akka.Remote has quarantined a peer, because this node
+/// still serves requests but its lists may be incomplete.
 /// </summary>
 internal sealed class PresenceHealthCheck(Tracker tracker) : IHealthCheck
 {

@@ -17,7 +17,7 @@ namespace PresenceTracker;
 /// </remarks>
 public sealed class PresenceNode : IAsyncDisposable, IDisposable
 {
-    private const string BufferPools = "io.netty.allocator.numHeapArenas";
+    private const string HeapArenasVariable = "io.netty.allocator.numHeapArenas";
 
     private PresenceNode(ActorSystem system, Tracker tracker, bool hasOwnSystem)
     {
@@ -31,7 +31,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
 
     internal ActorSystem System { get; }
 
-    /// <summary>Whether the actor system exists for presence alone, and not for an application that has more in it.</summary>
+    /// <summary>Whether this node created the actor system. False if the system belongs to the application.</summary>
     internal bool HasOwnSystem { get; }
 
     /// <summary>
@@ -103,26 +103,26 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
     {
         if (configuration.Config.GetString("akka.actor.provider") != "local")
         {
-            var fitted = ListenAddress.OfThisMachine.Fit(configuration.Config, hasPublicPort: options.NodePublicPort is not null);
-            configuration = configuration with { Config = fitted };
+            var adjusted = ListenAddress.OfThisMachine.Fit(configuration.Config, hasPublicPort: options.NodePublicPort is not null);
+            configuration = configuration with { Config = adjusted };
         }
 
         var system = Listen(options, configuration, loggers);
         try
         {
             var tracker = PresenceTrackerExtension.For(system).Tracker;
-            _ = configuration.Tls?.WarnOfEndAsync(system, tracker.Stopped);
+            _ = configuration.Tls?.WarnBeforeExpiryAsync(system, tracker.Stopped);
             return new PresenceNode(system, tracker, hasOwnSystem: true);
         }
         catch
         {
-            // Or it would listen on, with nobody who could stop it.
+            // Otherwise the system would keep listening, and the caller could not stop it.
             system.Dispose();
             throw;
         }
     }
 
-    /// <summary>The node that an application's own actor system is. Disposing it leaves that system running.</summary>
+    /// <summary>Wraps the tracker in an application's actor system. Disposing the node leaves that system running.</summary>
     internal static PresenceNode In(ActorSystem system) => new(system, PresenceTrackerExtension.For(system).Tracker, hasOwnSystem: false);
 
     internal static ActorSystem Listen(PresenceTrackerOptions options, NodeConfiguration configuration, ILoggerFactory? loggers)
@@ -130,16 +130,18 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         var config = configuration.Config;
         try
         {
-            var own = new SystemSetup(configuration.Settings, options.AnswerWait);
+            var nodeSetup = new SystemSetup(configuration.Settings, options.AnswerWait);
             var system = options.TimeProvider is { } clock
-                ? TimeProviderScheduler.CreateSystem(clock, timed => Create(timed.WithFallback(config), configuration, own, loggers))
-                : Create(config, configuration, own, loggers);
-            ProcessEnd.Follow(system);
+                ? TimeProviderScheduler.CreateSystem(clock, schedulerConfig =>
+                    Create(schedulerConfig.WithFallback(config), configuration, nodeSetup, loggers)
+                )
+                : Create(config, configuration, nodeSetup, loggers);
+            ProcessEnd.ExitAfterSignal(system);
             return system;
         }
-        catch (Exception refused) when (SocketFaultOf(refused) is { } fault)
+        catch (Exception failure) when (FindSocketException(failure) is { } socketError)
         {
-            // The HOCON of the options rules over the rest of them.
+            // HOCON overrides the other options, so name the source that actually set the address.
             var (host, port) = (config.GetString(PresenceConfig.BindHost), config.GetInt(PresenceConfig.BindPort));
             var isFromOptions = host == options.NodeHost && port == options.NodePort;
             throw new NodeStartException(
@@ -147,18 +149,18 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
                 isFromOptions
                     ? $"{nameof(options.NodeHost)}, {nameof(options.NodePort)}"
                     : $"{PresenceConfig.BindHost}, {PresenceConfig.BindPort}",
-                fault.SocketErrorCode == SocketError.AddressAlreadyInUse ? "the port is already in use" : fault.Message,
-                fault
+                socketError.SocketErrorCode == SocketError.AddressAlreadyInUse ? "the port is already in use" : socketError.Message,
+                socketError
             );
         }
     }
 
-    private static ActorSystem Create(Config config, NodeConfiguration configuration, SystemSetup own, ILoggerFactory? loggers)
+    private static ActorSystem Create(Config config, NodeConfiguration configuration, SystemSetup nodeSetup, ILoggerFactory? loggers)
     {
-        // Without this, each thread of Akka.Remote's network library that has had a connection keeps 16 MB, which count towards the memory
-        // limit of a container. The library reads the variable when it is first used.
-        if (Environment.GetEnvironmentVariable(BufferPools) is null)
-            Environment.SetEnvironmentVariable(BufferPools, "1");
+        // By default, each DotNetty thread that has served a connection keeps a 16 MB buffer arena, which counts toward a container's
+        // memory limit. DotNetty reads this variable on first use.
+        if (Environment.GetEnvironmentVariable(HeapArenasVariable) is null)
+            Environment.SetEnvironmentVariable(HeapArenasVariable, "1");
 
         var logger = ConfigurationFactory.ParseString(loggers is null ? ConsoleLogger.Config : HostLogger.Config);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config.WithFallback(logger)));
@@ -173,30 +175,32 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             setup = setup.WithSetup(tls.ToSetup());
         }
 
-        var system = ActorSystem.Create(PresenceTrackerOptions.SystemName, setup.WithSetup(own));
+        var system = ActorSystem.Create(PresenceTrackerOptions.SystemName, setup.WithSetup(nodeSetup));
         logging?.HasStarted = true;
         return system;
     }
 
-    private static SocketException? SocketFaultOf(Exception exception)
+    private static SocketException? FindSocketException(Exception exception)
     {
         for (var cause = exception; cause is not null; cause = cause.InnerException)
         {
             if (cause is AggregateException { InnerExceptions: var inner })
             {
-                return inner.Select(SocketFaultOf).FirstOrDefault(fault => fault is not null);
+                return inner.Select(FindSocketException).FirstOrDefault(socketError => socketError is not null);
             }
 
-            if (cause is SocketException fault)
+            if (cause is SocketException socketError)
             {
-                return fault;
+                return socketError;
             }
         }
 
         return null;
     }
 
-    /// <summary>Marks the actor systems that exist for presence alone.</summary>
+    /// <summary>
+    /// Marks an actor system that <see cref="PresenceNode"/> created, and carries the settings that HOCON cannot express.
+    /// </summary>
     internal sealed class SystemSetup(PresenceSettings settings, TimeSpan answerWait) : Setup
     {
         public PresenceSettings Settings { get; } = settings;

@@ -29,8 +29,7 @@ namespace PresenceTracker;
 /// </remarks>
 public sealed class PresenceTrackerExtension : IExtension
 {
-    // Akka.Remote ends the system by this when it has dialled another one and failed in the TLS handshake. The type of that reason is its
-    // own.
+    // The exit code with which Akka.Remote shuts down the system after a failed outbound TLS handshake. The reason's type is internal.
     private const int TlsHandshakeFailed = 79;
 
     private PresenceTrackerExtension(Tracker tracker, IActorRef gateway)
@@ -55,7 +54,7 @@ public sealed class PresenceTrackerExtension : IExtension
 
     internal static PresenceTrackerExtension Start(ExtendedActorSystem system)
     {
-        ApplicationNode.CheckNoOther(system);
+        ApplicationNode.CheckMayStartTracker(system);
         var settings = ReadSettings(system);
         var nodeSetup = system.Settings.Setup.Get<PresenceNode.SystemSetup>();
         var hasRemoting = HasRemoting(system);
@@ -75,9 +74,9 @@ public sealed class PresenceTrackerExtension : IExtension
         };
         runtime.Gauges.Observe(serializer);
 
-        // An operator may stop the last old node as soon as this one is ready.
+        // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.
         var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen);
-        runtime.DelayReady(Task.WhenAll(runtime.LastSeen.Loaded.Task, legacyLastSeen.Asked));
+        runtime.DelayReady(Task.WhenAll(runtime.LastSeen.Loaded.Task, legacyLastSeen.Loaded));
         var discoveries = Discoveries.From(settings, address, system, system.Settings.Config.GetString(PresenceConfig.BindHost, ""));
         var options = NodeOptions.From(settings, discoveries, RandomUInt64(), PresenceConfig.Dispatcher);
         var supervisor = system.SystemActorOf(
@@ -96,7 +95,7 @@ public sealed class PresenceTrackerExtension : IExtension
         if (!nodeSetup.HasValue)
             SeparateTrackers.Add(system, tracker, isHosted: false);
 
-        // Not in the context of whoever asks for the tracker first, which may be an actor that stops.
+        // Task.Run leaves the context of the first caller, which may be an actor that stops later.
         _ = Task.Run(() => legacyLastSeen.RunAsync(tracker));
         _ = Task.Run(new BanLeaseFeed(tracker, runtime).RunAsync);
         _ = Task.Run(new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger()).RunAsync);
@@ -116,7 +115,7 @@ public sealed class PresenceTrackerExtension : IExtension
             {
                 if (CoordinatedShutdown.Get(system).ShutdownReason is { ExitCode: TlsHandshakeFailed } reason)
                     supervisor.Tell(new PresenceSupervisor.Failing($"{reason}"), ActorRefs.NoSender);
-                await (ProcessEnd.IsByHost(system) ? tracker.LeaveWithHostAsync(TimeProvider.System) : tracker.LeaveAsync());
+                await (ProcessEnd.IsHostHandlingSignal(system) ? tracker.LeaveWithHostAsync(TimeProvider.System) : tracker.LeaveAsync());
                 return Akka.Done.Instance;
             });
         return new PresenceTrackerExtension(
@@ -125,7 +124,7 @@ public sealed class PresenceTrackerExtension : IExtension
         );
     }
 
-    // What its settings say knows one spelling of the name of the type.
+    // Settings.HasCluster recognizes only one spelling of the provider's type name.
     private static bool HasCluster(ExtendedActorSystem system) => system.Provider is IClusterActorRefProvider;
 
     private static bool HasRemoting(ExtendedActorSystem system) => system.Provider.DefaultAddress.Port is not null;
@@ -155,8 +154,8 @@ public sealed class PresenceTrackerExtension : IExtension
             faults.AddRange(Contradictions.OfAddress(host, settings));
         }
 
-        // Never without TLS where it was asked for.
-        var hasTls = settings.HasTlsOfAkka && system.Settings.Setup.Get<DotNettySslSetup>().HasValue;
+        // Fail instead of silently running without the configured TLS.
+        var hasTls = settings.IsAkkaTlsEnabled && system.Settings.Setup.Get<DotNettySslSetup>().HasValue;
         if (settings.TlsCertificate is { } certificate && !hasTls)
         {
             const string allowed =
@@ -175,7 +174,7 @@ public sealed class PresenceTrackerExtension : IExtension
             log.NoPeersConfigured();
         }
 
-        // A program that can reach all members may work all the same, so this is no reason to refuse the start.
+        // Only a warning, because a client that can reach all members may still work.
         if (
             settings is { ClusterGateway: true, ClusterRole.Length: > 0 }
             && system.Settings.Config.GetString(PresenceConfig.ReceptionistRole, "") != settings.ClusterRole
@@ -189,7 +188,7 @@ public sealed class PresenceTrackerExtension : IExtension
             log.MessagePortIgnored(settings.MessagePort);
         }
 
-        // In these every text is allowed, and nodes with and without the quotes would refuse each other.
+        // These settings accept any text, so the quotes pass validation. Nodes with and without them would reject each other.
         foreach (var key in (string[])["presence.cluster-name", "presence.token", "presence.previous-token"])
         {
             if (system.Settings.Config.GetString(key, "") is ['\'', .., '\''])
@@ -209,9 +208,8 @@ public sealed class PresenceTrackerExtension : IExtension
         system.Provider.DefaultAddress is { Host: { } host, Port: { } port } ? $"{host}:{port}" : "local:1";
 
     /// <summary>
-    /// Unix seconds are a good first guess at a counter that rises from life to life; the handshake raises it where a clock went back.
-    /// In Akka.Cluster the lower half of the process id is the number by which that tells lives apart, so that each knows of which life the
-    /// other speaks.
+    /// The counter must grow with each restart. It starts at the Unix time, and the handshake raises it if the clock went back. In an
+    /// Akka.Cluster, the low 32 bits of the process id are the member's UID, so that cluster events can be matched to an incarnation.
     /// </summary>
     private static Incarnation NewIncarnation(ExtendedActorSystem system, PresenceSettings settings)
     {

@@ -6,10 +6,9 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// Ties the node to the host's life: it starts before the application serves, and leaves when the web server has closed its connections,
-/// because until then clients here and on other nodes talk to each other. What the operator must know goes to the host's log. Where the
-/// tracker cannot go on the application stops too: its reads would answer with what was, for ever. One with an actor system of its own,
-/// which is a node for more than presence, lives on.
+/// Ties the node to the host's lifetime, and logs its start and stop. The node starts before the application serves requests. It leaves
+/// after the web server has closed its connections, because clients exchange messages across nodes until then. If the tracker fails,
+/// the application is stopped, because its reads would stay stale forever. An application that owns the actor system keeps running.
 /// </summary>
 internal sealed class PresenceTrackerService(
     IServiceProvider services,
@@ -17,24 +16,24 @@ internal sealed class PresenceTrackerService(
     ILogger<PresenceTrackerService> logger
 ) : IHostedLifecycleService
 {
-    // A long request can keep the web server for half a minute. Other nodes must not list for so long what is about to go.
-    private static readonly TimeSpan LeavesAfter = TimeSpan.FromSeconds(1);
+    // A long request can delay the web server's shutdown for 30 s. Other nodes must not list this node's users for that long.
+    private static readonly TimeSpan ServerCloseTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _serverStopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // An actor system of the application may get its tracker only as it starts.
+    // If the application has an actor system, resolve the node later: that system may get its tracker only when it starts.
     private PresenceNode? _node = HasSystem(services) ? null : services.GetRequiredService<PresenceNode>();
-    private Task _left = Task.CompletedTask;
-    private Task _logged = Task.CompletedTask;
+    private Task _leaving = Task.CompletedTask;
+    private Task _monitoring = Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
         var node = _node ??= NodeOf(services);
-        services.GetRequiredService<ApplicationNode>().CheckOne(services);
-        _logged = LogLifeAsync(node);
+        services.GetRequiredService<ApplicationNode>().CheckSingleTracker(services);
+        _monitoring = MonitorAsync(node);
         node.Tracker.HostShutdown = new HostShutdown(lifetime.ApplicationStopping, CloseServerAsync);
         lifetime.ApplicationStopping.Register(() =>
-            _left = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? TimeProvider.System)
+            _leaving = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? TimeProvider.System)
         );
         return Task.CompletedTask;
     }
@@ -51,18 +50,18 @@ internal sealed class PresenceTrackerService(
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         _serverStopped.TrySetResult();
-        await _left.WaitAsync(cancellationToken);
+        await _leaving.WaitAsync(cancellationToken);
         await (_node?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await _logged.WaitAsync(cancellationToken);
+        await _monitoring.WaitAsync(cancellationToken);
     }
 
     private Task CloseServerAsync()
     {
-        // Akka.NET takes the signal to end as well, and the host hears it only when the actor system has ended. Not on this thread: it
-        // closes the connections.
+        // Akka.NET also handles the shutdown signal, and the host would only see it after the actor system has terminated. Use another
+        // thread, because StopApplication closes connections synchronously.
         if (!lifetime.ApplicationStopping.IsCancellationRequested)
             _ = Task.Run(lifetime.StopApplication);
-        return Task.WhenAny(_serverStopped.Task, _node!.Tracker.Stopped, Task.Delay(LeavesAfter));
+        return Task.WhenAny(_serverStopped.Task, _node!.Tracker.Stopped, Task.Delay(ServerCloseTimeout));
     }
 
     private static bool HasSystem(IServiceProvider services) =>
@@ -70,12 +69,12 @@ internal sealed class PresenceTrackerService(
 
     private static PresenceNode NodeOf(IServiceProvider services)
     {
-        // First: where the application has a service of its own for it, that may start the tracker in its actor system.
+        // Resolve Tracker first. If the application registered its own factory, that may start the tracker in its actor system.
         services.GetRequiredService<Tracker>();
         return services.GetRequiredService<PresenceNode>();
     }
 
-    private async Task LogLifeAsync(PresenceNode node)
+    private async Task MonitorAsync(PresenceNode node)
     {
         var tracker = node.Tracker;
         var address = tracker.Self.Address;
@@ -95,7 +94,7 @@ internal sealed class PresenceTrackerService(
         }
         catch (TrackerStoppedException)
         {
-            // Told below, as when it stops later.
+            // The reason is logged below.
         }
 
         var reason = await tracker.Stopped;
@@ -107,10 +106,10 @@ internal sealed class PresenceTrackerService(
                 return;
             }
 
-            // Whoever watches over the process starts it anew only if it did not end well.
+            // Process supervisors restart a process only after a nonzero exit code.
             Environment.ExitCode = 1;
 
-            // Not before the host has started, which would take that for a start that failed.
+            // Wait until the host has started. It would treat an earlier stop as a failed start.
             lifetime.ApplicationStarted.Register(lifetime.StopApplication);
         }
         else

@@ -33,15 +33,15 @@ internal static class ProcessEnd
         };
 
     /// <summary>Whether the actor system is stopping because of a signal that a host also handles.</summary>
-    public static bool IsByHost(ActorSystem system) => IsBySignal(system) && HasHost();
+    public static bool IsHostHandlingSignal(ActorSystem system) => IsStoppingOnSignal(system) && HasHost();
 
     /// <summary>Exits the process after a signal has stopped this actor system, which must exist only for the tracker.</summary>
-    public static void Follow(ActorSystem system) =>
+    public static void ExitAfterSignal(ActorSystem system) =>
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "presence-process-end", () =>
             {
-                if (IsBySignal(system) && !HasHost())
+                if (IsStoppingOnSignal(system) && !HasHost())
                 {
                     _terminated = system.WhenTerminated;
                     _ = ExitAsync(system);
@@ -50,7 +50,7 @@ internal static class ProcessEnd
                 return Task.FromResult(Done.Instance);
             });
 
-    private static bool IsBySignal(ActorSystem system) =>
+    private static bool IsStoppingOnSignal(ActorSystem system) =>
         CoordinatedShutdown.Get(system).ShutdownReason is CoordinatedShutdown.ClrExitReason;
 
     private static bool HasHost() =>

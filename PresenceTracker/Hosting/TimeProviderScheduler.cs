@@ -8,24 +8,24 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// The scheduler of our actor systems, whose clock can be any <see cref="TimeProvider"/>: all that the tracker waits for, it waits for by
-/// this one.
+/// An Akka.NET scheduler that runs on a <see cref="TimeProvider"/>. In the actor systems that we create, it drives all timers of the
+/// tracker. HOCON refers to it by <see cref="HoconTypeNames.Scheduler"/>.
 /// </summary>
 internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
-    // Akka makes schedulers itself, from the name of their type, on the thread that creates the system.
+    // Passes the clock to the constructor. Akka.NET creates the scheduler by its type name, on the thread that creates the system.
     [ThreadStatic]
-    private static TimeProvider? _next;
+    private static TimeProvider? _nextClock;
 
     private readonly TimeProvider _clock;
     private readonly long _start;
-    private readonly ConcurrentDictionary<object, Action> _putOff = new(ReferenceEqualityComparer.Instance);
-    private volatile bool _hasEnded;
+    private readonly ConcurrentDictionary<object, Action> _pending = new(ReferenceEqualityComparer.Instance);
+    private volatile bool _isDisposed;
 
     public TimeProviderScheduler(Config config, ILoggingAdapter log)
         : base(config, log)
     {
-        _clock = _next ?? new TimerThread();
+        _clock = _nextClock ?? new TimerThread();
         _start = _clock.GetTimestamp();
     }
 
@@ -38,23 +38,25 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
     /// <summary>Creates an actor system with this clock.</summary>
     public static ActorSystem CreateSystem(TimeProvider clock, Func<Config, ActorSystem> create)
     {
-        _next = clock;
+        _nextClock = clock;
         try
         {
             return create(new ConfigBuilder().Set("akka.scheduler.implementation", HoconTypeNames.Scheduler).Build());
         }
         finally
         {
-            _next = null;
+            _nextClock = null;
         }
     }
 
-    /// <summary>Does at once what was put off, as Akka's own scheduler does: threads of dispatchers end by that.</summary>
+    /// <summary>
+    /// Runs all pending one-time actions now, as Akka.NET's scheduler does. Dispatchers rely on that to stop their threads.
+    /// </summary>
     public void Dispose()
     {
-        _hasEnded = true;
-        foreach (var one in _putOff.Keys)
-            Do(one);
+        _isDisposed = true;
+        foreach (var id in _pending.Keys)
+            RunPending(id);
 
         (_clock as TimerThread)?.Dispose();
     }
@@ -94,41 +96,41 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
 
     private void ScheduleOnce(TimeSpan delay, Action action, ICancelable? cancelable)
     {
-        var one = new object();
-        _putOff[one] = action;
-        cancelable?.Token.Register(() => _putOff.TryRemove(one, out _));
-        Schedule(delay, Timeout.InfiniteTimeSpan, () => Do(one), cancelable);
+        var id = new object();
+        _pending[id] = action;
+        cancelable?.Token.Register(() => _pending.TryRemove(id, out _));
+        Schedule(delay, Timeout.InfiniteTimeSpan, () => RunPending(id), cancelable);
     }
 
-    // Once, by its timer or at the end.
-    private void Do(object one)
+    // Runs the action at most once, whether its timer or Dispose comes first.
+    private void RunPending(object id)
     {
-        if (_putOff.TryRemove(one, out var action))
+        if (_pending.TryRemove(id, out var action))
             Run(action);
     }
 
     private void Schedule(TimeSpan delay, TimeSpan interval, Action action, ICancelable? cancelable)
     {
-        // Whoever ends after the scheduler knows by that to put nothing off.
-        if (_hasEnded)
+        // Akka.NET components that stop after the scheduler catch this exception, and act immediately instead.
+        if (_isDisposed)
             throw new SchedulerException("The scheduler has stopped.");
 
-        // No timer takes more than 49 days. What Akka.Remote puts off for ten years never comes.
+        // Timers support at most 49 days. Longer delays, such as Akka.Remote's ten-year quarantine timeout, never fire.
         if (delay.TotalMilliseconds > uint.MaxValue - 1)
             return;
 
         ITimer? timer = null;
 
-        // That it names its timer keeps the timer from being collected.
+        // The callback captures the timer, which keeps it from being garbage collected.
         timer = _clock.CreateTimer(
             _ =>
             {
-                if (interval == Timeout.InfiniteTimeSpan || _hasEnded)
+                if (interval == Timeout.InfiniteTimeSpan || _isDisposed)
                 {
                     timer!.Dispose();
                 }
 
-                if (!_hasEnded && cancelable is not { IsCancellationRequested: true })
+                if (!_isDisposed && cancelable is not { IsCancellationRequested: true })
                 {
                     Run(action);
                 }
@@ -147,15 +149,15 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
         {
             action();
         }
-        catch (Exception fault)
+        catch (Exception exception)
         {
-            // As in Akka's own scheduler: on this thread nobody else would take it.
-            Log.AsLogger().ScheduledActionFailed(fault);
+            // Log and continue, as Akka.NET's scheduler does. An unhandled exception on this thread would end the process.
+            Log.AsLogger().ScheduledActionFailed(exception);
         }
     }
 }
 
-/// <summary>The clock of an actor system, by which all of the tracker's times run: a test's own, where it has one.</summary>
+/// <summary>Exposes the time of an actor system's scheduler, so that the tracker follows a test's virtual clock.</summary>
 internal sealed class SchedulerClock(IScheduler scheduler) : TimeProvider
 {
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;

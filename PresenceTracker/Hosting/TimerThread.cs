@@ -3,12 +3,12 @@ using System.Diagnostics;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// The clock of the system, whose timers have a thread of their own. It wakes when one is due, where Akka's scheduler wakes a thread of the
-/// pool a hundred times a second, and it does not wait for that pool while it is busy.
+/// The system clock, with timers that run on a dedicated thread. A busy thread pool cannot delay them. The thread sleeps until a timer
+/// is due, whereas Akka.NET's scheduler wakes a pool thread 100 times per second.
 /// </summary>
 internal sealed class TimerThread : TimeProvider, IDisposable
 {
-    // What is due within it is done together, as by Akka's scheduler.
+    // Due times are rounded up to 10 ms, as in Akka.NET's scheduler, so that nearby timers share one wake-up.
     private static readonly long Tick = Stopwatch.Frequency / 100;
 
     private readonly SortedSet<DueTimer> _timers = new(
@@ -16,8 +16,8 @@ internal sealed class TimerThread : TimeProvider, IDisposable
     );
     private long _lastNumber;
     private long _wakesAt;
-    private bool _isInUse;
-    private bool _hasEnded;
+    private bool _wasTimerSet;
+    private bool _isDisposed;
 
     public TimerThread() => new Thread(Run) { IsBackground = true, Name = "presence-timers" }.UnsafeStart();
 
@@ -28,12 +28,12 @@ internal sealed class TimerThread : TimeProvider, IDisposable
         return timer;
     }
 
-    /// <summary>No timer is served any more.</summary>
+    /// <summary>Cancels all timers and stops the thread.</summary>
     public void Dispose()
     {
         lock (_timers)
         {
-            _hasEnded = true;
+            _isDisposed = true;
             _timers.Clear();
             Monitor.Pulse(_timers);
         }
@@ -41,15 +41,15 @@ internal sealed class TimerThread : TimeProvider, IDisposable
 
     private void Run()
     {
-        while (Next() is { } timer)
+        while (WaitForDueTimer() is { } timer)
             timer.Callback();
     }
 
-    private DueTimer? Next()
+    private DueTimer? WaitForDueTimer()
     {
         lock (_timers)
         {
-            while (!_hasEnded)
+            while (!_isDisposed)
             {
                 var first = _timers.Min;
                 var now = Stopwatch.GetTimestamp();
@@ -61,11 +61,11 @@ internal sealed class TimerThread : TimeProvider, IDisposable
                     return first;
                 }
 
-                // Where timers are set all the time it looks at each tick, so that nobody has to wake it.
-                _wakesAt = _isInUse ? ((now / Tick) + 1) * Tick : first?.Due ?? long.MaxValue;
-                _isInUse = false;
+                // While timers are being set frequently, wake at every tick, so that callers need not signal this thread.
+                _wakesAt = _wasTimerSet ? ((now / Tick) + 1) * Tick : first?.Due ?? long.MaxValue;
+                _wasTimerSet = false;
 
-                // Rounded up, or it would look again before the time.
+                // Round up, so that the thread does not wake too early.
                 Monitor.Wait(_timers, (int)Math.Min(Math.Ceiling(Stopwatch.GetElapsedTime(now, _wakesAt).TotalMilliseconds), int.MaxValue));
             }
 
@@ -85,11 +85,11 @@ internal sealed class TimerThread : TimeProvider, IDisposable
         {
             _timers.Remove(timer);
             timer.Period = Math.Max(0, TicksOf(period));
-            if (_hasEnded || dueTime == Timeout.InfiniteTimeSpan)
-                return !_hasEnded;
+            if (_isDisposed || dueTime == Timeout.InfiniteTimeSpan)
+                return !_isDisposed;
 
             Add(timer, Stopwatch.GetTimestamp() + TicksOf(dueTime));
-            _isInUse = true;
+            _wasTimerSet = true;
             if (timer.Due < _wakesAt)
                 Monitor.Pulse(_timers);
             return true;
@@ -104,7 +104,7 @@ internal sealed class TimerThread : TimeProvider, IDisposable
 
         public long Number { get; } = number;
 
-        /// <summary>Of the stopwatch, as is the period; 0 if there is none.</summary>
+        /// <summary>A <see cref="Stopwatch"/> timestamp. <see cref="Period"/> has the same unit, and is 0 for a one-time timer.</summary>
         public long Due { get; set; }
 
         public long Period { get; set; }

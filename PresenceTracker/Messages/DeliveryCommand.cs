@@ -1,6 +1,6 @@
 namespace PresenceTracker.Messages;
 
-/// <summary>A request to the delivery actor. Closed.</summary>
+/// <summary>A request to the delivery actor.</summary>
 internal abstract record DeliveryCommand
 {
     private DeliveryCommand() { }
@@ -8,7 +8,9 @@ internal abstract record DeliveryCommand
     /// <summary>A request to send a message to other nodes.</summary>
     /// <param name="To">The only recipient; null for all nodes.</param>
     /// <param name="Groups">Only nodes with members in any of these groups receive it; null for all nodes.</param>
-    /// <param name="Cost">The cost that was counted for the message.</param>
+    /// <param name="Cost">
+    /// The bytes that the message adds to <see cref="MessageExchange.QueuedBytes"/> while it is in the actor's mailbox.
+    /// </param>
     /// <param name="Answer">Completes when the message is queued for those nodes; null if no caller waits for that.</param>
     public sealed record Send(
         byte[] Content,
@@ -34,9 +36,9 @@ internal abstract record DeliveryCommand
     public sealed record Opened(NodeChannel Channel) : DeliveryCommand;
 
     /// <summary>This node has its first member of a group.</summary>
-    /// <param name="Known">Completes when every other node knows it.</param>
-    public sealed record Join(ulong Group, TaskCompletionSource<ImmutableArray<NodeId>> Known) : DeliveryCommand;
+    /// <param name="Acknowledged">Completes when every other node knows of the join.</param>
+    public sealed record Join(ulong Group, TaskCompletionSource<ImmutableArray<NodeId>> Acknowledged) : DeliveryCommand;
 
-    /// <summary>Which other nodes have members of a group?</summary>
+    /// <summary>Finds the other nodes that have members in a group.</summary>
     public sealed record Find(ulong Group, TaskCompletionSource<ImmutableArray<NodeId>> Members) : DeliveryCommand;
 }

@@ -6,22 +6,22 @@ namespace PresenceTracker.Messages;
 /// </summary>
 internal sealed class LocalGroups(MessageExchange exchange)
 {
-    private readonly Dictionary<ulong, (int Members, Task Known)> _groups = [];
+    private readonly Dictionary<ulong, (int Members, Task Acknowledged)> _groups = [];
 
     /// <param name="channel">The channel of the group; empty for a topic.</param>
     public static ulong HashOf(string channel, string group) => StableHash.Of(StableHash.Of(channel), StableHash.Of(group));
 
-    /// <returns>Completes when every other node sends here what is for the group.</returns>
+    /// <returns>A task that completes when all other nodes have started to send the group's messages to this node.</returns>
     public Task JoinAsync(ulong group)
     {
         lock (_groups)
         {
-            var (members, known) = _groups.GetValueOrDefault(group, (0, Task.CompletedTask));
+            var (members, acknowledged) = _groups.GetValueOrDefault(group, (0, Task.CompletedTask));
             if (members == 0)
-                known = exchange.TellAsync(answer => new DeliveryCommand.Join(group, answer));
+                acknowledged = exchange.TellAsync(answer => new DeliveryCommand.Join(group, answer));
 
-            _groups[group] = (members + 1, known);
-            return known;
+            _groups[group] = (members + 1, acknowledged);
+            return acknowledged;
         }
     }
 
@@ -29,10 +29,10 @@ internal sealed class LocalGroups(MessageExchange exchange)
     {
         lock (_groups)
         {
-            var (members, known) = _groups[group];
+            var (members, acknowledged) = _groups[group];
             if (members > 1)
             {
-                _groups[group] = (members - 1, known);
+                _groups[group] = (members - 1, acknowledged);
                 return;
             }
 

@@ -4,41 +4,41 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Messages;
 
-/// <summary>Rejects messages that no caller may publish, before they are delivered to any recipient.</summary>
+/// <summary>Validates a message before it is delivered to any recipient.</summary>
 internal static class MessageCheck
 {
-    // SignalR's client for .NET reads 64 levels, of which the hub adds three, and ends its connection at more.
+    // The SignalR .NET client closes its connection if JSON is nested more than 64 levels deep. The hub adds three levels.
     private const int DepthMax = 61;
 
     public static void Check(TopicMessage message, PresenceSettings settings)
     {
         settings.CheckTopic(message.Topic);
         settings.CheckMessage(message.Name, message.Sender, message.Payload.Length);
-        if (FaultOf(message.Payload.Span) is { } fault)
+        if (FindError(message.Payload.Span) is { } error)
         {
-            throw new InvalidPayloadException(Excerpt.Of(message.Payload.Span), fault, "payload");
+            throw new InvalidPayloadException(Excerpt.Of(message.Payload.Span), error, "payload");
         }
     }
 
     /// <exception cref="InvalidPayloadException">The value does not serialize to JSON.</exception>
     public static byte[] Serialize<TPayload>(TPayload payload)
     {
-        // It runs code of the caller's, which may throw whatever it likes.
+        // Serialization runs the caller's getters and converters, which can throw any exception.
         try
         {
             return JsonSerializer.SerializeToUtf8Bytes(payload, ApplicationJson.Options);
         }
         catch (Exception unserializable)
         {
-            // The serializer hides what is wrong in an exception that says no more than that something is.
-            var fault = unserializable.GetBaseException().Message;
-            throw new InvalidPayloadException(Excerpt.Of($"a value of {payload?.GetType() ?? typeof(TPayload)}"), fault, nameof(payload));
+            // The serializer wraps the cause in an exception with a generic message.
+            var error = unserializable.GetBaseException().Message;
+            throw new InvalidPayloadException(Excerpt.Of($"a value of {payload?.GetType() ?? typeof(TPayload)}"), error, nameof(payload));
         }
     }
 
-    private static string? FaultOf(ReadOnlySpan<byte> json)
+    private static string? FindError(ReadOnlySpan<byte> json)
     {
-        // The reader takes the bytes of texts as they come.
+        // Utf8JsonReader does not validate the UTF-8 inside strings.
         if (!Utf8.IsValid(json))
             return "not valid UTF-8";
 
@@ -47,7 +47,7 @@ internal static class MessageCheck
         {
             while (reader.Read())
             {
-                // Else whoever writes it to a client would fail at half of a surrogate pair.
+                // Throws for an unpaired surrogate, which would otherwise fail later, when the message is written to a client.
                 if (reader.ValueIsEscaped)
                     _ = reader.GetString();
             }

@@ -4,7 +4,7 @@ using Schema = PresenceTracker.Wire.Schema;
 
 namespace PresenceTracker.Messages;
 
-/// <summary>What is delivered between nodes, as bytes: its sender encodes it once for all of them.</summary>
+/// <summary>Encodes and decodes topic and channel messages. The sender encodes a message once for all recipients.</summary>
 internal static class MessageCodec
 {
     public static byte[] Encode(TopicMessage message)
@@ -24,8 +24,8 @@ internal static class MessageCodec
     public static byte[] Encode(string channel, ReadOnlyMemory<byte> content) =>
         new Schema.Message { Channel = channel, Payload = UnsafeByteOperations.UnsafeWrap(content) }.ToByteArray();
 
-    /// <returns>Either a message in a topic, or the name of a channel and what was sent there.</returns>
-    /// <exception cref="WireFormatException">It is neither.</exception>
+    /// <returns>Either a topic message, or a channel name and its content.</returns>
+    /// <exception cref="WireFormatException">The bytes are not a valid message.</exception>
     public static (TopicMessage? Message, string Channel, ReadOnlyMemory<byte> Content) Decode(ReadOnlyMemory<byte> encoded)
     {
         var fields = new FieldIndex(encoded.Span);
@@ -36,7 +36,7 @@ internal static class MessageCodec
             : null;
         var channel = fields.Text(Schema.Message.ChannelFieldNumber, WireLimits.MessageNameBytesMax, "a channel");
 
-        // Not copied: it is written last, but may be anywhere.
+        // Slice the input instead of copying the payload.
         var bytes = fields.Bytes(Schema.Message.PayloadFieldNumber);
         var payload = encoded.Span.Overlaps(bytes, out var at) ? encoded.Slice(at, bytes.Length) : default;
         return (topic.Length, channel.Length) switch

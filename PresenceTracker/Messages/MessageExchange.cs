@@ -5,14 +5,14 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Messages;
 
-/// <summary>What callers, readers and the delivery between nodes share. Thread-safe.</summary>
+/// <summary>Connects the senders and readers of application messages on this node with the delivery actor. Thread-safe.</summary>
 internal sealed class MessageExchange
 {
-    // What a message costs in a mailbox besides its content, about.
-    private const int MessageBytes = 256;
+    // The approximate memory of a message in a mailbox, excluding its content.
+    private const int MessageOverheadBytes = 256;
 
     private readonly INodeContext _node;
-    private long _toldBytes;
+    private long _mailboxBytes;
     private long _queuedBytes;
     private volatile bool _hasPeers;
     private volatile bool _hasJoined;
@@ -35,8 +35,8 @@ internal sealed class MessageExchange
 
     public ConcurrentDictionary<string, NodeChannel> Channels { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The most bytes that wait for a peer, after those that the actor has yet to look at.</summary>
-    public long QueuedBytes => Interlocked.Read(ref _toldBytes) + Interlocked.Read(ref _queuedBytes);
+    /// <summary>The bytes in the delivery actor's mailbox, plus those queued for the slowest peer.</summary>
+    public long QueuedBytes => Interlocked.Read(ref _mailboxBytes) + Interlocked.Read(ref _queuedBytes);
 
     /// <summary>Whether the node knows its peers. Until then, senders wait.</summary>
     public bool HasJoined
@@ -57,10 +57,10 @@ internal sealed class MessageExchange
         if (hasJoined && !_hasPeers && to is null)
             return Task.CompletedTask;
         if (!hasJoined && QueuedBytes >= Options.WaitingBytesMax)
-            return Task.FromException(TooMuchWaits());
+            return Task.FromException(QueueFull());
 
-        var cost = content.Length + MessageBytes;
-        Interlocked.Add(ref _toldBytes, cost);
+        var cost = content.Length + MessageOverheadBytes;
+        Interlocked.Add(ref _mailboxBytes, cost);
         if (!hasJoined || QueuedBytes > Options.QueueBytesMax)
         {
             return TellAsync(answer => new DeliveryCommand.Send(content, to, groups, cost, answer)).WaitAsync(cancellationToken);
@@ -72,7 +72,7 @@ internal sealed class MessageExchange
 
     public void Tell(object command)
     {
-        // Readers end after the node too.
+        // Readers can be disposed after the node has stopped. Their commands would become dead letters.
         if (!_node.Stopped.IsCompleted)
             _node[Part.Delivery].Tell(command, ActorRefs.NoSender);
     }
@@ -82,10 +82,10 @@ internal sealed class MessageExchange
     public async Task<ImmutableArray<NodeId>> TellAsync(Func<TaskCompletionSource<ImmutableArray<NodeId>>, object> command)
     {
         var answer = new TaskCompletionSource<ImmutableArray<NodeId>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var end = _node.WhenStopped(cause => answer.TrySetException(cause));
+        using var stopRegistration = _node.WhenStopped(cause => answer.TrySetException(cause));
         Tell(command(answer));
 
-        // Others may wait for it too, when the actor that has called first has stopped.
+        // Do not resume in the caller's context. The task can be shared, and the first caller may be an actor that stops.
         return await answer.Task.ConfigureAwait(false);
     }
 
@@ -98,10 +98,10 @@ internal sealed class MessageExchange
         await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Called by the delivery alone.</summary>
-    public void Taken(int cost) => Interlocked.Add(ref _toldBytes, -cost);
+    /// <summary>Records that a message has left the mailbox. Only the delivery actor calls this.</summary>
+    public void OnDequeued(int cost) => Interlocked.Add(ref _mailboxBytes, -cost);
 
-    /// <summary>Called by the delivery alone.</summary>
+    /// <summary>Makes the state of the core visible to other threads. Only the delivery actor calls this.</summary>
     public void Publish(DeliveryCore core)
     {
         Interlocked.Exchange(ref _queuedBytes, core.QueuedBytes);
@@ -109,7 +109,7 @@ internal sealed class MessageExchange
         _brokenLinks = core.BrokenLinks;
     }
 
-    /// <summary>For this node's readers. Those that have no room for it are counted.</summary>
+    /// <summary>Delivers a message to this node's subscribers, and counts the copies dropped because of full queues.</summary>
     public void Deliver(TopicMessage message)
     {
         var dropped = Readers.Deliver(message);
@@ -117,7 +117,7 @@ internal sealed class MessageExchange
             Metrics.MessagesUnread(dropped);
     }
 
-    /// <summary>For the readers of all channels.</summary>
+    /// <summary>Passes a notification to every open channel.</summary>
     public void Offer(NodeMessage message)
     {
         foreach (var channel in Channels.Values)
@@ -126,8 +126,8 @@ internal sealed class MessageExchange
         }
     }
 
-    /// <summary>That more waits than may.</summary>
-    public static LimitExceededException TooMuchWaits() =>
+    /// <summary>Creates the exception for a send that is rejected because too many bytes are already waiting.</summary>
+    public static LimitExceededException QueueFull() =>
         new(
             "messages that wait",
             "the queue is full",

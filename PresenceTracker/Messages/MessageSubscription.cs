@@ -14,15 +14,15 @@ namespace PresenceTracker.Messages;
 /// </remarks>
 public sealed class MessageSubscription : IAsyncDisposable
 {
-    // What a message costs in memory besides its payload, about; so that a queue of tiny ones is bounded as well.
-    private const int MessageBytes = 256;
+    // The approximate memory of a message, excluding its payload. Counting it also bounds a queue of tiny messages.
+    private const int MessageOverheadBytes = 256;
 
     private readonly Channel<TopicMessage> _messages = Channel.CreateUnbounded<TopicMessage>(
         new UnboundedChannelOptions { SingleReader = true }
     );
     private readonly MessageExchange _exchange;
     private readonly int _queueBytesMax;
-    private readonly CancellationTokenRegistration _end;
+    private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Action<TopicMessage>? _handle;
     private long _queuedBytes;
     private long _dropped;
@@ -41,8 +41,8 @@ public sealed class MessageSubscription : IAsyncDisposable
         _exchange = exchange;
         _queueBytesMax = queueBytesMax;
         _exchange.Readers.Add(this);
-        Known = _exchange.Groups.JoinAsync(LocalGroups.HashOf("", topic));
-        _end = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
+        Acknowledged = _exchange.Groups.JoinAsync(LocalGroups.HashOf("", topic));
+        _stopRegistration = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
     }
 
     public string Topic { get; }
@@ -60,8 +60,7 @@ public sealed class MessageSubscription : IAsyncDisposable
     /// </exception>
     public async IAsyncEnumerable<TopicMessage> Messages([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        // A reader that has ended gets nothing more. Its client may have a new one by now, and these messages would come between those of
-        // that one.
+        // Do not drain the queue after disposal. The client may have subscribed again, and would get messages out of order.
         while (!Volatile.Read(ref _isDisposed) && await _messages.Reader.WaitForMoreAsync(cancellationToken))
         {
             while (!Volatile.Read(ref _isDisposed) && _messages.Reader.TryRead(out var message))
@@ -77,17 +76,17 @@ public sealed class MessageSubscription : IAsyncDisposable
         if (Interlocked.Exchange(ref _isDisposed, true))
             return ValueTask.CompletedTask;
 
-        _end.Dispose();
+        _stopRegistration.Dispose();
         _exchange.Readers.Remove(this);
         _exchange.Groups.Leave(LocalGroups.HashOf("", Topic));
         _messages.Writer.TryComplete();
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Completes when every other node sends here what is published in the topic.</summary>
-    internal Task Known { get; }
+    /// <summary>Completes when all other nodes have started to send the topic's messages to this node.</summary>
+    internal Task Acknowledged { get; }
 
-    /// <returns>Whether there was room for it. An empty queue has room for any message.</returns>
+    /// <returns>False if the message was dropped. An empty queue accepts a message of any size.</returns>
     internal bool Offer(TopicMessage message)
     {
         if (_handle is not null)
@@ -108,5 +107,5 @@ public sealed class MessageSubscription : IAsyncDisposable
         return true;
     }
 
-    private static int CostOf(TopicMessage message) => message.Payload.Length + MessageBytes;
+    private static int CostOf(TopicMessage message) => message.Payload.Length + MessageOverheadBytes;
 }

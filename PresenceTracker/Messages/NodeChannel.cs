@@ -16,23 +16,23 @@ namespace PresenceTracker.Messages;
 /// </remarks>
 public sealed class NodeChannel : IAsyncDisposable
 {
-    private const int HandledBytesMin = 64 * 1024;
+    private const int ReportThresholdBytes = 64 * 1024;
 
     private readonly Channel<NodeMessage> _messages = Channel.CreateUnbounded<NodeMessage>();
     private readonly INodeContext _node;
     private readonly MessageExchange _exchange;
-    private readonly CancellationTokenRegistration _end;
+    private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Dictionary<string, int> _groups = new(StringComparer.Ordinal);
-    private readonly Lock _counting = new();
+    private readonly Lock _countersLock = new();
     private int _unreadBytes;
     private int _handledBytes;
-    private int _passedOverBytes;
-    private bool _isPassedOver;
+    private int _releasedBytes;
+    private bool _isStalled;
     private long _dropped;
     private volatile bool _isDisposed;
 
-    // When the reader was done with a message last, or the first came that waits for it.
-    private long _readAt;
+    // When the reader last finished a message, or when its queue last became non-empty.
+    private long _lastProgressAt;
 
     internal NodeChannel(string name, INodeContext node, MessageExchange exchange)
     {
@@ -44,7 +44,7 @@ public sealed class NodeChannel : IAsyncDisposable
             throw new InvalidOperationException($"The channel '{name}' is already open on this node.");
         }
 
-        _end = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
+        _stopRegistration = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
         _exchange.Tell(new DeliveryCommand.Opened(this));
     }
 
@@ -132,7 +132,7 @@ public sealed class NodeChannel : IAsyncDisposable
                 }
                 finally
                 {
-                    // Also the last one of who stops reading.
+                    // Also runs if the reader stops enumerating after this message.
                     Handled(message);
                 }
             }
@@ -151,31 +151,31 @@ public sealed class NodeChannel : IAsyncDisposable
             }
         }
 
-        _end.Dispose();
+        _stopRegistration.Dispose();
         _exchange.Channels.TryRemove(KeyValuePair.Create(Name, this));
         _messages.Writer.TryComplete();
         while (_messages.Reader.TryRead(out _)) { }
 
-        // With the one that a reader may have in hand.
+        // This includes the message that the reader may be processing.
         int unread;
-        lock (_counting)
+        lock (_countersLock)
             (unread, _unreadBytes) = (_unreadBytes, 0);
         Interlocked.Add(ref _handledBytes, unread);
         ReportHandled();
         return ValueTask.CompletedTask;
     }
 
-    /// <returns>Whether it is open, and read.</returns>
+    /// <returns>False if the message was dropped, because the channel is closed or its reader is stalled.</returns>
     internal bool Offer(NodeMessage message)
     {
-        lock (_counting)
+        lock (_countersLock)
         {
-            // What it was passed over with still takes memory, though it counts as handled.
-            _isPassedOver = _isPassedOver && _messages.Reader.Count > 0;
-            if (!_isPassedOver || message.Kind != NodeMessageKind.Content)
+            // The backlog of a stalled reader still uses memory, so keep dropping until the reader has emptied it.
+            _isStalled = _isStalled && _messages.Reader.Count > 0;
+            if (!_isStalled || message.Kind != NodeMessageKind.Content)
             {
-                if (_unreadBytes + _passedOverBytes == 0)
-                    _readAt = _node.Clock.GetTimestamp();
+                if (_unreadBytes + _releasedBytes == 0)
+                    _lastProgressAt = _node.Clock.GetTimestamp();
 
                 if (!_messages.Writer.TryWrite(message))
                     return false;
@@ -191,22 +191,22 @@ public sealed class NodeChannel : IAsyncDisposable
     }
 
     /// <summary>
-    /// If the reader has taken nothing for 2 s, what waits for it counts as handled, and what comes is dropped until it has taken all of
-    /// that.
+    /// Stops a stalled reader from blocking senders. If it has read nothing for 2 s, its backlog counts as handled, and new messages
+    /// are dropped until it has read that backlog.
     /// </summary>
-    /// <returns>How many bytes are handled that were not reported.</returns>
-    internal int PassOver()
+    /// <returns>The handled bytes that have not been reported to the delivery actor yet.</returns>
+    internal int ReleaseIfStalled()
     {
-        lock (_counting)
+        lock (_countersLock)
         {
-            // With many channels, what each has yet to report is much together.
+            // Collect these even from a healthy reader, because the unreported bytes of many channels add up.
             var handled = Interlocked.Exchange(ref _handledBytes, 0);
             var bytes = _unreadBytes;
-            if (bytes == 0 || _node.Clock.GetElapsedTime(_readAt) < MessageExchange.Options.ReadWaitMax)
+            if (bytes == 0 || _node.Clock.GetElapsedTime(_lastProgressAt) < MessageExchange.Options.ReadWaitMax)
                 return handled;
 
-            _isPassedOver = true;
-            _passedOverBytes += bytes;
+            _isStalled = true;
+            _releasedBytes += bytes;
             _unreadBytes = 0;
             return handled + bytes;
         }
@@ -217,26 +217,26 @@ public sealed class NodeChannel : IAsyncDisposable
             ? Task.FromException(Configuration.PresenceSettings.TooLarge("message", content.Length, MessageBytesMax, nameof(content)))
             : _exchange.SendAsync(MessageCodec.Encode(Name, content), to, groups, cancellationToken);
 
-    // A word for each would cost as much as the messages.
+    // Reports in batches, because one report per message would cost as much as the messages themselves.
     private void Handled(NodeMessage message)
     {
         var bytes = message.Content.Length;
-        lock (_counting)
+        lock (_countersLock)
         {
             if (_isDisposed)
                 return;
 
-            _readAt = _node.Clock.GetTimestamp();
-            if (_passedOverBytes > 0)
+            _lastProgressAt = _node.Clock.GetTimestamp();
+            if (_releasedBytes > 0)
             {
-                _passedOverBytes -= bytes;
+                _releasedBytes -= bytes;
                 return;
             }
 
             _unreadBytes -= bytes;
         }
 
-        if (Interlocked.Add(ref _handledBytes, bytes) >= HandledBytesMin || _isDisposed)
+        if (Interlocked.Add(ref _handledBytes, bytes) >= ReportThresholdBytes || _isDisposed)
             ReportHandled();
     }
 

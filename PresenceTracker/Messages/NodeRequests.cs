@@ -11,7 +11,7 @@ namespace PresenceTracker.Messages;
 internal sealed class NodeRequests<TReply>
     where TReply : class
 {
-    // A caller whose request or reply was lost waits this much longer.
+    // Bounds how long a caller waits before a lost request or reply is noticed.
     private static readonly TimeSpan RemindInterval = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<ulong, Request> _open = [];
@@ -88,7 +88,7 @@ internal sealed class NodeRequests<TReply>
 
             while (remind is not null && !await IsAnsweredSoonAsync(request, cancellationToken))
             {
-                foreach (var node in SilentOf(request))
+                foreach (var node in PendingNodesOf(request))
                     remind(number, node);
             }
 
@@ -113,7 +113,7 @@ internal sealed class NodeRequests<TReply>
     {
         lock (_open)
         {
-            foreach (var request in _open.Values.Where(request => request.Silent.Contains(node)))
+            foreach (var request in _open.Values.Where(request => request.PendingNodes.Contains(node)))
                 request.Settle(node, result);
         }
     }
@@ -151,10 +151,10 @@ internal sealed class NodeRequests<TReply>
         }
     }
 
-    private List<NodeId> SilentOf(Request request)
+    private List<NodeId> PendingNodesOf(Request request)
     {
         lock (_open)
-            return [.. request.Silent];
+            return [.. request.PendingNodes];
     }
 
     private sealed class Request
@@ -166,7 +166,7 @@ internal sealed class NodeRequests<TReply>
         public Task<TReply?> Result => _result.Task;
 
         /// <summary>The nodes whose reply is outstanding.</summary>
-        public IEnumerable<NodeId> Silent => (_awaited ?? []).Where(node => !_settled.Contains(node));
+        public IEnumerable<NodeId> PendingNodes => (_awaited ?? []).Where(node => !_settled.Contains(node));
 
         public void Await(ImmutableArray<NodeId> nodes)
         {
@@ -187,7 +187,7 @@ internal sealed class NodeRequests<TReply>
 
         private void EndIfSettled()
         {
-            if (_awaited is not null && !Silent.Any())
+            if (_awaited is not null && !PendingNodes.Any())
                 End();
         }
     }

@@ -13,17 +13,17 @@ internal sealed class TopicReaders
     {
         while (!_byTopic.GetOrAdd(reader.Topic, static _ => new Readers()).TryAdd(reader))
         {
-            // The last one has just gone, and the entry with it.
+            // The entry's last reader has just left, and the entry is being removed. Retry with a new one.
         }
     }
 
     public void Remove(MessageSubscription reader)
     {
-        if (_byTopic.TryGetValue(reader.Topic, out var readers) && readers.RemoveLast(reader))
+        if (_byTopic.TryGetValue(reader.Topic, out var readers) && readers.RemoveAndCloseIfEmpty(reader))
             _byTopic.TryRemove(KeyValuePair.Create(reader.Topic, readers));
     }
 
-    /// <returns>How many readers had no room for it.</returns>
+    /// <returns>The number of readers that dropped the message because their queue was full.</returns>
     public int Deliver(TopicMessage message)
     {
         var dropped = 0;
@@ -40,9 +40,9 @@ internal sealed class TopicReaders
     {
         private readonly HashSet<MessageSubscription> _readers = [];
 
-        // Made for the next message, and not for each of thousands that come at once.
+        // Rebuilt on the next message, so that thousands of simultaneous subscriptions do not each copy the set.
         private MessageSubscription[]? _all;
-        private bool _isOver;
+        private bool _isClosed;
 
         public MessageSubscription[] All
         {
@@ -53,12 +53,12 @@ internal sealed class TopicReaders
             }
         }
 
-        /// <returns>False if the last reader has gone: then there is another entry, or none.</returns>
+        /// <returns>False if this entry is closed because its last reader has left.</returns>
         public bool TryAdd(MessageSubscription reader)
         {
             lock (_readers)
             {
-                if (_isOver)
+                if (_isClosed)
                     return false;
 
                 _readers.Add(reader);
@@ -67,14 +67,14 @@ internal sealed class TopicReaders
             }
         }
 
-        /// <returns>Whether it was the last one.</returns>
-        public bool RemoveLast(MessageSubscription reader)
+        /// <returns>Whether no reader is left, which closes this entry.</returns>
+        public bool RemoveAndCloseIfEmpty(MessageSubscription reader)
         {
             lock (_readers)
             {
                 _readers.Remove(reader);
                 _all = null;
-                return _isOver = _readers.Count == 0;
+                return _isClosed = _readers.Count == 0;
             }
         }
     }

@@ -10,20 +10,20 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
 {
     public async Task RunAsync()
     {
-        using var end = runtime.WhenStopped(_ => runtime.Bans.Stop());
-        await foreach (var register in runtime.Bans.Changes())
+        using var stopRegistration = runtime.WhenStopped(_ => runtime.Bans.Stop());
+        await foreach (var banKey in runtime.Bans.Changes())
         {
             if (runtime.Stopped.IsCompleted)
                 return;
-            if (BanView.InForce(register, runtime.Bans[register], runtime.Clock) is not { } ban)
+            if (BanView.InForce(banKey, runtime.Bans[banKey], runtime.Clock) is not { } ban)
                 continue;
 
-            await RemovePresencesAsync(register.Key, ban);
+            await RemovePresencesAsync(banKey.Key, ban);
 
             // A ban from one topic leaves the user's other connections open.
             if (ban.Topic is null)
-                runtime.Events.RemoveUser(register.Key, ban.Reason);
-            runtime.Events.TellBan(register.Key, ban);
+                runtime.Events.RemoveUser(banKey.Key, ban.Reason);
+            runtime.Events.RaiseBanChanged(banKey.Key, ban);
         }
     }
 

@@ -6,7 +6,7 @@ namespace PresenceTracker.Moderation;
 /// <summary>Passes every change of the bans topic to <see cref="BansActor"/>.</summary>
 internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
 {
-    // Gives a crashed shard time to begin its next epoch.
+    // Gives a crashed shard time to restart.
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private TopicView _view = TopicView.Empty(Tracker.BansTopic);
@@ -38,7 +38,7 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
         }
         catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
         {
-            // The shard's next epoch accepts the subscription.
+            // The caller subscribes again after the shard has restarted.
         }
     }
 

@@ -55,9 +55,9 @@ public abstract record Owner
     {
         ArgumentNullException.ThrowIfNull(presence);
         var id = presence.Owner;
-        return LeaseOwner.IsId(id) ? LeaseOwner.Of(id, LeaseOwner.DurationMin) with { IsRead = true }
+        return LeaseOwner.IsId(id) ? LeaseOwner.Of(id, LeaseOwner.DurationMin) with { IsFromPresence = true }
             : ConnectionOwner.IsId(id) ? ConnectionOwner.Of(id)
-            : new ReadOwner(id);
+            : new ActorIdOwner(id);
     }
 
     /// <summary>
@@ -119,8 +119,8 @@ public abstract record Owner
         public static ConnectionOwner Of(string ownerId) => new(ownerId[Prefix.Length..]);
     }
 
-    /// <summary>An actor of which no more than its name is known.</summary>
-    internal sealed record ReadOwner(string OwnerId) : Owner
+    /// <summary>An owning actor that is known only by its id, as read from a presence.</summary>
+    internal sealed record ActorIdOwner(string OwnerId) : Owner
     {
         public override string Id => OwnerId;
     }
@@ -129,7 +129,7 @@ public abstract record Owner
     {
         private const string Prefix = Protocol.Replication.WriteOperation.LeasePrefix;
 
-        // Below a second the renewals would outweigh what they keep alive; above a day it is no lease.
+        // Shorter leases would cause too much renewal traffic. Longer ones would no longer show that the owner is alive.
         public static readonly TimeSpan DurationMin = TimeSpan.FromSeconds(1);
         public static readonly TimeSpan DurationMax = TimeSpan.FromHours(24);
 
@@ -139,7 +139,7 @@ public abstract record Owner
         /// Whether this owner came from <c>Owner.Of</c>. If so, <c>Duration</c> is a placeholder, because a presence does not record its
         /// lease duration.
         /// </summary>
-        public bool IsRead { get; init; }
+        public bool IsFromPresence { get; init; }
 
         /// <summary>Returns whether an owner id identifies a lease. Leases are the only owners that can move to another node.</summary>
         public static bool IsId(string ownerId) => ownerId.StartsWith(Prefix, StringComparison.Ordinal);

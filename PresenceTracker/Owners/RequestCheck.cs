@@ -3,7 +3,7 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Owners;
 
-/// <summary>Refuses what a caller may not ask for, before anything is changed.</summary>
+/// <summary>Validates the arguments of a write before anything is changed.</summary>
 internal sealed class RequestCheck(PresenceSettings settings)
 {
     public PresenceId Id(string topic, string key, Owner owner)
@@ -15,15 +15,15 @@ internal sealed class RequestCheck(PresenceSettings settings)
         return new PresenceId(topic, key, owner.Id);
     }
 
-    /// <summary>The request with the leave grace of its owner's kind filled in.</summary>
+    /// <summary>Validates the request, and returns it with the default leave grace filled in if it has none.</summary>
     public TrackRequest Complete(TrackRequest request)
     {
         _ = Id(request.Topic, request.Key, request.Owner);
 
-        // The limit is for the application's metas. A low one must not keep a reporter from registering.
+        // The size limit is meant for the application's metas. A low limit must not keep an event reporter from registering.
         if (!ReferenceEquals(request.Owner, Owner.Reporter))
             settings.CheckMeta(request.Meta);
-        if (request.Owner is Owner.ReadOwner or Owner.LeaseOwner { IsRead: true })
+        if (request.Owner is Owner.ActorIdOwner or Owner.LeaseOwner { IsFromPresence: true })
         {
             throw new ArgumentException(
                 $"The owner '{request.Owner.Id}' came from Owner.Of, so it can only update or untrack. To track a presence, use "

@@ -10,7 +10,7 @@ internal sealed class BanView
 {
     private readonly ConcurrentDictionary<BanKey, BanValue> _values = new();
 
-    // The set keeps a register from being queued twice, so the queue is never longer than the table.
+    // _queued keeps a key from being queued twice, so the queue is never longer than the table.
     private readonly Channel<BanKey> _changes = Channel.CreateUnbounded<BanKey>(new UnboundedChannelOptions { SingleReader = true });
     private readonly ConcurrentDictionary<BanKey, bool> _queued = new();
     private long _bytes;
@@ -43,7 +43,7 @@ internal sealed class BanView
             _changes.Writer.TryWrite(key);
     }
 
-    /// <summary>Returns each register whose ban has begun or changed, until <see cref="Stop"/>.</summary>
+    /// <summary>Returns the key of each ban that begins or changes, until <see cref="Stop"/> is called.</summary>
     public async IAsyncEnumerable<BanKey> Changes()
     {
         await foreach (var key in _changes.Reader.ReadAllAsync())

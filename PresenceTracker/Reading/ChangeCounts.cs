@@ -1,6 +1,6 @@
 namespace PresenceTracker.Reading;
 
-/// <summary>How many joins, updates and leaves a shard has published: counted by the shard alone, read by any thread.</summary>
+/// <summary>Counts the joins, updates and leaves that a shard has published. Only the shard writes; any thread can read.</summary>
 internal sealed class ChangeCounts
 {
     private readonly long[] _left = new long[Enum.GetValues<LeaveReason>().Length];

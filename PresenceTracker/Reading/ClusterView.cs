@@ -3,7 +3,7 @@ namespace PresenceTracker.Reading;
 /// <summary>The published state of all shards, for queries that do not name a topic. Thread-safe.</summary>
 internal sealed class ClusterView(ImmutableArray<ShardView> shards)
 {
-    /// <summary>Those whose names begin so, in ordinal order.</summary>
+    /// <summary>Returns a page of the topics whose names start with the prefix, in ordinal order.</summary>
     public IReadOnlyList<TopicView> Topics(string prefix, string? after, int limit)
     {
         ArgumentNullException.ThrowIfNull(prefix);
@@ -17,25 +17,25 @@ internal sealed class ClusterView(ImmutableArray<ShardView> shards)
         ];
     }
 
-    /// <summary>Those in which the key is, in ordinal order.</summary>
+    /// <summary>Returns the topics in which the key is present, in ordinal order.</summary>
     public IReadOnlyList<string> TopicsOf(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        // Most keys are in topics of one shard: what that has published is the answer.
+        // Most keys are in only one shard. Its list is then returned without a copy.
         IReadOnlyList<string> topics = [];
-        List<string>? ofSeveral = null;
+        List<string>? merged = null;
         var hash = TopicsByKey.HashOf(key);
         foreach (var shard in shards)
         {
-            var ofShard = shard.TopicsOf(key, hash);
+            var shardTopics = shard.TopicsOf(key, hash);
             if (topics.Count == 0)
-                topics = ofShard;
-            else if (ofShard.Count > 0)
-                (ofSeveral ??= [.. topics]).AddRange(ofShard);
+                topics = shardTopics;
+            else if (shardTopics.Count > 0)
+                (merged ??= [.. topics]).AddRange(shardTopics);
         }
 
-        ofSeveral?.Sort(StringComparer.Ordinal);
-        return ofSeveral ?? topics;
+        merged?.Sort(StringComparer.Ordinal);
+        return merged ?? topics;
     }
 
     /// <summary>Whether the key is in any topic.</summary>

@@ -4,13 +4,13 @@ using PresenceTracker.Protocol.Time;
 namespace PresenceTracker.Reading;
 
 /// <summary>
-/// What the gossip has published of itself: written by its actor alone, read by any thread without a lock. At most a second old.
+/// A snapshot of replication progress, for metrics and node statuses. It is at most a second old. Only the gossip actor writes it; any
+/// thread can read it without a lock.
 /// </summary>
 internal sealed class GossipView
 {
-    // Its cost follows the number of peers, that of the inputs the number of changes. The gossip has an input each second even when all is
-    // quiet.
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    // Taking a snapshot costs O(peers), which is too much for every input. Even an idle node has one input per second.
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(100);
 
     private IReadOnlyList<PeerProgress> _peers = [];
     private long _rounds;
@@ -20,10 +20,10 @@ internal sealed class GossipView
 
     public long Rounds => Volatile.Read(ref _rounds);
 
-    /// <summary>To be called after each input; does nothing if it has just been done.</summary>
+    /// <summary>Takes a new snapshot unless the last one is recent. Call it after each input to the core.</summary>
     public void Publish(GossipCore core, MonotonicTime now)
     {
-        if (_publishedAt is { } at && now - at < Pause)
+        if (_publishedAt is { } at && now - at < RefreshInterval)
         {
             return;
         }

@@ -4,8 +4,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Reading;
 
 /// <summary>
-/// What one shard has published for readers: written by the shard alone, read by any thread without a lock. Outlives a crash of the
-/// shard, so that readers see no gap.
+/// The state of one shard as readers see it. Only the shard writes it; any thread can read it without a lock. It survives a crash of
+/// the shard, so readers see no gap.
 /// </summary>
 /// <param name="lastSeen">Records the leaves; null if last-seen times are not needed.</param>
 internal sealed class ShardView(LastSeenTimes? lastSeen = null)
@@ -14,7 +14,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     private readonly TopicsByKey _keys = new();
     private readonly ConcurrentDictionary<ReplicaId, ulong> _contexts = new();
     private readonly ConcurrentDictionary<string, int> _presencesOfNode = new(StringComparer.Ordinal);
-    private (string? Address, int Change) _counted;
+    private (string? Address, int Change) _pendingCount;
     private long _presenceCount;
     private int _topicCount;
     private long _version;
@@ -23,35 +23,35 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 
     public long PresenceCount => Volatile.Read(ref _presenceCount);
 
-    // That of the dictionary takes all of its locks.
+    // Counted separately, because ConcurrentDictionary.Count takes all of the dictionary's locks.
     public int TopicCount => Volatile.Read(ref _topicCount);
 
-    /// <summary>What has happened since the start.</summary>
+    /// <summary>The numbers of joins, updates and leaves since the node started.</summary>
     public ChangeCounts Changes { get; } = new();
 
-    /// <summary>The contexts that readers see, by replica.</summary>
+    /// <summary>For each replica, how many of its operations this view reflects (its causal context).</summary>
     public IReadOnlyDictionary<ReplicaId, ulong> Contexts => _contexts;
 
     /// <summary>The complete published state, for a new epoch. Read it only while nothing is being published.</summary>
     public PublishedState Published => new(Version, Topics, _contexts);
 
-    /// <summary>All topics with at least one presence, each as it is when it is come to.</summary>
+    /// <summary>All non-empty topics. Each view is consistent, but the sequence is not a snapshot of the whole shard.</summary>
     public IEnumerable<TopicView> Topics => _topics.Select(entry => entry.Value);
 
     public TopicView Topic(string topic) => _topics.TryGetValue(topic, out var view) ? view : TopicView.Empty(topic, Version);
 
-    /// <summary>The topics in which a key is, in ordinal order.</summary>
-    /// <param name="hash"><see cref="TopicsByKey.HashOf"/> the key.</param>
+    /// <summary>Returns the topics in which the key is present, in ordinal order.</summary>
+    /// <param name="hash">The result of <see cref="TopicsByKey.HashOf"/> for the key.</param>
     public IReadOnlyList<string> TopicsOf(string key, int hash) => _keys.TopicsOf(key, hash);
 
-    /// <param name="hash"><see cref="TopicsByKey.HashOf"/> the key.</param>
+    /// <param name="hash">The result of <see cref="TopicsByKey.HashOf"/> for the key.</param>
     public bool IsPresent(string key, int hash) => _keys.Contains(key, hash);
 
-    /// <summary>Whether the key is present, as of a version: no turn up to it says anything newer.</summary>
+    /// <summary>Returns whether the key is present, with a version. The result reflects all batches up to that version.</summary>
     public (bool IsPresent, ulong Version) PresenceOf(string key)
     {
-        // A turn raises the version last. Between two equal versions at most one turn was being published, the one after them; and what
-        // that one says of the key is the same whether it is read here or taken from the turn.
+        // Publishing a batch raises the version last. If the version is unchanged, the read can only have overlapped the next batch.
+        // That is harmless, because the caller gets the same value again when it applies that batch.
         var hash = TopicsByKey.HashOf(key);
         while (true)
         {
@@ -64,7 +64,9 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
     }
 
-    /// <returns>The keys that have come, or gone from all topics, each with whether it is there after the turn.</returns>
+    /// <returns>
+    /// The keys that joined their first topic or left their last topic in this shard, each with whether it is now present.
+    /// </returns>
     public IReadOnlyList<(string Key, bool IsPresent)> Publish(Turn batch)
     {
         foreach (var diff in batch.Diffs)
@@ -73,7 +75,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
 
         var keys = PublishKeys(batch);
-        CountPending();
+        FlushPendingCount();
         Volatile.Write(ref _version, (long)batch.Version);
         return keys;
     }
@@ -102,7 +104,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         {
             Changes.Count(change);
 
-            // By address: a node that goes on under another incarnation exchanges its presences without an event.
+            // Count by address, because a node that changes its incarnation replaces its presences without an event.
             Count(change.Presence.Node.Address, change.Kind == PresenceEventKind.Left ? -1 : 1);
             if (change.Previous is { } previous)
             {
@@ -111,10 +113,12 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
     }
 
-    /// <summary>First what is listed, then what is gone: who moves to another topic is in both for a moment, and never in none.</summary>
+    /// <summary>
+    /// Updates the key index. Additions come before removals, so a key that moves to another topic never appears offline.
+    /// </summary>
     private List<(string Key, bool IsPresent)> PublishKeys(Turn batch)
     {
-        // Mostly each topic that changes has somebody come or go.
+        // A typical diff adds or removes one key.
         var changed = new List<(string Key, bool IsPresent)>(batch.Diffs.Length);
         List<Presence> gone = [];
         List<PresenceEvent>? leaves = null;
@@ -126,7 +130,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
                     (leaves ??= []).Add(change);
                 if (diff.Events.Length == 1 && change.Kind != PresenceEventKind.Left)
                 {
-                    // No later event has ended it, so the topic needs no look-up.
+                    // This is the only event, so the presence is known to be listed without a lookup.
                     Put(change.Presence, changed);
                 }
                 else if (!Put(change.Presence, diff.After, changed) && change.Kind == PresenceEventKind.Left)
@@ -141,7 +145,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
             }
         }
 
-        // First, so that nobody is neither there nor known to have been.
+        // Record the times before removing the keys, so that no reader finds a key offline without a last-seen time.
         if (leaves is not null)
             lastSeen?.Record(leaves, batch.TimedOut);
         foreach (var presence in gone)
@@ -169,22 +173,22 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
             changed.Add((listed.Key, true));
     }
 
-    /// <summary>Most of what a turn changes is of one node: that is counted once.</summary>
+    /// <summary>Adjusts a node's presence count. Consecutive changes for one node, the common case, are combined into one write.</summary>
     private void Count(string address, int change)
     {
-        if (!ReferenceEquals(address, _counted.Address))
+        if (!ReferenceEquals(address, _pendingCount.Address))
         {
-            CountPending();
-            _counted.Address = address;
+            FlushPendingCount();
+            _pendingCount.Address = address;
         }
 
-        _counted.Change += change;
+        _pendingCount.Change += change;
     }
 
-    private void CountPending()
+    private void FlushPendingCount()
     {
-        var (address, change) = _counted;
-        _counted = default;
+        var (address, change) = _pendingCount;
+        _pendingCount = default;
         if (address is null || change == 0)
         {
             return;

@@ -4,18 +4,18 @@ using System.Runtime.CompilerServices;
 namespace PresenceTracker.Reading;
 
 /// <summary>
-/// In which topics each key is. One thread writes; any reads, without a lock. A key that is in one topic, as most are, takes one entry,
-/// which points to one of its presences, where a <c>ConcurrentDictionary</c> makes an object for each.
+/// An index from each key to its topics. One thread writes; any thread can read without a lock. Most keys are in one topic, and their
+/// entry just references one of their presences. A <c>ConcurrentDictionary</c> would allocate an object for each key.
 /// </summary>
 internal sealed class TopicsByKey
 {
     private Table _table = new(count: 0);
     private int _count;
 
-    /// <summary>What the methods that read take beside a key: who asks several tables hashes it once.</summary>
+    /// <summary>Returns the hash that the read methods take, so that a caller that searches several shards computes it only once.</summary>
     public static int HashOf(string key) => StringComparer.Ordinal.GetHashCode(key);
 
-    /// <summary>In ordinal order.</summary>
+    /// <summary>Returns the key's topics in ordinal order.</summary>
     public IReadOnlyList<string> TopicsOf(string key, int hash) =>
         Volatile.Read(ref _table).Find(key, hash, out _) switch
         {
@@ -26,7 +26,7 @@ internal sealed class TopicsByKey
 
     public bool Contains(string key, int hash) => Volatile.Read(ref _table).Find(key, hash, out _) is not null;
 
-    /// <summary>The topic lists the presence.</summary>
+    /// <summary>Records that the presence's key is in the presence's topic.</summary>
     /// <returns>Whether its key was in no topic before.</returns>
     public bool Put(Presence presence)
     {
@@ -53,9 +53,9 @@ internal sealed class TopicsByKey
         return false;
     }
 
-    /// <summary>The topic lists no presence of the key any more.</summary>
-    /// <param name="last">The last that it did.</param>
-    /// <returns>Whether it was the last topic.</returns>
+    /// <summary>Records that a key has left a topic.</summary>
+    /// <param name="last">The key's last presence in that topic.</param>
+    /// <returns>Whether the key is now in no topic.</returns>
     public bool Remove(Presence last)
     {
         if (_table.Find(last.Key, last.KeyHash, out var index) is not { } known)
@@ -74,7 +74,8 @@ internal sealed class TopicsByKey
     }
 
     /// <param name="vacant">
-    /// Where the key was before, or -1. A key that comes and goes would otherwise leave an ever longer row of slots behind.
+    /// The index of the key's earlier entry, or -1. Without reusing it, a key that keeps joining and leaving would build an ever longer
+    /// probe sequence.
     /// </param>
     private void Add(Presence presence, int vacant)
     {
@@ -95,9 +96,9 @@ internal sealed class TopicsByKey
     private sealed record KeyTopics(string Key, int Hash, ImmutableSortedSet<string> Topics);
 
     /// <summary>
-    /// A compact hash table, as Python's dictionaries are (Hettinger, 2012): entries stand in the order in which they came, and slots of
-    /// four bytes lead to them. So the garbage collector finds all new presences side by side, and a look-up for a key that is not here
-    /// reads no entry.
+    /// A compact hash table like Python's dictionaries (Hettinger, 2012): entries are stored in insertion order, and four-byte slots
+    /// index them. New references are therefore adjacent, which is cheap for the garbage collector, and looking up an absent key reads
+    /// no entry.
     /// </summary>
     private sealed class Table
     {
@@ -111,7 +112,7 @@ internal sealed class TopicsByKey
         private readonly Entry[] _entries;
         private int _used;
 
-        /// <summary>Leaves room for a quarter more at least, so that a table is copied seldom enough to cost each change O(1).</summary>
+        /// <summary>Reserves at least 25% spare capacity, so that copying the table costs amortized O(1) per change.</summary>
         public Table(int count)
         {
             _entries = new Entry[BitOperations.RoundUpToPowerOf2((uint)Math.Max(CapacityMin, count + (count / 4)))];
@@ -120,7 +121,9 @@ internal sealed class TopicsByKey
 
         public bool IsFull => _used == _entries.Length;
 
-        /// <param name="index">Of the entry. If the key is not here: of a vacant entry to which its hash leads, or -1.</param>
+        /// <param name="index">
+        /// The index of the key's entry. For an absent key, the index of a vacant entry with the same hash, or -1.
+        /// </param>
         public object? Find(string key, int hash, out int index)
         {
             index = -1;
@@ -158,7 +161,7 @@ internal sealed class TopicsByKey
             Volatile.Write(ref _slots[at], (hash & ~mask) | _used);
         }
 
-        // Optimized from the start: it runs too seldom to become so, and all requests of the shard wait for it.
+        // Tiered compilation would not optimize a method that runs this rarely, yet all requests to the shard wait for it.
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         public Table Compacted(int count)
         {
@@ -172,7 +175,7 @@ internal sealed class TopicsByKey
             return table;
         }
 
-        // The runtime checks the type at each store into an array of objects, but not into one of structs.
+        // A struct wrapper avoids the covariance check on each store into an object array.
         private struct Entry
         {
             public object? Value;

@@ -13,21 +13,21 @@ namespace PresenceTracker.Security;
 /// Tests whether a TLS handshake with a node succeeds. Akka.Remote terminates an actor system whose outbound handshake fails, and no
 /// setting prevents that, so one node with a wrong certificate would stop every node that contacts it. Thread-safe.
 /// </summary>
-/// <param name="system">The prefix of node addresses.</param>
+/// <param name="system">The start of a node's Akka.NET address: <c>protocol://system@</c>.</param>
 internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, ILogger log)
 {
-    // A node that refuses this one's certificate does so when this side already takes the handshake for done. Then it closes the
-    // connection. Akka.Remote says nothing until it is spoken to.
-    private static readonly TimeSpan RefusedWithin = TimeSpan.FromMilliseconds(500);
+    // A peer rejects our certificate only after the handshake has completed on this side, by closing the connection. A peer that
+    // accepts it sends nothing, so we can only wait.
+    private static readonly TimeSpan RejectionTimeout = TimeSpan.FromMilliseconds(500);
 
-    private readonly RareNews _news = new();
+    private readonly LogThrottle _logThrottle = new();
 
-    private readonly SslPolicyErrors _ignored =
+    private readonly SslPolicyErrors _ignoredErrors =
         (setup.SuppressValidation ? SslPolicyErrors.RemoteCertificateChainErrors : SslPolicyErrors.None)
         | (setup.ValidateCertificateHostname ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch);
 
     /// <returns>
-    /// Null if the system speaks no TLS, or has its certificate from Akka's own settings, which Akka.Remote keeps to itself.
+    /// Null if the system does not use TLS, or loads its certificate from Akka.Remote's own settings, where we cannot access it.
     /// </returns>
     public static HandshakeTrial? For(ExtendedActorSystem system) =>
         system.Provider.DefaultAddress is { Protocol: "akka.ssl.tcp" } self
@@ -35,59 +35,60 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, ILog
             ? new HandshakeTrial(setup, $"{self.Protocol}://{self.System}@", Logging.GetLogger(system, typeof(HandshakeTrial)).AsLogger())
             : null;
 
-    /// <param name="connected">Of no more use afterwards.</param>
-    /// <param name="address">Whose handshake it is.</param>
+    /// <param name="connected">A connected socket, which cannot be reused afterwards.</param>
+    /// <param name="address">The peer's host and port.</param>
     public async Task<bool> SucceedsAsync(Socket connected, string address, CancellationToken cancellationToken)
     {
-        string? refused = null;
+        string? error = null;
         try
         {
             await using var stream = new SslStream(new NetworkStream(connected));
-            var own = setup.RequireMutualAuthentication ? setup.Certificate : null;
+            var clientCertificate = setup.RequireMutualAuthentication ? setup.Certificate : null;
             var options = new SslClientAuthenticationOptions
             {
                 TargetHost = NodeAddress.HostOf(address),
 
-                // The newest that Akka.Remote speaks. With a newer one this side would not hear that the other refuses its certificate.
+                // The newest version that Akka.Remote supports. With TLS 1.3, the handshake would not report a rejected client
+                // certificate.
                 EnabledSslProtocols = SslProtocols.Tls12,
-                LocalCertificateSelectionCallback = own is null ? null : (_, _, _, _, _) => own,
+                LocalCertificateSelectionCallback = clientCertificate is null ? null : (_, _, _, _, _) => clientCertificate,
                 RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                 {
                     if (IsTrusted(certificate as X509Certificate2, chain, address, errors))
                         return true;
 
-                    refused = certificate is X509Certificate2 shown
-                        ? $"its certificate is not trusted here: {FaultOf(shown, chain, errors)}"
+                    error = certificate is X509Certificate2 presented
+                        ? $"its certificate is not trusted here: {ValidationErrorOf(presented, chain, errors)}"
                         : "it presented no certificate";
                     return false;
                 },
             };
             await stream.AuthenticateAsClientAsync(options, cancellationToken);
-            if (own is null || await StaysOpenAsync(stream))
+            if (clientCertificate is null || await StaysOpenAsync(stream))
                 return true;
 
-            refused =
+            error =
                 "it closed the connection after the handshake, probably because it does not trust the certificate of this node: "
-                + $"{own.Subject}, signed by {own.Issuer}, valid until {own.NotAfter.ToUniversalTime():u}";
+                + $"{clientCertificate.Subject}, signed by {clientCertificate.Issuer}, valid until {clientCertificate.NotAfter.ToUniversalTime():u}";
         }
-        catch (Exception fault) when (fault is not OperationCanceledException)
+        catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            refused ??= fault.GetBaseException().Message;
+            error ??= failure.GetBaseException().Message;
         }
 
-        if (_news.IsNews(address))
+        if (_logThrottle.ShouldLog(address))
         {
-            log.TlsHandshakeFailed(address, refused);
+            log.TlsHandshakeFailed(address, error);
         }
         return false;
     }
 
     private static async Task<bool> StaysOpenAsync(SslStream stream)
     {
-        using var end = new CancellationTokenSource(RefusedWithin);
+        using var timeout = new CancellationTokenSource(RejectionTimeout);
         try
         {
-            return await stream.ReadAsync(new byte[1], end.Token) > 0;
+            return await stream.ReadAsync(new byte[1], timeout.Token) > 0;
         }
         catch (OperationCanceledException)
         {
@@ -99,16 +100,16 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, ILog
         }
     }
 
-    // A validator of the application's own says yes or no, and not why.
-    private string FaultOf(X509Certificate2 certificate, X509Chain? chain, SslPolicyErrors errors) =>
-        setup.CustomValidator?.Target is NodeTls tls && tls.FaultOf(certificate, chain) is { } fault
-            ? $"{fault}. It must be currently valid and signed by a certificate authority in this node's presence.tls.authority"
+    // Only our own validator can give a reason. An application's validator returns just a boolean.
+    private string ValidationErrorOf(X509Certificate2 certificate, X509Chain? chain, SslPolicyErrors errors) =>
+        setup.CustomValidator?.Target is NodeTls tls && tls.ValidationErrorOf(certificate, chain) is { } failure
+            ? $"{failure}. It must be currently valid and signed by a certificate authority in this node's presence.tls.authority"
             : $"{certificate.Subject}, signed by {certificate.Issuer}, valid from {certificate.NotBefore.ToUniversalTime():u} "
                 + $"until {certificate.NotAfter.ToUniversalTime():u}: {errors}";
 
-    // As Akka.Remote does it.
+    // Mirrors the validation in Akka.Remote.
     private bool IsTrusted(X509Certificate2? certificate, X509Chain? chain, string address, SslPolicyErrors errors) =>
         setup.CustomValidator is { } validate
             ? validate(certificate, chain, system + address, errors, NoLogger.Instance)
-            : (errors & ~_ignored) == SslPolicyErrors.None;
+            : (errors & ~_ignoredErrors) == SslPolicyErrors.None;
 }

@@ -15,7 +15,7 @@ public sealed class EventSubscription : IAsyncDisposable
 {
     private readonly string _prefix;
     private readonly IReadOnlyList<ShardSubscription> _shards;
-    private readonly CancellationTokenSource _end = new();
+    private readonly CancellationTokenSource _disposal = new();
     private IReadOnlyList<TopicView>? _snapshot;
 
     internal EventSubscription(string prefix, IReadOnlyList<ShardSubscription> shards)
@@ -57,11 +57,11 @@ public sealed class EventSubscription : IAsyncDisposable
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _end.Token);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposal.Token);
 
-        // What waits, waits in the subscriptions of the shards, which know what to do when it is too much.
+        // A capacity of one keeps the backlog in the shard subscriptions, which handle overflow.
         var events = Channel.CreateBounded<HandlerEvent>(1);
-        var reading = ReadAllAsync(events.Writer, end.Token);
+        var reading = ReadAllAsync(events.Writer, stop.Token);
         try
         {
             await foreach (var (change, key) in events.Reader.ReadAllAsync(cancellationToken))
@@ -71,7 +71,7 @@ public sealed class EventSubscription : IAsyncDisposable
         }
         finally
         {
-            await end.CancelAsync().ConfigureAwait(false);
+            await stop.CancelAsync().ConfigureAwait(false);
             await reading.ConfigureAwait(false);
         }
     }
@@ -97,35 +97,35 @@ public sealed class EventSubscription : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync().ConfigureAwait(false);
+        await _disposal.CancelAsync().ConfigureAwait(false);
         foreach (var shard in _shards)
         {
             await shard.DisposeAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task ReadAllAsync(ChannelWriter<HandlerEvent> events, CancellationToken end)
+    private async Task ReadAllAsync(ChannelWriter<HandlerEvent> events, CancellationToken stop)
     {
         await Task.WhenAll(
                 _shards.Select(async shard =>
                 {
                     try
                     {
-                        await foreach (var diff in shard.Diffs(end))
+                        await foreach (var diff in shard.Diffs(stop))
                         {
                             foreach (
-                                var told in diff
+                                var handlerEvent in diff
                                     .Topics.Where(topic => IsWanted(topic.Topic))
                                     .SelectMany(topic => HandlerEvent.Of(topic, diff.At))
                             )
                             {
-                                await events.WriteAsync(told, end);
+                                await events.WriteAsync(handlerEvent, stop);
                             }
                         }
                     }
                     catch (Exception ended) when (ended is OperationCanceledException or ChannelClosedException)
                     {
-                        // Nobody reads any more.
+                        // The reader has stopped.
                     }
                     catch (PresenceException stopped)
                     {

@@ -7,7 +7,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Subscriptions;
 
-/// <summary>What the events of <see cref="Tracker"/> tell.</summary>
+/// <summary>Raises the events of <see cref="Tracker"/>.</summary>
 internal sealed class NodeEvents
 {
     public event Action<string, string>? ConnectionRemoved;
@@ -23,35 +23,38 @@ internal sealed class NodeEvents
     /// <summary>The log for handler failures; set before any event is raised.</summary>
     public ILogger Log { get; set; } = NullLogger.Instance;
 
-    /// <summary>Tells of the connections that own these presences, and of the users all of whose connections are meant.</summary>
+    /// <summary>
+    /// Raises the events for a disconnect request: for the connections that own its presences, and for the users that it names with
+    /// <see cref="UserConnections"/> placeholders.
+    /// </summary>
     public void RemoveConnections(HolderCall call)
     {
         // Users come first. A client whose connection is closed may reconnect at once, and must not be kicked again by its user id.
-        foreach (var id in call.Ids.Where(UserConnections.AreMeantBy))
+        foreach (var id in call.Ids.Where(UserConnections.IsDisconnect))
         {
             RemoveUser(id.Key, call.Text);
         }
 
         foreach (var connection in call.Ids.Select(id => id.Owner).Where(Owner.ConnectionOwner.IsId).Distinct())
         {
-            Tell(ConnectionRemoved, nameof(ConnectionRemoved), Owner.ConnectionOwner.Of(connection).ConnectionId, call.Text);
+            Raise(ConnectionRemoved, nameof(ConnectionRemoved), Owner.ConnectionOwner.Of(connection).ConnectionId, call.Text);
         }
 
-        foreach (var id in call.Ids.Where(UserConnections.RightsAreMeantBy))
+        foreach (var id in call.Ids.Where(UserConnections.IsReauthorize))
         {
             foreach (var handler in Delegate.EnumerateInvocationList(ReauthorizationRequested))
             {
-                Tell((string userId, string _) => handler(userId), nameof(ReauthorizationRequested), id.Key, call.Text);
+                Raise((string userId, string _) => handler(userId), nameof(ReauthorizationRequested), id.Key, call.Text);
             }
         }
     }
 
-    public void RemoveUser(string userId, string reason) => Tell(UserRemoved, nameof(UserRemoved), userId, reason);
+    public void RemoveUser(string userId, string reason) => Raise(UserRemoved, nameof(UserRemoved), userId, reason);
 
-    public void TellBan(string key, PresenceBan ban) => Tell(BanChanged, nameof(BanChanged), key, ban);
+    public void RaiseBanChanged(string key, PresenceBan ban) => Raise(BanChanged, nameof(BanChanged), key, ban);
 
     /// <summary>A failing handler does not affect the other handlers, which serve other connections.</summary>
-    private void Tell<T>(Action<string, T>? handlers, string name, string id, T detail)
+    private void Raise<T>(Action<string, T>? handlers, string name, string id, T detail)
     {
         foreach (var handler in Delegate.EnumerateInvocationList(handlers))
         {
@@ -59,38 +62,38 @@ internal sealed class NodeEvents
             {
                 handler(id, detail);
             }
-            catch (Exception fault)
+            catch (Exception exception)
             {
-                Log.EventHandlerFailed(fault, name);
+                Log.EventHandlerFailed(exception, name);
             }
         }
     }
 
     /// <summary>A failing handler does not affect the other handlers.</summary>
-    public void TellRefreshes(Turn batch)
+    public void RaiseRefreshed(Turn batch)
     {
-        if (Refreshed is not { } told)
+        if (Refreshed is not { } handlers)
         {
             return;
         }
 
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events).Where(IsRefresh))
         {
-            foreach (var handler in Delegate.EnumerateInvocationList(told))
+            foreach (var handler in Delegate.EnumerateInvocationList(handlers))
             {
                 try
                 {
                     handler(change.Presence);
                 }
-                catch (Exception fault)
+                catch (Exception exception)
                 {
-                    Log.EventHandlerFailed(fault, nameof(Refreshed));
+                    Log.EventHandlerFailed(exception, nameof(Refreshed));
                 }
             }
         }
     }
 
-    /// <summary>Only a refresh makes an update of nothing.</summary>
+    /// <summary>An update that leaves the meta unchanged can only come from a refresh.</summary>
     private static bool IsRefresh(PresenceEvent change) =>
         change.Previous is { } previous && previous.Meta.Utf8.Span.SequenceEqual(change.Presence.Meta.Utf8.Span);
 }

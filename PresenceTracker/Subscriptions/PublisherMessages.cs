@@ -5,16 +5,16 @@ namespace PresenceTracker.Subscriptions;
 /// <summary>The messages of the actor that passes diffs to subscriptions.</summary>
 internal static class PublisherMessages
 {
-    /// <summary>What one turn of a shard changed.</summary>
+    /// <summary>The changes that a shard made in one batch.</summary>
     /// <param name="Keys">The keys that have joined or left the shard, each with whether it is present now.</param>
     public sealed record ShardBatch(int Shard, Turn Changes, IReadOnlyList<(string Key, bool IsPresent)> Keys);
 
-    /// <summary>The shard's answer to a subscription, in order with its diffs.</summary>
+    /// <summary>A topic's snapshot for a subscription. The shard sends it, so that it is ordered with the shard's diffs.</summary>
     public sealed record Subscribed(Subscription Subscription, TopicView View);
 
     public sealed record Unsubscribe(Subscription Subscription);
 
-    /// <summary>The shard's answer to a subscription of all its topics, in order with its diffs.</summary>
+    /// <summary>A whole shard's snapshot for a subscription. The shard sends it, so that it is ordered with the shard's diffs.</summary>
     public sealed record SubscribedAll(ShardSubscription Subscription, ImmutableDictionary<string, TopicView> Topics);
 
     public sealed record UnsubscribeAll(ShardSubscription Subscription);

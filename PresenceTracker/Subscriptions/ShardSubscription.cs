@@ -1,6 +1,6 @@
 namespace PresenceTracker.Subscriptions;
 
-/// <summary>One reader's window on all topics of a shard.</summary>
+/// <summary>A subscription to all topics of one shard.</summary>
 internal sealed class ShardSubscription(int shard, SubscriptionSource source, IActorRef actor) : Subscription<ShardState, ShardDiff>(source)
 {
     public int Shard { get; } = shard;

@@ -31,7 +31,7 @@ public sealed class Subscription : Subscription<TopicView, TopicDiff>
         ReserveWith(diff => reserve(diff) is { } reservation ? [reservation] : null);
     }
 
-    /// <summary>Asks the shard, which answers in order with its diffs.</summary>
+    /// <summary>Requests the snapshot from the shard, so that it is ordered with the shard's diffs.</summary>
     internal override void Request() => _shard.Tell(new SubscribeCall(this), ActorRefs.NoSender);
 
     private protected override void Unsubscribe() => Publisher.Tell(new PublisherMessages.Unsubscribe(this), ActorRefs.NoSender);

@@ -16,13 +16,13 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     where TDiff : class
 {
     private readonly Channel<Item> _items;
-    private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _snapshotReceived = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly int _queueDiffsMax;
-    private readonly CancellationTokenRegistration _end;
+    private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Func<bool> _hasStopped;
     private volatile Func<TDiff, IDisposable[]?>? _reserve;
     private TState? _snapshot;
-    private TState? _seen;
+    private TState? _readerState;
     private int _isDisposed;
 
     private protected Subscription(SubscriptionSource source)
@@ -30,10 +30,10 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
         _queueDiffsMax = source.QueueDiffsMax;
         Publisher = source.Publisher;
 
-        // One place more than there are diffs: for the word that the reader lags, or for the present state that it asked for then.
+        // The extra slot holds the overflow marker, or the new snapshot that the reader requests after it.
         _items = Channel.CreateBounded<Item>(new BoundedChannelOptions(_queueDiffsMax + 1) { SingleWriter = true });
         _hasStopped = source.HasStopped;
-        _end = source.WhenStopped(Fail);
+        _stopRegistration = source.WhenStopped(Fail);
     }
 
     /// <summary>The state at the start of the subscription. The first diff follows it without a gap.</summary>
@@ -41,12 +41,12 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     public TState Snapshot =>
         _snapshot ?? throw new InvalidOperationException("The snapshot is no longer available, because TakeSnapshot was called.");
 
-    // The word that the reader lags is no diff.
+    // The overflow marker is not counted.
     int IReaderQueue.Queued => Math.Min(Queued, _queueDiffsMax);
 
-    internal Task First => _first.Task;
+    internal Task SnapshotReceived => _snapshotReceived.Task;
 
-    /// <summary>How much waits to be read: diffs, or one more if the last is the word that the reader lags.</summary>
+    /// <summary>The number of queued items, including the overflow marker.</summary>
     internal int Queued => _items.Reader.Count;
 
     internal bool IsDisposed => Volatile.Read(ref _isDisposed) != 0;
@@ -88,8 +88,8 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
                     continue;
                 }
 
-                var diff = item.Diff ?? Between(_seen!, item.State!);
-                _seen = item.State ?? After(_seen!, diff);
+                var diff = item.Diff ?? Between(_readerState!, item.State!);
+                _readerState = item.State ?? After(_readerState!, diff);
                 if (!IsEmpty(diff))
                 {
                     yield return diff;
@@ -101,7 +101,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     public ValueTask DisposeAsync()
     {
         Volatile.Write(ref _isDisposed, 1);
-        _end.Dispose();
+        _stopRegistration.Dispose();
         if (!_hasStopped())
             Unsubscribe();
         _items.Writer.TryComplete();
@@ -110,14 +110,14 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Waits until it has its snapshot. Disposes it if that fails.</summary>
+    /// <summary>Requests the snapshot and waits for it. Disposes the subscription if that fails.</summary>
     internal async Task BeginAsync(CancellationToken cancellationToken)
     {
         if (!_hasStopped())
             Request();
         try
         {
-            await First.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await SnapshotReceived.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -126,25 +126,25 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
         }
     }
 
-    /// <summary>Called by the publisher, in order with the diffs: from here on every diff is offered.</summary>
+    /// <summary>Delivers a requested snapshot. The publisher calls this, and then offers every later diff.</summary>
     internal void Begin(TState state)
     {
-        if (!First.IsCompletedSuccessfully)
+        if (!SnapshotReceived.IsCompletedSuccessfully)
         {
-            _snapshot = _seen = state;
-            _first.TrySetResult();
+            _snapshot = _readerState = state;
+            _snapshotReceived.TrySetResult();
             return;
         }
 
         _items.Writer.TryWrite(new Item(null, state));
     }
 
-    /// <summary>Called by the publisher.</summary>
-    /// <returns>Whether the reader is still to be served one by one.</returns>
+    /// <summary>Queues a diff, or the overflow marker if there is no room. Only the publisher calls this.</summary>
+    /// <returns>False after an overflow. The publisher then offers no diffs until the reader requests a new snapshot.</returns>
     internal bool Offer(TDiff diff)
     {
-        // Only the publisher writes, so there is room for what it writes now. That the reader lags is said in the queue itself: it finds
-        // out when it has read what came before, and cannot miss it.
+        // There is only one writer, so the count cannot grow after this check. The overflow marker goes through the queue, so the
+        // reader sees it right after the last diff that fit.
         var queued = _items.Reader.Count;
         var reservations =
             queued >= _queueDiffsMax ? null
@@ -159,16 +159,16 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     /// <param name="reserve">Called for a diff that waits behind another. Returns null if the reader must fall behind instead.</param>
     internal void ReserveWith(Func<TDiff, IDisposable[]?> reserve) => _reserve = reserve;
 
-    /// <summary>Asks for the present state, from which on every diff is offered.</summary>
+    /// <summary>Requests a snapshot of the current state, followed by every later diff.</summary>
     internal abstract void Request();
 
     /// <summary>
-    /// The shard crashed before it replied, or is down. A new subscriber gets the error immediately. An established reader is no worse off
-    /// than if it had asked a moment later, so its request is retried against the next epoch.
+    /// Handles a snapshot request that failed because the shard crashed or is down. A new subscriber gets the error. For an established
+    /// reader, the request is retried if the shard restarts.
     /// </summary>
     internal void RequestFailed(Exception cause)
     {
-        if (cause is ShardUnavailableException { IsForGood: false } && First.IsCompletedSuccessfully)
+        if (cause is ShardUnavailableException { IsForGood: false } && SnapshotReceived.IsCompletedSuccessfully)
         {
             Request();
         }
@@ -178,14 +178,14 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
         }
     }
 
-    /// <summary>Nothing more will come: the tracker has stopped, or a shard stays down.</summary>
+    /// <summary>Ends the subscription with an error, because the tracker has stopped or a shard is permanently down.</summary>
     internal void Fail(Exception cause)
     {
-        _first.TrySetException(cause);
+        _snapshotReceived.TrySetException(cause);
         _items.Writer.TryComplete(cause);
 
-        // Whoever awaits it is told; that nobody does any more is no fault of the process.
-        _ = _first.Task.Exception;
+        // Mark the exception as observed, because the subscriber may have stopped waiting.
+        _ = _snapshotReceived.Task.Exception;
     }
 
     private protected abstract void Unsubscribe();
@@ -197,7 +197,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
 
     private protected abstract bool IsEmpty(TDiff diff);
 
-    /// <summary>A diff, or the present state, or neither: then the reader has fallen behind and must ask for the present state.</summary>
+    /// <summary>A diff or a snapshot. An item with neither is the overflow marker, which makes the reader request a new snapshot.</summary>
     private readonly record struct Item(TDiff? Diff, TState? State, IDisposable[]? Reservations = null)
     {
         public bool HasFallenBehind => Diff is null && State is null;
@@ -210,7 +210,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     }
 }
 
-/// <summary>What waits for a reader.</summary>
+/// <summary>Exposes the length of a subscription's queue to the metrics.</summary>
 internal interface IReaderQueue
 {
     /// <summary>How many diffs wait to be read.</summary>

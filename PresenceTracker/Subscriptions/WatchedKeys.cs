@@ -12,14 +12,14 @@ internal sealed class WatchedKeys(IReadOnlyList<ShardView> views)
 
     public IReadOnlyCollection<KeySubscription> Subscriptions => _subscriptions;
 
-    /// <returns>Which of its keys are online; later turns follow that.</returns>
+    /// <returns>The subscription's keys that are online now. <see cref="Apply"/> reports the changes from this state.</returns>
     public ImmutableSortedSet<string> Add(KeySubscription subscription)
     {
         _subscriptions.Add(subscription);
-        return subscription.Keys.Where(key => IsOnline(key, subscription)).ToImmutableSortedSet(StringComparer.Ordinal);
+        return subscription.Keys.Where(key => Watch(key, subscription).IsOnline).ToImmutableSortedSet(StringComparer.Ordinal);
     }
 
-    /// <summary>Does nothing if it is not there.</summary>
+    /// <summary>Does nothing if the subscription was already removed.</summary>
     public void Remove(KeySubscription subscription)
     {
         if (!_subscriptions.Remove(subscription))
@@ -38,9 +38,9 @@ internal sealed class WatchedKeys(IReadOnlyList<ShardView> views)
         }
     }
 
-    /// <summary>What one turn of a shard changes, for each subscription that it concerns.</summary>
-    /// <param name="version">Of the shard after the turn.</param>
-    /// <param name="keys">Those that have come to the shard or gone.</param>
+    /// <summary>Applies one batch of a shard, and returns a diff for each affected subscription.</summary>
+    /// <param name="version">The shard's version after the batch.</param>
+    /// <param name="keys">The keys that have joined or left the shard.</param>
     public IEnumerable<(KeySubscription Subscription, KeyDiff Diff)> Apply(
         int shard,
         ulong version,
@@ -50,7 +50,7 @@ internal sealed class WatchedKeys(IReadOnlyList<ShardView> views)
         var changes = new List<(KeySubscription Subscription, string Key, bool IsOnline)>();
         foreach (var (key, isPresent) in keys)
         {
-            // Mostly none of them is watched: that must not cost an object for each.
+            // Most keys are not watched, so this path must not allocate.
             if (!_keys.TryGetValue(key, out var watched) || !watched.Set(shard, isPresent, version))
             {
                 continue;
@@ -64,33 +64,33 @@ internal sealed class WatchedKeys(IReadOnlyList<ShardView> views)
 
         return changes.GroupBy(
             change => change.Subscription,
-            (subscription, ofIt) =>
+            (subscription, group) =>
             {
-                var isOnline = ofIt.ToLookup(change => change.IsOnline, change => change.Key);
+                var isOnline = group.ToLookup(change => change.IsOnline, change => change.Key);
                 return (subscription, new KeyDiff([.. isOnline[true]], [.. isOnline[false]]));
             }
         );
     }
 
-    private bool IsOnline(string key, KeySubscription watcher)
+    private WatchedKey Watch(string key, KeySubscription watcher)
     {
         if (!_keys.TryGetValue(key, out var watched))
         {
             _keys[key] = watched = new WatchedKey(views.Count);
             for (var shard = 0; shard < views.Count; shard++)
             {
-                // The views are ahead of the turns that are still to be applied here.
+                // A view may already reflect batches that are still queued for this class. The version lets Set ignore them later.
                 var (isPresent, version) = views[shard].PresenceOf(key);
                 watched.Set(shard, isPresent, version);
             }
         }
 
         watched.Watchers.Add(watcher);
-        return watched.IsOnline;
+        return watched;
     }
 }
 
-/// <summary>Where a watched key is present.</summary>
+/// <summary>The shards in which a watched key is present, and the subscriptions that watch it.</summary>
 internal sealed class WatchedKey(int shardCount)
 {
     private readonly bool[] _isPresent = new bool[shardCount];
@@ -100,10 +100,8 @@ internal sealed class WatchedKey(int shardCount)
 
     public bool IsOnline => _isPresent.Contains(true);
 
-    /// <summary>
-    /// Takes what a shard says of the key as of a version of its readable state; what is older than what is known changes nothing.
-    /// </summary>
-    /// <returns>Whether the key is online now and was not, or the other way round.</returns>
+    /// <summary>Records whether the key is present in a shard as of the given version. Stale versions are ignored.</summary>
+    /// <returns>Whether the key came online or went offline.</returns>
     public bool Set(int shard, bool isPresent, ulong version)
     {
         if (version <= _versions[shard])

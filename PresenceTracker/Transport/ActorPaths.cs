@@ -7,5 +7,5 @@ internal static class ActorPaths
     public const string Root = $"/system/{RootName}";
 
     /// <summary>The root in release 0.1.</summary>
-    public const string FormerRoot = $"/user/{RootName}";
+    public const string LegacyRoot = $"/user/{RootName}";
 }

@@ -13,23 +13,23 @@ namespace PresenceTracker.Transport;
 internal sealed class PeerConnections(ExtendedActorSystem system, RemotePeers peers, string self, int peersMax)
 {
     private readonly SilentPeers _silent = new(self, peersMax);
-    private readonly bool _isOfOurs = PresenceConfig.RefusesSystemMessages(system.Settings.Config);
+    private readonly bool _canDisconnect = PresenceConfig.RefusesSystemMessages(system.Settings.Config);
 
-    public void Heard(string address, MembershipMessage message) => _silent.Heard(address, message);
+    public void OnReceived(string address, MembershipMessage message) => _silent.OnReceived(address, message);
 
     /// <summary>Call this just before sending the message.</summary>
-    public void Asked(string address, MembershipMessage message)
+    public void OnSending(string address, MembershipMessage message)
     {
-        if (_isOfOurs && _silent.Asked(address, message, system.Scheduler.MonotonicClock))
-            ConnectAnew(address);
+        if (_canDisconnect && _silent.OnSending(address, message, system.Scheduler.MonotonicClock))
+            Reconnect(address);
     }
 
     /// <summary>
-    /// Akka.Remote can leave a connection dead in one direction for ever. This happens when both nodes dial each other and one dial times
-    /// out. The node whose dial timed out writes to the other node's connection, but the other node has stopped reading there in favour of
-    /// that dial. A quarantine without a UID only closes the connection.
+    /// Akka.Remote can leave a connection permanently dead in one direction. This happens when two nodes connect to each other at once
+    /// and one attempt times out: that node then writes to the inbound connection, which its peer has already stopped reading. A
+    /// quarantine without a UID only closes the connection.
     /// </summary>
-    private void ConnectAnew(string address)
+    private void Reconnect(string address)
     {
         if (system.Provider is IRemoteActorRefProvider remoting)
             remoting.Quarantine(peers.Find(address).Path.Address, uid: null);
@@ -44,20 +44,19 @@ internal sealed class PeerConnections(ExtendedActorSystem system, RemotePeers pe
 /// <param name="peersMax">The maximum number of silent nodes to remember.</param>
 internal sealed class SilentPeers(string self, int peersMax)
 {
-    private const int QuestionsMin = 5;
+    private const int RequestsMin = 5;
 
     // Within this time Akka.Remote notices a broken connection and closes it.
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(5);
 
-    // Two simultaneous dials cause such a connection, and both ends notice it. One end waits longer, or both could dial at the same moment
-    // again.
-    private static readonly TimeSpan OneSidedTimeout = TimeSpan.FromSeconds(3);
+    // Both ends notice a half-dead connection. One waits this much longer, so that they do not reconnect simultaneously again.
+    private static readonly TimeSpan TieBreakDelay = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan SilenceMax = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, Silence> _silent = new(StringComparer.Ordinal);
 
-    public void Heard(string address, MembershipMessage message)
+    public void OnReceived(string address, MembershipMessage message)
     {
         if (
             message
@@ -75,7 +74,7 @@ internal sealed class SilentPeers(string self, int peersMax)
     /// <returns>
     /// Whether the node has been silent so long that we should reconnect. The wait doubles after each attempt, up to a limit.
     /// </returns>
-    public bool Asked(string address, MembershipMessage message, TimeSpan now)
+    public bool OnSending(string address, MembershipMessage message, TimeSpan now)
     {
         if (message is not (MembershipMessage.Hello or MembershipMessage.Ping))
             return false;
@@ -83,28 +82,28 @@ internal sealed class SilentPeers(string self, int peersMax)
         {
             if (_silent.Count >= peersMax)
             {
-                // Most entries are addresses that nobody asks any more. A node that is still silent is soon added again.
+                // Most entries are addresses that are no longer contacted. A node that is still silent is soon added again.
                 _silent.Clear();
             }
 
             _silent[address] = new Silence(
-                Questions: 1,
+                Requests: 1,
                 now,
-                string.CompareOrdinal(self, address) < 0 ? SilenceMin : SilenceMin + OneSidedTimeout
+                string.CompareOrdinal(self, address) < 0 ? SilenceMin : SilenceMin + TieBreakDelay
             );
             return false;
         }
 
-        var isDue = silence.Questions >= QuestionsMin && now - silence.Since >= silence.WaitTimeout;
+        var isDue = silence.Requests >= RequestsMin && now - silence.Since >= silence.WaitTimeout;
         _silent[address] = isDue
-            ? new Silence(Questions: 1, now, silence.WaitTimeout * 2 < SilenceMax ? silence.WaitTimeout * 2 : SilenceMax)
+            ? new Silence(Requests: 1, now, silence.WaitTimeout * 2 < SilenceMax ? silence.WaitTimeout * 2 : SilenceMax)
             : silence with
             {
-                Questions = silence.Questions + 1,
+                Requests = silence.Requests + 1,
             };
         return isDue;
     }
 
-    /// <param name="Since">When the first unanswered question was sent.</param>
-    private readonly record struct Silence(int Questions, TimeSpan Since, TimeSpan WaitTimeout);
+    /// <param name="Since">When the first unanswered request was sent.</param>
+    private readonly record struct Silence(int Requests, TimeSpan Since, TimeSpan WaitTimeout);
 }

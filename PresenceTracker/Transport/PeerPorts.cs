@@ -14,7 +14,7 @@ namespace PresenceTracker.Transport;
 /// <param name="tls">Null if the nodes do not use TLS.</param>
 internal sealed class PeerPorts(HandshakeTrial? tls = null)
 {
-    // How many messages may wait for a trial. A live node answers within milliseconds, or within a second with TLS.
+    // How many messages may wait for a probe. A live node responds within milliseconds, or within a second with TLS.
     private const int WaitingMax = 64;
 
     // TCP retransmits a lost packet after 1 s. The next contact attempt comes sooner than that.
@@ -23,27 +23,25 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     // A TLS connection takes three round trips, and a busy machine needs a while for the computation.
     private static readonly TimeSpan TlsTimeout = TimeSpan.FromSeconds(5);
 
-    // How often to retry a quarantined address, in case its process restarted so quickly that no trial found the port closed.
-    // Each retry costs two warnings from Akka.Remote.
+    // How often to retry a quarantined address, in case its process restarted so quickly that no probe found the port closed. Each
+    // retry costs two warnings from Akka.Remote.
     private static readonly TimeSpan QuarantineRecheckAfter = TimeSpan.FromMinutes(2);
 
     private readonly ConcurrentDictionary<string, bool> _open = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Trial> _trials = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Probe> _probes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> _quarantined = new(StringComparer.Ordinal);
 
     public PeerResolver Resolver { get; init; } = PeerResolver.Ipv4;
 
-    /// <summary>
-    /// Whether this node's transport allows a trial of a port. With another transport, or with none, there is nothing to try.
-    /// </summary>
-    public bool CanTry(Address self) => self.Port is not null && self.Protocol == (tls is null ? "akka.tcp" : "akka.ssl.tcp");
+    /// <summary>Whether ports can be probed with this node's transport. False for a custom transport, and without remoting.</summary>
+    public bool CanProbe(Address self) => self.Port is not null && self.Protocol == (tls is null ? "akka.tcp" : "akka.ssl.tcp");
 
     public bool IsOpen(string address) => _open.ContainsKey(address);
 
-    /// <summary>Records that a connection with the node exists, whichever side dialled.</summary>
+    /// <summary>Records that a connection with the node exists, whichever side opened it.</summary>
     public void Connected(string address)
     {
-        lock (_trials)
+        lock (_probes)
         {
             _quarantined.Remove(address);
             Open(address);
@@ -51,13 +49,13 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     }
 
     /// <summary>Records that the node has sent a message, perhaps over a connection that is older than the tracker.</summary>
-    public void Heard(string address)
+    public void OnReceived(string address)
     {
-        // A sender can claim any address, so the set has a limit. Addresses beyond the limit still need a trial.
+        // A sender can claim any address, so the set has a limit. Further addresses are probed as usual.
         if (IsOpen(address) || _open.Count >= WireLimits.NodesMax)
             return;
 
-        lock (_trials)
+        lock (_probes)
         {
             // A message that a process sent before its quarantine may be read after the quarantine began.
             if (!_quarantined.ContainsKey(address))
@@ -73,7 +71,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     /// </summary>
     public void Quarantined(string address)
     {
-        lock (_trials)
+        lock (_probes)
         {
             _quarantined[address] = Stopwatch.GetTimestamp();
         }
@@ -83,7 +81,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     /// <returns>A task that completes when the message has been sent or dropped.</returns>
     public Task SendAsync(string address, Action send)
     {
-        lock (_trials)
+        lock (_probes)
         {
             if (IsOpen(address))
             {
@@ -91,35 +89,35 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
                 return Task.CompletedTask;
             }
 
-            if (_trials.TryGetValue(address, out var trial))
+            if (_probes.TryGetValue(address, out var probe))
             {
-                if (trial.Sends.Count < WaitingMax)
-                    trial.Sends.Add(send);
-                return trial.Settled;
+                if (probe.Sends.Count < WaitingMax)
+                    probe.Sends.Add(send);
+                return probe.Completion;
             }
 
-            trial = new Trial([send], Task.Run(() => TryAsync(address)));
-            _trials[address] = trial;
-            return trial.Settled;
+            probe = new Probe([send], Task.Run(() => ProbeAsync(address)));
+            _probes[address] = probe;
+            return probe.Completion;
         }
     }
 
-    private async Task TryAsync(string address)
+    private async Task ProbeAsync(string address)
     {
-        var answer = await DialAsync(address);
-        lock (_trials)
+        var result = await DialAsync(address);
+        lock (_probes)
         {
-            if (answer == SocketError.Success && MayBeSpokenTo(address))
+            if (result == SocketError.Success && TryPassQuarantine(address))
                 Open(address);
 
             // The port is closed, so any quarantined process there has ended.
-            if (answer == SocketError.ConnectionRefused)
+            if (result == SocketError.ConnectionRefused)
                 _quarantined.Remove(address);
-            _trials.Remove(address);
+            _probes.Remove(address);
         }
     }
 
-    private bool MayBeSpokenTo(string address)
+    private bool TryPassQuarantine(string address)
     {
         if (!_quarantined.TryGetValue(address, out var since))
             return true;
@@ -132,8 +130,8 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
 
     private void Open(string address)
     {
-        if (_trials.Remove(address, out var trial))
-            trial.Sends.ForEach(send => send());
+        if (_probes.Remove(address, out var probe))
+            probe.Sends.ForEach(send => send());
         _open[address] = true;
     }
 
@@ -145,7 +143,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         using var timeout = new CancellationTokenSource(tls is null ? WaitTimeout : TlsTimeout);
         try
         {
-            // Fails too where the process has no handle left.
+            // Inside the try block, because this throws if the process is out of handles.
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             var port = int.Parse(address.AsSpan(address.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
             await socket.ConnectAsync(await Resolver.ResolveAsync(NodeAddress.HostOf(address), timeout.Token), port, timeout.Token);
@@ -163,6 +161,6 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         }
     }
 
-    /// <param name="Sends">The sends that wait for the trial.</param>
-    private sealed record Trial(List<Action> Sends, Task Settled);
+    /// <param name="Sends">The sends that wait for the probe.</param>
+    private sealed record Probe(List<Action> Sends, Task Completion);
 }

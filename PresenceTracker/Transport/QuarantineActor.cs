@@ -15,10 +15,10 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
     public const string Name = "quarantines";
 
     // Akka.Remote also quarantines nodes that Akka.Cluster removed or that restarted. Membership reports those within this time.
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstCheckDelay = TimeSpan.FromSeconds(5);
 
-    // An operator who restarts the other process wants to see that the restart helped.
-    private static readonly TimeSpan LookAgain = TimeSpan.FromMinutes(1);
+    // Keep checking, so that the report disappears after an operator restarts the other process.
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly NodeDirectory _nodes;
     private readonly PeerPorts _ports;
@@ -28,10 +28,10 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
     public QuarantineActor(NodeDirectory nodes, PeerPorts ports, Quarantines quarantines)
     {
         (_nodes, _ports, _quarantines) = (nodes, ports, quarantines);
-        Receive<QuarantinedEvent>(quarantine => Begin(quarantine.Address));
-        Receive<ThisActorSystemQuarantinedEvent>(quarantine => Begin(quarantine.RemoteAddress));
-        Receive<Settled>(quarantine => TryPort(quarantine.Address).PipeTo(Self, success: answer => new Tried(quarantine, answer)));
-        Receive<Tried>(Judge);
+        Receive<QuarantinedEvent>(quarantine => OnQuarantined(quarantine.Address));
+        Receive<ThisActorSystemQuarantinedEvent>(quarantine => OnQuarantined(quarantine.RemoteAddress));
+        Receive<CheckDue>(quarantine => ProbeAsync(quarantine.Address).PipeTo(Self, success: result => new Probed(quarantine, result)));
+        Receive<Probed>(OnProbed);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -44,30 +44,31 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
 
     protected override void PostStop() => Context.System.EventStream.Unsubscribe(Self);
 
-    private void Begin(Address remote)
+    private void OnQuarantined(Address remote)
     {
-        var settled = new Settled($"{remote.Host}:{remote.Port}");
-        _ports.Quarantined(settled.Address);
-        if (!Timers.IsTimerActive(settled))
-            Timers.StartSingleTimer(settled, settled, Settling);
+        var check = new CheckDue($"{remote.Host}:{remote.Port}");
+        _ports.Quarantined(check.Address);
+        if (!Timers.IsTimerActive(check))
+            Timers.StartSingleTimer(check, check, FirstCheckDelay);
     }
 
-    // If the port cannot be tried, the node counts as alive.
-    private Task<SocketError> TryPort(string address) =>
-        _ports.CanTry(((ExtendedActorSystem)Context.System).Provider.DefaultAddress)
+    // If the port cannot be probed, the node counts as alive.
+    private Task<SocketError> ProbeAsync(string address) =>
+        _ports.CanProbe(((ExtendedActorSystem)Context.System).Provider.DefaultAddress)
             ? _ports.DialAsync(address)
             : Task.FromResult(SocketError.Success);
 
     /// <summary>
-    /// Reports only live processes, because only they can list different people. Akka also quarantines a dead process that was watched.
+    /// Reports only live processes, because only then do two nodes list different presences. Akka.Remote also quarantines a dead
+    /// process that was watched.
     /// </summary>
-    private void Judge(Tried tried)
+    private void OnProbed(Probed probed)
     {
-        var address = tried.Quarantine.Address;
+        var address = probed.Quarantine.Address;
         var known = _nodes.Nodes.Select(node => node.Record.Node).FirstOrDefault(node => node.Address == address);
 
         // If a new process has taken the address, a connection to it exists by now.
-        if (tried.Answer != SocketError.Success || _ports.IsOpen(address))
+        if (probed.Result != SocketError.Success || _ports.IsOpen(address))
         {
             _quarantines.Remove(address);
         }
@@ -77,16 +78,16 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
         }
 
         var isOver =
-            tried.Answer == SocketError.ConnectionRefused
+            probed.Result == SocketError.ConnectionRefused
             || _ports.IsOpen(address)
             || (known is null && !_quarantines.Processes.ContainsKey(address));
         if (!isOver)
-            Timers.StartSingleTimer(tried.Quarantine, tried.Quarantine, LookAgain);
+            Timers.StartSingleTimer(probed.Quarantine, probed.Quarantine, RecheckInterval);
     }
 
-    private sealed record Settled(string Address);
+    private sealed record CheckDue(string Address);
 
-    private sealed record Tried(Settled Quarantine, SocketError Answer);
+    private sealed record Probed(CheckDue Quarantine, SocketError Result);
 }
 
 /// <summary>

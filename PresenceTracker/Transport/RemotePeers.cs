@@ -6,23 +6,23 @@ namespace PresenceTracker.Transport;
 /// Sends messages to the actor of the same name on other nodes. They go directly to its path and have no sender. This needs no actor
 /// selection, so Akka.Remote's untrusted mode can stay on.
 /// </summary>
-/// <param name="missing">Set if some of the contacted nodes may have no tracker; otherwise null.</param>
+/// <param name="trackerProbe">Set if some of the contacted nodes may have no tracker; otherwise null.</param>
 internal sealed class RemotePeers(
     ExtendedActorSystem system,
     PeerPorts ports,
-    FormerNodes formerNodes,
+    LegacyNodes legacyNodes,
     string actorName,
-    MissingTrackers? missing = null
+    TrackerProbe? trackerProbe = null
 )
 {
-    // The protocol has another name with TLS.
+    // Either akka.tcp or, with TLS, akka.ssl.tcp.
     private readonly string _protocol = system.Provider.DefaultAddress.Protocol;
 
-    private readonly bool _hasPorts = ports.CanTry(system.Provider.DefaultAddress);
+    private readonly bool _canProbe = ports.CanProbe(system.Provider.DefaultAddress);
 
     public void Tell(string address, Wire.Envelope envelope)
     {
-        if (!_hasPorts || ports.IsOpen(address))
+        if (!_canProbe || ports.IsOpen(address))
         {
             Send(address, envelope);
         }
@@ -32,16 +32,16 @@ internal sealed class RemotePeers(
         }
     }
 
-    internal IActorRef Find(string address) => Find(address, formerNodes.Contains(address) ? ActorPaths.FormerRoot : ActorPaths.Root);
+    internal IActorRef Find(string address) => Find(address, legacyNodes.Contains(address) ? ActorPaths.LegacyRoot : ActorPaths.Root);
 
     private void Send(string address, Wire.Envelope envelope)
     {
         if (envelope is MembershipEnvelope { Message: MembershipMessage.Hello })
         {
-            // The node's release is not known yet, so the contact attempt goes to both paths. Current nodes ignore the copy that goes to
-            // the former path.
+            // The peer's release is not known yet, so the handshake goes to both paths. Current nodes ignore the copy at the legacy
+            // path.
             SendHello(Find(address, ActorPaths.Root), envelope);
-            SendHello(Find(address, ActorPaths.FormerRoot), envelope);
+            SendHello(Find(address, ActorPaths.LegacyRoot), envelope);
         }
         else
         {
@@ -51,10 +51,10 @@ internal sealed class RemotePeers(
 
     private void SendHello(IActorRef monitor, Wire.Envelope hello)
     {
-        if (missing is null)
+        if (trackerProbe is null)
             monitor.Tell(hello, ActorRefs.NoSender);
         else
-            missing.SendHello(monitor, hello);
+            trackerProbe.SendHello(monitor, hello);
     }
 
     // Needs no cache, because Akka.Remote has its own bounded cache for each thread.

@@ -5,7 +5,7 @@ using static PresenceTracker.Protocol.Broadcast.BroadcastMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages of the broadcast cores on the wire. Payloads go through as they are: see <see cref="PayloadCodec"/>.</summary>
+/// <summary>Encodes and decodes broadcast (Plumtree) messages. Their payloads are opaque here: see <see cref="PayloadCodec"/>.</summary>
 internal static class BroadcastCodec
 {
     public static IMessage Encode(BroadcastEnvelope envelope)

@@ -25,11 +25,11 @@ internal static class ClientCodec
             Follow follow => new Schema.Follow
             {
                 Session = follow.Session,
-                Reading = follow.Reading,
+                Reading = follow.SubscriptionId,
                 Topic = follow.Topic,
                 Proof = ByteString.CopyFrom(envelope.Proof.AsSpan()),
             },
-            Unfollow unfollow => new Schema.Unfollow { Session = unfollow.Session, Reading = unfollow.Reading },
+            Unfollow unfollow => new Schema.Unfollow { Session = unfollow.Session, Reading = unfollow.SubscriptionId },
             Heard heard => new Schema.Heard { Session = heard.Session, Number = heard.Number },
             News news => NewsCodec.Encode(news),
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
@@ -110,7 +110,7 @@ internal static class ClientCodec
         if (refusalBytes > WireLimits.RefusalsBytesMax)
             throw new WireFormatException($"more than {WireLimits.RefusalsBytesMax} bytes of refusals");
 
-        // The other fields are those of the results that nodes give each other.
+        // The other fields have the same numbers as in LeaseResult.
         return new ClientResult(
             LeaseCodec.DecodeResult(fields),
             refusal.IsEmpty ? null : FieldReader.TextOf(refusal, WireLimits.RefusalBytesMax, "a refusal")

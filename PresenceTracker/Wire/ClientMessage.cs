@@ -5,66 +5,67 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// What a program outside the cluster and the gateway of a node say to each other. Whatever is lost is asked for again by the client.
+/// A message between a <see cref="PresenceClient"/> and a node's gateway. The client recovers from lost messages by retrying. The type
+/// names match those in presence.proto.
 /// </summary>
 internal abstract record ClientMessage
 {
     private ClientMessage() { }
 
     /// <summary>
-    /// Renews and ends leases, and has topics counted. When it comes twice, a lease lasts from the second time on. Answered by
-    /// <see cref="ClientResults"/>, or not at all.
+    /// A batch that renews leases, ends leases and counts topics. It is safe to repeat, which only extends the leases. The response is
+    /// <see cref="ClientResults"/>; a failure has no response.
     /// </summary>
     public sealed record ClientCalls(ulong Token, ImmutableArray<LeaseCall> Leases, ImmutableArray<string> Topics) : ClientMessage;
 
-    /// <summary>What came of the calls with this token, in their order.</summary>
+    /// <summary>The results of the batch with the same token, in the order of its calls.</summary>
     public sealed record ClientResults(ulong Token, ImmutableArray<ClientResult> Leases, ImmutableArray<TopicCount> Topics) : ClientMessage;
 
-    /// <summary>Begins a reading: who is in a topic, and each change after that, among the <see cref="News"/> of the session.</summary>
-    /// <param name="Reading">The client's name for it, never used again in the session.</param>
-    public sealed record Follow(ulong Session, ulong Reading, string Topic) : ClientMessage;
+    /// <summary>Subscribes to a topic. Its snapshot and later changes arrive as <see cref="News"/>.</summary>
+    /// <param name="SubscriptionId">The subscription's id, which the client chooses and never reuses in a session.</param>
+    public sealed record Follow(ulong Session, ulong SubscriptionId, string Topic) : ClientMessage;
 
-    public sealed record Unfollow(ulong Session, ulong Reading) : ClientMessage;
+    public sealed record Unfollow(ulong Session, ulong SubscriptionId) : ClientMessage;
 
-    /// <summary>How far the client has come; said each second, too, so that both know that the other is there.</summary>
+    /// <summary>Acknowledges all <see cref="News"/> up to a sequence number. It is also sent every second as a heartbeat.</summary>
     public sealed record Heard(ulong Session, ulong Number) : ClientMessage;
 
-    /// <param name="Number">From 1 on without a gap over all readings of the session; who finds one begins another session.</param>
-    /// <param name="Refusal">Why the reading is over; null if it is not.</param>
+    /// <param name="Number">The sequence number in the session, starting at 1. A client that detects a gap starts a new session.</param>
+    /// <param name="Refusal">The error that ended the subscription, or null.</param>
     public sealed record News(
         ulong Session,
         ulong Number,
-        ulong Reading,
+        ulong SubscriptionId,
         NewsKind Kind,
         ImmutableArray<PresenceEvent> Events,
         string? Refusal = null
     ) : ClientMessage;
 }
 
-/// <summary>What news is about. The numbers are on the wire.</summary>
+/// <summary>The content of a <see cref="ClientMessage.News"/> message. The numeric values are part of the wire format.</summary>
 internal enum NewsKind
 {
-    /// <summary>What has changed in the topic; or nothing, as a sign of life.</summary>
+    /// <summary>Changes to the topic. Without events, it is a heartbeat.</summary>
     Change = 0,
 
-    /// <summary>Some of those who are in the topic; more follow.</summary>
+    /// <summary>A part of the topic's snapshot, with more to follow.</summary>
     PartOfState = 1,
 
-    /// <summary>The last of those who are in the topic. Changes come after it.</summary>
+    /// <summary>The last part of the topic's snapshot.</summary>
     EndOfState = 2,
 }
 
-/// <summary>What came of one call about a lease.</summary>
-/// <param name="Refusal">Why it was refused; null if it was not.</param>
+/// <summary>The result of one lease call.</summary>
+/// <param name="Refusal">The reason why the call was rejected, or null if it succeeded.</param>
 internal readonly record struct ClientResult(TrackResult Result, string? Refusal = null)
 {
     /// <summary>Replaces the reason when all reasons would not fit into the response, which the client would retry forever.</summary>
     public const string LimitExceeded = "Limit exceeded.";
 
-    // With the short text for every call of a message, all refusals are still within their limit.
+    // The other half of the limit is enough for the short text of every call in a batch.
     private const int FullTextsBytesMax = WireLimits.RefusalsBytesMax / 2;
 
-    /// <summary>Shortens the refusals that come after as many as fit.</summary>
+    /// <summary>Replaces the rejection reasons that exceed the size budget with <see cref="LimitExceeded"/>.</summary>
     public static void Fit(Span<ClientResult> results)
     {
         var bytes = 0;

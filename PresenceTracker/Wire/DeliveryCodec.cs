@@ -4,7 +4,7 @@ using static PresenceTracker.Protocol.Messages.DeliveryMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages of the delivery cores on the wire.</summary>
+/// <summary>Encodes and decodes the frames and acknowledgements that deliver application messages between nodes.</summary>
 internal static class DeliveryCodec
 {
     public static IMessage Encode(DeliveryEnvelope envelope)
@@ -96,7 +96,7 @@ internal static class DeliveryCodec
             ? bytes.ToArray()
             : throw new WireFormatException($"a key or a certificate does not have {WireLimits.LinkKeyBytes} bytes");
 
-    // The content is written at once, while nobody changes it.
+    // Wrapping without a copy is safe, because the content is serialized immediately and never modified.
     private static Schema.MessagePart Encode(MessagePart part) =>
         new()
         {

@@ -6,10 +6,12 @@ using static PresenceTracker.Protocol.Gossip.GossipMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The digests that carry lists. A node is written once, however many of its replicas follow.</summary>
+/// <summary>
+/// Encodes and decodes the gossip digests that contain lists. Each node is written once, and its replicas refer to it by index.
+/// </summary>
 internal static class DigestCodec
 {
-    // As a sender counts them when it fills a page.
+    // The size estimates that a sender uses to fill a page.
     private const int ContextBytes = 48;
     private const int BucketBytes = 3;
 
@@ -88,7 +90,7 @@ internal static class DigestCodec
         var contextCount = fields.Count(Schema.DigestContexts.ContextsFieldNumber, WireLimits.ContextsMax);
         var bytes = contextCount * ContextBytes;
 
-        // Each node stands there for a context.
+        // A node is listed only if a context refers to it, so there cannot be more nodes than contexts.
         var nodes = fields.All(Schema.DigestContexts.NodesFieldNumber, Math.Min(contextCount, WireLimits.NodesMax), element =>
         {
             var node = NamesCodec.DecodeNode(element);
@@ -111,7 +113,7 @@ internal static class DigestCodec
         );
     }
 
-    /// <summary>What no sender puts into one message is refused before twice as much is built of it.</summary>
+    /// <summary>Rejects a page that is larger than any sender produces, before it is decoded into much larger objects.</summary>
     private static int CheckedPage(int bytes) =>
         bytes <= WireLimits.MessageBytesMax
             ? bytes

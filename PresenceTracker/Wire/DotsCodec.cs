@@ -5,20 +5,22 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The payload of replication on the wire, without the replica, which the message around it names.</summary>
+/// <summary>
+/// Encodes and decodes <see cref="Dots"/>, a range of one replica's operations. The enclosing message identifies the replica.
+/// </summary>
 internal static class DotsCodec
 {
-    // A delta goes to every peer, on as many threads: it is encoded once, and its bytes live as long as it does.
+    // The same delta goes to every peer, on different threads. Its encoding is cached for as long as the delta lives.
     private static readonly ConditionalWeakTable<Dots, ByteString> EncodedDots = [];
     private static readonly ConditionalWeakTable<Dots, ByteString> BriefDots = [];
 
     private static ReadOnlySpan<byte> ConnectionPrefix => "connection:"u8;
 
-    /// <param name="isBrief">Whether the receiver accepts brief messages.</param>
+    /// <param name="isBrief">Whether the receiver accepts the brief encoding, which abbreviates refs and connection ids.</param>
     public static ByteString Encode(Dots dots, bool isBrief) =>
         isBrief
-            ? BriefDots.GetValue(dots, static dots => EncodeAnew(dots, isBrief: true))
-            : EncodedDots.GetValue(dots, static dots => EncodeAnew(dots, isBrief: false));
+            ? BriefDots.GetValue(dots, static dots => EncodeUncached(dots, isBrief: true))
+            : EncodedDots.GetValue(dots, static dots => EncodeUncached(dots, isBrief: false));
 
     public static Dots Decode(ReadOnlySpan<byte> message, ReplicaId replica)
     {
@@ -70,7 +72,7 @@ internal static class DotsCodec
         return Meta.TryParse(utf8, out _) ?? throw new WireFormatException("a meta is not a valid JSON object");
     }
 
-    private static ByteString EncodeAnew(Dots dots, bool isBrief)
+    private static ByteString EncodeUncached(Dots dots, bool isBrief)
     {
         var encoded = new Schema.Dots
         {
@@ -115,8 +117,8 @@ internal static class DotsCodec
         return encoded;
     }
 
-    /// <param name="step">From the dot of the entry before.</param>
-    /// <param name="sinceBefore">Since when that is listed; null for the first.</param>
+    /// <param name="step">The difference between this entry's dot and the previous one.</param>
+    /// <param name="sinceBefore">The join time of the previous entry; null for the first entry.</param>
     public static Schema.Entry Encode(Presence entry, ulong step, long? sinceBefore = null, bool isBrief = false)
     {
         var encoded = new Schema.Entry
@@ -141,7 +143,7 @@ internal static class DotsCodec
             encoded.Owner = entry.Owner;
         }
 
-        // As all nodes make theirs; what is no such ref is written as it is.
+        // A ref from RefSource can be rebuilt from its counter. Any other ref is written in full.
         if (isBrief && RefSource.NumberOf(entry.RefUtf8.Span, entry.Node.Incarnation.ProcessId) is { } number)
         {
             encoded.RefNumber = number;
@@ -154,7 +156,9 @@ internal static class DotsCodec
         return encoded;
     }
 
-    /// <param name="dot">Of the entry before, and then of this one; so is <paramref name="since"/>.</param>
+    /// <param name="dot">
+    /// On input, the previous entry's dot; on output, this entry's. <paramref name="since"/> does the same for the join time.
+    /// </param>
     public static Presence DecodeEntry(ReadOnlySpan<byte> message, ReplicaId replica, ulong to, ref ulong dot, ref uint? since)
     {
         ulong step = 1;
@@ -163,7 +167,7 @@ internal static class DotsCodec
         scoped ReadOnlySpan<byte> owner = [];
         Span<byte> connection = stackalloc byte[WireLimits.OwnerBytesMax];
         scoped ReadOnlySpan<byte> @ref = [];
-        Span<byte> made = stackalloc byte[RefSource.Length];
+        Span<byte> refUtf8 = stackalloc byte[RefSource.Length];
         var grace = 0;
         var term = 0;
         Meta? meta = null;
@@ -191,7 +195,7 @@ internal static class DotsCodec
                     @ref = reader.Utf8Text(WireLimits.RefBytesMax, "a ref");
                     break;
                 case Schema.Entry.RefNumberFieldNumber:
-                    @ref = RefOf(replica.Node, reader.Number(), made);
+                    @ref = RefOf(replica.Node, reader.Number(), refUtf8);
                     break;
                 case Schema.Entry.MetaFieldNumber:
                     meta = DecodeMeta(reader.Bytes());
@@ -203,7 +207,7 @@ internal static class DotsCodec
                     term = reader.Number(0, int.MaxValue, "a term");
                     break;
                 case Schema.Entry.SinceStepFieldNumber:
-                    // Past the end of its clock a time begins anew.
+                    // The 32-bit time wraps around.
                     since = unchecked((since ?? (uint)replica.Node.Incarnation.Counter) + (uint)reader.SignedNumber());
                     break;
             }
@@ -234,14 +238,14 @@ internal static class DotsCodec
         return owner[..(ConnectionPrefix.Length + connection.Length)];
     }
 
-    private static ReadOnlySpan<byte> RefOf(NodeId node, ulong number, Span<byte> made)
+    private static ReadOnlySpan<byte> RefOf(NodeId node, ulong number, Span<byte> refUtf8)
     {
         RefSource.Write(
             node.Incarnation.ProcessId,
             number <= RefSource.NumberMax ? number : throw new WireFormatException($"the ref number {number} is out of range"),
-            made
+            refUtf8
         );
-        return made;
+        return refUtf8;
     }
 
     private static Removal DecodeRemoval(ReadOnlySpan<byte> message, ulong to, ref ulong sequence)
@@ -276,7 +280,7 @@ internal static class DotsCodec
             throw new WireFormatException("a removed dot is not below its removal");
         }
 
-        // An update is no end.
+        // A removal reason is invalid for an update, because the presence continues.
         return text is null || cause != (int)RemovalCause.Updated
             ? new Removal(sequence, sequence - distance, text is null ? (RemovalCause)cause : RemovalCause.Removed) { Text = text }
             : throw new WireFormatException("an update that ends a presence");

@@ -19,14 +19,17 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
-    /// <summary>Where it is counted when it is encoded: only the serializer knows its length, and only the sender its receiver.</summary>
+    /// <summary>
+    /// The receiver's traffic counters. They travel with the envelope, because only the serializer knows the encoded length.
+    /// </summary>
     internal PeerTraffic? Traffic { get; init; }
 
-    /// <summary>The encoded length, of one that was received.</summary>
+    /// <summary>The encoded length of a received envelope.</summary>
     internal int Bytes { get; init; }
 
     /// <summary>
-    /// Whether the node at the other end takes brief messages from this one; of one that was received, whether it says so.
+    /// When sending, whether to use the brief (abbreviated) encoding. When receiving, whether the sender has announced that it accepts
+    /// that encoding.
     /// </summary>
     internal bool TakesBrief { get; init; }
 
@@ -35,10 +38,10 @@ internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVeri
     /// </summary>
     internal bool IsSentTwice { get; init; }
 
-    /// <summary>Whether it came by the path of a former release.</summary>
-    internal bool CameByFormerPath { get; init; }
+    /// <summary>Whether the envelope was sent to the actor path of release 0.1.</summary>
+    internal bool ArrivedAtLegacyPath { get; init; }
 
-    /// <summary>With an ack of the membership: what the sender's process takes; 0 if it does not say so.</summary>
+    /// <summary>In a membership ack, the working set of the sender's process in MiB. Otherwise 0.</summary>
     internal int MemoryMib { get; init; }
 
     public virtual bool Equals(Envelope? other) => other is not null && EqualityContract == other.EqualityContract;
@@ -46,43 +49,41 @@ internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVeri
     public override int GetHashCode() => EqualityContract.GetHashCode();
 }
 
-/// <summary>What travels between the gossip endpoints of two nodes.</summary>
-/// <param name="From">The sender as it calls itself now: a later life at the same address is another node.</param>
+/// <summary>A presence replication message.</summary>
+/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record GossipEnvelope(NodeId From, GossipMessage Message) : Envelope;
 
-/// <summary>What travels between the membership endpoints of two nodes.</summary>
+/// <summary>A handshake or failure detection message.</summary>
 /// <param name="FromAddress">The address that the sender advertises, and to which answers go.</param>
 internal sealed record MembershipEnvelope(string FromAddress, MembershipMessage Message) : Envelope
 {
-    /// <summary>An ack with what this process takes.</summary>
+    /// <summary>Wraps a message. An ack also reports the memory usage of this process.</summary>
     public static MembershipEnvelope Of(string fromAddress, MembershipMessage message) =>
         new(fromAddress, message) { MemoryMib = message is MembershipMessage.Ack ? (int)(Environment.WorkingSet >> 20) : 0 };
 }
 
-/// <summary>What travels between the overlays of two nodes.</summary>
-/// <param name="From">The sender as it calls itself now: a later life at the same address is another node.</param>
+/// <summary>A message that maintains the overlay network (HyParView).</summary>
+/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record OverlayEnvelope(NodeId From, OverlayMessage Message) : Envelope;
 
-/// <summary>What travels between neighbours in the overlay, for all nodes.</summary>
-/// <param name="From">The sender as it calls itself now: a later life at the same address is another node.</param>
+/// <summary>A broadcast message between overlay neighbors (Plumtree).</summary>
+/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record BroadcastEnvelope(NodeId From, BroadcastMessage Message) : Envelope;
 
-/// <summary>What travels between the lease endpoints of two nodes.</summary>
-/// <param name="From">The sender as it calls itself now.</param>
+/// <summary>A request to the node that holds a presence, or its response.</summary>
+/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record LeaseEnvelope(NodeId From, LeaseMessage Message) : Envelope;
 
-/// <summary>What travels between the delivery endpoints of two nodes.</summary>
-/// <param name="From">The sender as it calls itself now: a later life at the same address is another node.</param>
+/// <summary>A frame of application messages, or a control message for their delivery.</summary>
+/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record DeliveryEnvelope(NodeId From, DeliveryMessage Message) : Envelope;
 
 /// <summary>A message between the copies of a replicated table on two nodes.</summary>
 internal sealed record TableEnvelope(NodeId From, TableMessage Message) : Envelope;
 
-/// <summary>
-/// What travels between a program outside the cluster and the gateway of a node, by way of a receptionist of Akka.Cluster.
-/// </summary>
+/// <summary>A message between a <see cref="PresenceClient"/> and a node's gateway, relayed by an Akka.Cluster receptionist.</summary>
 internal sealed record ClientEnvelope(ClientMessage Message) : Envelope
 {
-    /// <summary>See <see cref="GatewayToken"/>. Only sent with calls and with the start of a subscription.</summary>
+    /// <summary>The client's proof of the cluster token. Only sent with calls and with the start of a subscription.</summary>
     public ImmutableArray<byte> Proof { get; init; }
 }

@@ -3,38 +3,37 @@ using System.Runtime.CompilerServices;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// Where the fields of one message are, found in one pass. A field is looked at when it is asked for, as <see cref="FieldReader"/> does;
-/// one that is absent is 0 or empty, as everywhere in Protobuf. For what comes many times in a message, <see cref="FieldReader"/> alone is
-/// quicker.
+/// Random access to the fields of a Protobuf message, indexed in one pass. Each field is validated when it is read, and an absent field
+/// is 0 or empty. For elements that repeat many times, using <see cref="FieldReader"/> directly is faster.
 /// </summary>
 internal readonly ref struct FieldIndex
 {
     private const int FieldMax = 15;
-    private const int Several = int.MaxValue;
+    private const int Repeated = int.MaxValue;
 
-    /// <summary>Makes of a message what it says.</summary>
+    /// <summary>Decodes a message from its fields.</summary>
     public delegate T Decoder<out T>(in FieldIndex fields);
 
     private readonly ReadOnlySpan<byte> _message;
-    private readonly Places _places;
+    private readonly Offsets _offsets;
 
-    /// <exception cref="WireFormatException">The bytes are no fields.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a valid Protobuf message.</exception>
     public FieldIndex(ReadOnlySpan<byte> message)
     {
         _message = message;
         var reader = new FieldReader(message);
-        for (var place = 1; reader.Next(); place = message.Length - reader.Left + 1)
+        for (var offset = 1; reader.Next(); offset = message.Length - reader.Remaining + 1)
         {
             if (reader.Field <= FieldMax)
-                _places[reader.Field] = _places[reader.Field] == 0 ? place : Several;
+                _offsets[reader.Field] = _offsets[reader.Field] == 0 ? offset : Repeated;
         }
     }
 
-    public bool Has(int field) => _places[field] != 0;
+    public bool Has(int field) => _offsets[field] != 0;
 
     public ulong Number(int field) => Has(field) ? Find(field).Number() : 0;
 
-    /// <param name="min">Not for a field that is absent.</param>
+    /// <param name="min">The minimum for a field that is present. An absent field returns 0.</param>
     public int Number(int field, int min, int max, string what) => Has(field) ? Find(field).Number(min, max, what) : 0;
 
     public ulong Fixed64(int field) => Has(field) ? Find(field).Fixed64() : 0;
@@ -46,15 +45,15 @@ internal readonly ref struct FieldIndex
     /// <summary>A nested message, or plain bytes.</summary>
     public ReadOnlySpan<byte> Bytes(int field) => Has(field) ? Find(field).Bytes() : [];
 
-    /// <summary>As <see cref="Bytes(int)"/>, of what must be there.</summary>
+    /// <summary>Like <see cref="Bytes(int)"/>, but throws if the field is absent.</summary>
     public ReadOnlySpan<byte> Bytes(int field, string message, string name) =>
         Has(field) ? Find(field).Bytes() : throw NamesCodec.Missing(message, name);
 
-    /// <summary>How often a field is there.</summary>
+    /// <summary>Counts the occurrences of a field.</summary>
     /// <exception cref="WireFormatException">More than <paramref name="max"/> times.</exception>
     public int Count(int field, int max) => FieldReader.CountOf(_message, field, max);
 
-    /// <summary>Nested messages, as <see cref="All{T}(int, int, Func{ReadOnlySpan{byte}, T})"/>.</summary>
+    /// <summary>Decodes a repeated field of nested messages. The count is checked before anything is allocated.</summary>
     public ImmutableArray<T> All<T>(int field, int max, Decoder<T> decode)
     {
         var all = ImmutableArray.CreateBuilder<T>(Count(field, max));
@@ -68,7 +67,7 @@ internal readonly ref struct FieldIndex
         return all.MoveToImmutable();
     }
 
-    /// <summary>What may be there several times. It is counted before anything is built of it.</summary>
+    /// <summary>Decodes a repeated field from the bytes of each element. The count is checked before anything is allocated.</summary>
     public ImmutableArray<T> All<T>(int field, int max, Func<ReadOnlySpan<byte>, T> decode)
     {
         var all = ImmutableArray.CreateBuilder<T>(Count(field, max));
@@ -84,17 +83,17 @@ internal readonly ref struct FieldIndex
 
     private FieldReader Find(int field)
     {
-        if (_places[field] == Several)
+        if (_offsets[field] == Repeated)
             throw new WireFormatException($"field {field} appears twice");
 
-        var reader = new FieldReader(_message[(_places[field] - 1)..]);
+        var reader = new FieldReader(_message[(_offsets[field] - 1)..]);
         reader.Next();
         return reader;
     }
 
-    /// <summary>By number, where a field begins, from 1.</summary>
+    /// <summary>The offset of each field plus one, by field number. Zero means that the field is absent.</summary>
     [InlineArray(FieldMax + 1)]
-    private struct Places
+    private struct Offsets
     {
         private int _first;
     }

@@ -6,9 +6,9 @@ using System.Text.Unicode;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// Reads the fields of one Protobuf message in place. The generated classes only write: their parsers build lists before anybody can count
-/// them, and turn invalid UTF-8 into other text. Here a field is looked at before anything is built of it. Deviation: in Protobuf the last
-/// of several wins where one is expected; here the second is refused, because no node writes it, and each would cost memory.
+/// Reads the fields of a Protobuf message in place, so that each is validated before anything is allocated. The generated parsers are
+/// not used, because they build lists of any length and silently replace invalid UTF-8. Unlike standard Protobuf, where the last value
+/// wins, a repeated singular field is rejected: no node writes one, and each copy would cost memory.
 /// </summary>
 /// <param name="message">The encoded message.</param>
 internal ref struct FieldReader(ReadOnlySpan<byte> message)
@@ -30,10 +30,10 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
     /// <summary>The number of the field that <see cref="Next"/> has found.</summary>
     public int Field { get; private set; }
 
-    /// <summary>How many bytes follow that field.</summary>
-    public readonly int Left => _rest.Length;
+    /// <summary>The number of bytes after the current field.</summary>
+    public readonly int Remaining => _rest.Length;
 
-    /// <summary>How often a field is in a message; looked at before a list is built of it.</summary>
+    /// <summary>Counts the occurrences of a field, so that a list's length can be checked before it is allocated.</summary>
     /// <exception cref="WireFormatException">More than <paramref name="max"/> times.</exception>
     public static int CountOf(ReadOnlySpan<byte> message, int field, int max)
     {
@@ -50,7 +50,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
         return count;
     }
 
-    /// <summary>Goes on to the next field. A field whose value is not asked for is thereby skipped, as unknown fields must be.</summary>
+    /// <summary>Advances to the next field. The caller skips an unknown field by not reading its value.</summary>
     public bool Next()
     {
         if (_rest.IsEmpty)
@@ -100,7 +100,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
         return _number;
     }
 
-    /// <summary>Of 32 bits, as Protobuf's <c>sint32</c>: the sign is the lowest bit.</summary>
+    /// <summary>Reads a ZigZag-encoded <c>sint32</c>.</summary>
     public int SignedNumber() =>
         Number() is var number && number <= uint.MaxValue
             ? (int)(number >> 1) ^ -(int)(number & 1)
@@ -115,7 +115,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
         return _bytes;
     }
 
-    /// <summary>A nested message of which there may be several.</summary>
+    /// <summary>Reads one element of a repeated field.</summary>
     public readonly ReadOnlySpan<byte> Element()
     {
         Expect(WireType.Bytes);
@@ -132,7 +132,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
 
     public string Text(int bytesMax, string what) => TextOf(Bytes(), bytesMax, what);
 
-    /// <summary>A text as it came.</summary>
+    /// <summary>Reads and validates text without converting it to a string.</summary>
     public ReadOnlySpan<byte> Utf8Text(int bytesMax, string what) => CheckedText(Bytes(), bytesMax, what);
 
     public static string TextOf(ReadOnlySpan<byte> bytes, int bytesMax, string what) =>
@@ -160,7 +160,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
     {
         Expect(type);
 
-        // The fields that anybody asks for have low numbers.
+        // All known field numbers are below 64.
         var bit = 1UL << Field;
         if ((_seen & bit) != 0)
         {
@@ -185,7 +185,7 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
     private ulong TakeVarint() => Varint.Take(ref _rest);
 }
 
-/// <summary>Numbers of 7 bits a byte, the least significant first, as Protobuf writes them.</summary>
+/// <summary>Reads Protobuf varints: 7 bits per byte, least significant first.</summary>
 internal static class Varint
 {
     private const int BytesMax = 10;
@@ -214,7 +214,7 @@ internal static class Varint
 }
 
 /// <summary>
-/// The only thing that decoding throws. It says what is wrong, never quotes what came, and nothing was changed. It is a
-/// <see cref="SerializationException"/> because Akka.Remote drops the one message for it, on either side, and keeps the connection.
+/// The only exception that decoding throws. Its message never quotes unvalidated input. It derives from
+/// <see cref="SerializationException"/>, so that Akka.Remote drops just this message and keeps the connection.
 /// </summary>
 internal sealed class WireFormatException(string message) : SerializationException(message);

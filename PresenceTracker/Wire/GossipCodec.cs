@@ -4,7 +4,7 @@ using static PresenceTracker.Protocol.Gossip.GossipMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages of the gossip cores on the wire, but for digests with lists: see <see cref="DigestCodec"/>.</summary>
+/// <summary>Encodes and decodes gossip messages. Digests that contain lists are in <see cref="DigestCodec"/>.</summary>
 internal static class GossipCodec
 {
     public static IMessage Encode(GossipEnvelope envelope)
@@ -113,10 +113,10 @@ internal static class GossipCodec
         );
     }
 
-    /// <summary>The sender of any message of the gossip, which may be brief.</summary>
+    /// <summary>Decodes the sender of a gossip message, which is either a full node id or its hash.</summary>
     public static NodeId DecodeSender(in FieldIndex fields, KnownSenders senders)
     {
-        // The field has this number in all of them.
+        // The sender has the same field number in all gossip messages.
         var sender = fields.Bytes(Schema.Push.FromFieldNumber, "a message", "sender");
         var brief = new FieldIndex(sender);
         return brief.Has(Schema.Node.HashFieldNumber)

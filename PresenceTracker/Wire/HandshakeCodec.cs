@@ -3,10 +3,10 @@ using static PresenceTracker.Protocol.Membership.MembershipMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages by which two nodes get to know each other.</summary>
+/// <summary>Encodes and decodes the handshake between two nodes.</summary>
 internal static class HandshakeCodec
 {
-    // Beside its address, as a sender counts a member.
+    // The size that a sender estimates for each member, excluding its address.
     private const int NodeBytes = 32;
 
     public static IMessage Encode(MembershipMessage message, string from) =>
@@ -37,7 +37,7 @@ internal static class HandshakeCodec
                 newest
             ),
             fields.Text(Schema.Hello.ClusterNameFieldNumber, WireLimits.ClusterNameBytesMax, "a cluster name"),
-            // What does not fit is refused by the core, which says so to the joiner.
+            // Any count is decoded, so that the membership core can report a mismatch to the joining node.
             fields.Number(Schema.Hello.ShardCountFieldNumber, 0, int.MaxValue, "a shard count"),
             DecodeProof(fields, Schema.Hello.ProofFieldNumber, Schema.Hello.SecondProofFieldNumber)
         );
@@ -52,7 +52,7 @@ internal static class HandshakeCodec
             var member = NamesCodec.DecodeNode(element);
             memberBytes += NodeBytes + member.Address.Length;
 
-            // What no sender puts into one message is refused before twice as much is built of it.
+            // Reject a list that is longer than any sender produces, before it is decoded into much larger objects.
             return memberBytes <= WireLimits.MembersBytesMax
                 ? member
                 : throw new WireFormatException($"a welcome with more than {WireLimits.MembersBytesMax} bytes of members");

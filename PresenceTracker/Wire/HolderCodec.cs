@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>What is asked of the holder of presences, on the wire.</summary>
+/// <summary>Encodes and decodes requests to remove, disconnect or refresh presences on the node that holds them.</summary>
 internal static class HolderCodec
 {
     public static Schema.HolderRequest Encode(Schema.Node from, LeaseMessage.HolderRequest request) =>

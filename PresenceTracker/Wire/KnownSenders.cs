@@ -3,16 +3,16 @@ using System.Collections.Concurrent;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// The peers of this node by the hashes of their names, which stand for these in brief messages, and which of them know this one so.
-/// Thread-safe.
+/// Supports the brief gossip encoding, in which a hash replaces the sender's node id. Maps hashes to peers, and records which peers
+/// accept that encoding from this node. Thread-safe.
 /// </summary>
 internal sealed class KnownSenders
 {
     private readonly ConcurrentDictionary<ulong, NodeId> _byHash = new();
-    private readonly ConcurrentDictionary<NodeId, bool> _takeBrief = new();
+    private readonly ConcurrentDictionary<NodeId, bool> _briefPeers = new();
 
     /// <summary>Stands for any unknown sender. No real node has this id, because its address is not valid.</summary>
-    public static NodeId Stranger { get; } = new("", default);
+    public static NodeId Unknown { get; } = new("", default);
 
     public static ulong HashOf(NodeId node) =>
         StableHash.Of(StableHash.Of(node.Address), node.Incarnation.Counter, node.Incarnation.ProcessId);
@@ -22,20 +22,20 @@ internal sealed class KnownSenders
     public void Remove(NodeId peer)
     {
         _byHash.TryRemove(HashOf(peer), out _);
-        _takeBrief.TryRemove(peer, out _);
+        _briefPeers.TryRemove(peer, out _);
     }
 
-    /// <summary>Remembers of a peer if the message says that it takes brief ones.</summary>
-    public void Heard(GossipEnvelope envelope)
+    /// <summary>Records that a known peer accepts the brief encoding, if its message announces that.</summary>
+    public void OnReceived(GossipEnvelope envelope)
     {
         if (envelope.TakesBrief && _byHash.GetValueOrDefault(HashOf(envelope.From)) == envelope.From)
-            _takeBrief[envelope.From] = true;
+            _briefPeers[envelope.From] = true;
     }
 
-    public bool TakesBrief(NodeId peer) => _takeBrief.ContainsKey(peer);
+    public bool TakesBrief(NodeId peer) => _briefPeers.ContainsKey(peer);
 
-    /// <summary>This node has another name, of which its peers have yet to hear.</summary>
-    public void Renamed() => _takeBrief.Clear();
+    /// <summary>Goes back to the full encoding, because peers do not know the hash of this node's new id yet.</summary>
+    public void OnSelfIdChanged() => _briefPeers.Clear();
 
-    public NodeId Find(ulong hash) => _byHash.GetValueOrDefault(hash, Stranger);
+    public NodeId Find(ulong hash) => _byHash.GetValueOrDefault(hash, Unknown);
 }

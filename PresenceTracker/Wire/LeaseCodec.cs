@@ -7,7 +7,7 @@ using static PresenceTracker.Protocol.Leases.LeaseMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages of the lease cores on the wire.</summary>
+/// <summary>Encodes and decodes lease requests and their responses.</summary>
 internal static class LeaseCodec
 {
     public static IMessage Encode(LeaseEnvelope envelope)
@@ -59,7 +59,7 @@ internal static class LeaseCodec
             Topic = call.Id.Topic,
             Key = call.Id.Key,
             Owner = call.Id.Owner,
-            // Upwards: a lease of 1 s and a bit stays within its limits.
+            // Round up, so that the lease is never shorter than requested.
             DurationMs = (uint)Math.Ceiling(call.Duration.TotalMilliseconds),
             UpdateOnly = call.IsUpdate,
         };
@@ -97,7 +97,7 @@ internal static class LeaseCodec
             : null;
         var isUpdate = fields.Flag(Schema.LeaseCall.UpdateOnlyFieldNumber);
 
-        // What hangs on an actor or a connection is nobody else's to end.
+        // A peer must not use a lease call to end a presence that an actor or a connection owns.
         if (!Owner.LeaseOwner.IsId(owner))
         {
             throw new WireFormatException("a lease call for an owner that is not a lease");

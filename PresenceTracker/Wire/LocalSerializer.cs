@@ -5,9 +5,9 @@ using Akka.Serialization;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// Hands back as they are the messages that never leave a process. For tests, <c>akka.actor.serialize-messages = on</c> has Akka.NET
-/// serialise whatever actors say to each other. What is exempt has the mark <see cref="INoSerializationVerificationNeeded"/>, which the
-/// pure cores cannot give their inputs and effects.
+/// A pass-through serializer for messages that never leave the process. With <c>akka.actor.serialize-messages = on</c>, Akka.NET
+/// serializes local messages too. The protocol's types cannot opt out with <see cref="INoSerializationVerificationNeeded"/>, because
+/// their assembly does not reference Akka.NET.
 /// </summary>
 internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(system)
 {
@@ -20,7 +20,7 @@ internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(s
 
     public override bool IncludeManifest => false;
 
-    /// <summary>Registers it if the system verifies messages; in others nothing of it is there.</summary>
+    /// <summary>Registers this serializer, but only if the system has <c>serialize-messages</c> enabled.</summary>
     public static void Register(ExtendedActorSystem system)
     {
         if (!system.Settings.SerializeAllMessages || system.Settings.Config.HasPath(Setting))
@@ -32,7 +32,7 @@ internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(s
                 type is { IsAbstract: false, ContainsGenericParameters: false }
                 && !type.IsAssignableTo(typeof(INoSerializationVerificationNeeded))
             )
-            // By which a misuse is told to its sender. With remoting Akka has a serializer for it, and that is taken.
+            // The gateway replies with this type on errors. With remoting, Akka.Remote's own binding for it takes priority.
             .Append(typeof(Status.Failure));
         system.Settings.InjectTopLevelFallback(
             ConfigurationFactory.ParseString(
@@ -55,7 +55,7 @@ internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(s
         return [];
     }
 
-    // Akka asks for it at once, on the same thread. A peer that names this serializer gets nothing.
+    // Akka.NET calls this right after ToBinary, on the same thread. For a message from a peer, nothing is stored, so it throws.
     public override object FromBinary(byte[] bytes, Type type)
     {
         var message = _message

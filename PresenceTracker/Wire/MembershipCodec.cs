@@ -3,7 +3,7 @@ using static PresenceTracker.Protocol.Membership.MembershipMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages of the membership cores on the wire.</summary>
+/// <summary>Encodes and decodes membership messages, with <see cref="HandshakeCodec"/> and <see cref="ProbeCodec"/>.</summary>
 internal static class MembershipCodec
 {
     public static IMessage Encode(MembershipEnvelope envelope)
@@ -45,7 +45,7 @@ internal static class MembershipCodec
             )
         );
 
-    /// <summary>A message with its sender, whose field has the same number in all of them.</summary>
+    /// <summary>Wraps a message with its sender's address, which has the same field number in all membership messages.</summary>
     public static MembershipEnvelope EnvelopeOf(in FieldIndex fields, string name, MembershipMessage message) =>
         new(NamesCodec.DecodeAddress(fields.Bytes(Schema.Ping.FromFieldNumber, name, "sender")), message);
 
@@ -67,7 +67,7 @@ internal static class MembershipCodec
             },
         };
 
-    /// <summary>What the sender says of itself, in a field that has the same number in all messages with one.</summary>
+    /// <summary>Decodes the sender's own record, which has the same field number in every message that contains it.</summary>
     public static NodeRecord DecodeSelf(in FieldIndex fields, string name)
     {
         var record = new FieldIndex(fields.Bytes(Schema.Ping.SelfFieldNumber, name, "record"));

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Wire;
 
-/// <summary>Nodes and replicas on the wire.</summary>
+/// <summary>Encodes and decodes the ids of nodes, replicas and presences.</summary>
 internal static class NamesCodec
 {
     public static Schema.Node Encode(NodeId node) =>
@@ -11,11 +11,11 @@ internal static class NamesCodec
             ProcessId = node.Incarnation.ProcessId,
         };
 
-    /// <summary>The sender of a message of the gossip.</summary>
+    /// <summary>Encodes the sender of a gossip message, as a hash if the receiver accepts that.</summary>
     public static Schema.Node EncodeSender(GossipEnvelope envelope) =>
         envelope.TakesBrief ? new() { Hash = KnownSenders.HashOf(envelope.From) } : Encode(envelope.From);
 
-    /// <param name="sender">The node whose name is omitted; null to omit none.</param>
+    /// <param name="sender">The node that the receiver can infer, and that is therefore omitted. Null to always write the node.</param>
     public static Schema.Replica Encode(ReplicaId replica, NodeId? sender) =>
         new()
         {
@@ -49,11 +49,11 @@ internal static class NamesCodec
         return new NodeId(address ?? throw Missing("a node", "address"), new Incarnation(counter, processId));
     }
 
-    /// <summary>The sender of a message, whose field has the same number in all that name it so.</summary>
+    /// <summary>Decodes the sender's node id, which has the same field number in every message that contains it.</summary>
     public static NodeId DecodeSender(in FieldIndex fields) =>
         DecodeNode(fields.Bytes(Schema.LeaseRequest.FromFieldNumber, "a message", "sender"));
 
-    /// <param name="sender">Whose it is without a name.</param>
+    /// <param name="sender">The node to use if the message omits it.</param>
     public static ReplicaId DecodeReplica(ReadOnlySpan<byte> message, NodeId? sender)
     {
         var fields = new FieldIndex(message);
@@ -66,7 +66,7 @@ internal static class NamesCodec
         );
     }
 
-    /// <summary>An address ends up in the path of an actor, so what cannot be one is stopped here.</summary>
+    /// <summary>Decodes an address and validates it, because it becomes part of an actor path.</summary>
     public static string DecodeAddress(ReadOnlySpan<byte> utf8)
     {
         var address = FieldReader.TextOf(utf8, WireLimits.AddressBytesMax, "an address");
@@ -77,7 +77,7 @@ internal static class NamesCodec
 
     public static int DecodeEpoch(ref FieldReader reader) => reader.Number(0, int.MaxValue, "an epoch");
 
-    /// <summary>No node tracks anything in a topic, under a key or for an owner without a name.</summary>
+    /// <summary>Creates a presence id, and rejects an empty topic, key or owner.</summary>
     public static PresenceId IdOf(string message, string topic, string key, string owner) =>
         topic.Length == 0 ? throw Missing(message, "topic")
         : key.Length == 0 ? throw Missing(message, "key")

@@ -4,7 +4,8 @@ using static PresenceTracker.Wire.ClientMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// The news of topics on the wire. Unlike between nodes, each event has with it all that readers see: who hears it may know nothing.
+/// Encodes and decodes topic events for clients and for <see cref="PresenceNews"/>. Each event contains its whole presence, because the
+/// receiver may have no earlier state.
 /// </summary>
 internal static class NewsCodec
 {
@@ -13,7 +14,7 @@ internal static class NewsCodec
         {
             Session = news.Session,
             Number = news.Number,
-            Reading = news.Reading,
+            Reading = news.SubscriptionId,
             Kind = (uint)news.Kind,
             Events = { Encode(news.Events) },
             Refusal = news.Refusal ?? "",
@@ -52,20 +53,20 @@ internal static class NewsCodec
     private static List<Schema.Event> Encode(ImmutableArray<PresenceEvent> events)
     {
         var encoded = new List<Schema.Event>(events.Length);
-        NodeId? before = null;
-        foreach (var told in events)
+        NodeId? previousNode = null;
+        foreach (var change in events)
         {
             var entry = new Schema.Event
             {
-                Kind = (uint)told.Kind,
-                Reason = (uint)told.Reason,
-                Presence = Encode(told.Presence, ref before),
-                Previous = told.Previous is null ? null : Encode(told.Previous, ref before),
+                Kind = (uint)change.Kind,
+                Reason = (uint)change.Reason,
+                Presence = Encode(change.Presence, ref previousNode),
+                Previous = change.Previous is null ? null : Encode(change.Previous, ref previousNode),
             };
-            if (told.Reason == LeaveReason.Removed)
+            if (change.Reason == LeaveReason.Removed)
             {
                 entry.Reason = (uint)LeaveReason.Untracked;
-                entry.RemovedFor = told.ReasonText ?? "";
+                entry.RemovedFor = change.ReasonText ?? "";
             }
 
             encoded.Add(entry);
@@ -74,28 +75,28 @@ internal static class NewsCodec
         return encoded;
     }
 
-    private static Schema.Listed Encode(Presence presence, ref NodeId? before)
+    private static Schema.Listed Encode(Presence presence, ref NodeId? previousNode)
     {
-        var replica = NamesCodec.Encode(presence.Replica, before);
-        before = presence.Node;
+        var replica = NamesCodec.Encode(presence.Replica, previousNode);
+        previousNode = presence.Node;
         return new Schema.Listed { Replica = replica, Entry = DotsCodec.Encode(presence, presence.Dot) };
     }
 
     private static ImmutableArray<PresenceEvent> DecodeEvents(in FieldIndex fields, int field)
     {
-        NodeId? before = null;
-        return fields.All(field, WireLimits.EntriesMax, element => DecodeEvent(element, ref before));
+        NodeId? previousNode = null;
+        return fields.All(field, WireLimits.EntriesMax, element => DecodeEvent(element, ref previousNode));
     }
 
-    private static PresenceEvent DecodeEvent(ReadOnlySpan<byte> message, ref NodeId? before)
+    private static PresenceEvent DecodeEvent(ReadOnlySpan<byte> message, ref NodeId? previousNode)
     {
         var fields = new FieldIndex(message);
         var kind = (PresenceEventKind)fields.Number(Schema.Event.KindFieldNumber, 0, (int)PresenceEventKind.Updated, "a kind of event");
         var reason = (LeaveReason)fields.Number(Schema.Event.ReasonFieldNumber, 0, (int)LeaveReason.NodeDown, "a reason");
         var isRemoved = fields.Has(Schema.Event.RemovedForFieldNumber);
-        var presence = DecodeListed(fields.Bytes(Schema.Event.PresenceFieldNumber, "an event", "presence"), ref before);
+        var presence = DecodeListed(fields.Bytes(Schema.Event.PresenceFieldNumber, "an event", "presence"), ref previousNode);
         var previous = fields.Has(Schema.Event.PreviousFieldNumber)
-            ? DecodeListed(fields.Bytes(Schema.Event.PreviousFieldNumber), ref before)
+            ? DecodeListed(fields.Bytes(Schema.Event.PreviousFieldNumber), ref previousNode)
             : null;
         return (previous is not null) == (kind == PresenceEventKind.Updated)
             ? new PresenceEvent(kind, presence, previous, isRemoved ? LeaveReason.Removed : reason)
@@ -107,11 +108,11 @@ internal static class NewsCodec
             : throw new WireFormatException("a previous presence is required for an update and not allowed for other events");
     }
 
-    private static Presence DecodeListed(ReadOnlySpan<byte> message, ref NodeId? before)
+    private static Presence DecodeListed(ReadOnlySpan<byte> message, ref NodeId? previousNode)
     {
         var fields = new FieldIndex(message);
-        var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.Listed.ReplicaFieldNumber, "a presence", "replica"), before);
-        before = replica.Node;
+        var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.Listed.ReplicaFieldNumber, "a presence", "replica"), previousNode);
+        previousNode = replica.Node;
         var (dot, since) = (0UL, (uint?)null);
         return DotsCodec.DecodeEntry(fields.Bytes(Schema.Listed.EntryFieldNumber), replica, ulong.MaxValue, ref dot, ref since);
     }

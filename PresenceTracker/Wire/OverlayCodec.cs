@@ -4,7 +4,7 @@ using static PresenceTracker.Protocol.Overlay.OverlayMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages of the overlay cores on the wire.</summary>
+/// <summary>Encodes and decodes the messages that maintain the overlay network (HyParView).</summary>
 internal static class OverlayCodec
 {
     public static IMessage Encode(OverlayEnvelope envelope)
@@ -105,7 +105,7 @@ internal static class OverlayCodec
     private static OverlayEnvelope EnvelopeOf(in FieldIndex fields, OverlayMessage message) =>
         new(NamesCodec.DecodeSender(fields), message);
 
-    // Far more hops than any walk begins with; the core knows the exact bound.
+    // This is only a loose bound. The overlay core checks the exact length of a random walk.
     private static int DecodeHops(in FieldIndex fields, int field) => fields.Number(field, 0, WireLimits.HopsMax, "the hops of a walk");
 
     private static ImmutableArray<NodeId> DecodeNodes(in FieldIndex fields, int field) =>

@@ -4,21 +4,21 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>What is broadcast, as bytes: its origin encodes it once, and each node decodes it once.</summary>
+/// <summary>Encodes and decodes broadcast payloads. The origin encodes a payload once, and relays forward its bytes unchanged.</summary>
 internal static class PayloadCodec
 {
-    /// <param name="origin">Who broadcasts it.</param>
+    /// <param name="origin">The node that starts the broadcast.</param>
     public static ImmutableArray<byte> Encode(Dots dots, NodeId origin) =>
         Encode(
             new Schema.BroadcastPayload { Replica = NamesCodec.Encode(dots.Replica, origin), Dots = DotsCodec.Encode(dots, isBrief: false) }
         );
 
-    /// <param name="origin">Who broadcasts it, and speaks in it.</param>
+    /// <param name="origin">The node that starts the broadcast, which is also the announcement's sender.</param>
     public static ImmutableArray<byte> Encode(MembershipMessage.Announcement announcement, NodeId origin) =>
         Encode(new Schema.BroadcastPayload { Announcement = ProbeCodec.Encode(announcement, origin.Address).ToByteString() });
 
     /// <returns>A <see cref="Dots"/>, or a <see cref="MembershipEnvelope"/> of the origin.</returns>
-    /// <exception cref="WireFormatException">It is neither.</exception>
+    /// <exception cref="WireFormatException">The payload is malformed.</exception>
     public static object Decode(ImmutableArray<byte> payload, NodeId origin)
     {
         var fields = new FieldIndex(payload.AsSpan());

@@ -14,18 +14,18 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// The only serializer between nodes. What it builds is on a closed list, whatever a peer writes; what is not on it, too long or not as
-/// the schema says is a <see cref="WireFormatException"/>, for which Akka.Remote drops that one message and keeps the connection.
+/// The serializer for all messages between nodes. It only creates the types in <see cref="Kinds"/>. An unknown, oversized or malformed
+/// message causes a <see cref="WireFormatException"/>, for which Akka.Remote drops that message and keeps the connection.
 /// </summary>
 internal sealed class PresenceSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>On the wire, so it never changes. Akka keeps 0 to 40 for itself.</summary>
+    /// <summary>The serializer id, which is part of the wire format and must not change. Akka.NET reserves 0 to 40.</summary>
     public const int Number = 4053;
 
     private static readonly FrozenDictionary<string, Kind> ByManifest;
     private static readonly FrozenDictionary<Type, string> Manifests;
 
-    // An application may have a serializer called presence.
+    // Not "presence", because an application may use that name for its own serializer.
     private const string Name = "presence-tracker";
     private const string Setting = $"akka.actor.serializers.{Name}";
 
@@ -50,11 +50,11 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         )
     );
 
-    // There may be several serializers in the life of a system, and one of each of these.
-    private static readonly ConditionalWeakTable<ExtendedActorSystem, StrongBox<long>> RefusedIn = [];
-    private static readonly ConditionalWeakTable<ExtendedActorSystem, KnownSenders> SendersIn = [];
+    // This state is kept per actor system, because Akka.NET can recreate its serializers.
+    private static readonly ConditionalWeakTable<ExtendedActorSystem, StrongBox<long>> RefusedBySystem = [];
+    private static readonly ConditionalWeakTable<ExtendedActorSystem, KnownSenders> SendersBySystem = [];
 
-    private readonly StrongBox<long> _refused = RefusedIn.GetValue(system, _ => new StrongBox<long>());
+    private readonly StrongBox<long> _refused = RefusedBySystem.GetValue(system, _ => new StrongBox<long>());
 
     static PresenceSerializer()
     {
@@ -66,7 +66,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
 
     internal delegate GossipEnvelope GossipDecoder(in FieldIndex fields, NodeId from);
 
-    /// <summary>The closed list.</summary>
+    /// <summary>Every kind of message that can be sent or received.</summary>
     internal static ImmutableArray<Kind> Kinds { get; } =
     [
         new("gp", typeof(GossipMessage.Push), GossipCodec.DecodePush),
@@ -122,10 +122,10 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
 
     public override int Identifier => Number;
 
-    /// <summary>Who may send brief messages here.</summary>
-    public KnownSenders Senders { get; } = SendersIn.GetValue(system, _ => new KnownSenders());
+    /// <summary>The peers that can identify themselves by a hash.</summary>
+    public KnownSenders Senders { get; } = SendersBySystem.GetValue(system, _ => new KnownSenders());
 
-    /// <summary>How many messages from peers were refused since the system was started.</summary>
+    /// <summary>The number of received messages that were rejected since the actor system started.</summary>
     public long Refused => Interlocked.Read(ref _refused.Value);
 
     /// <summary>
@@ -157,7 +157,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
             _ => throw new WireFormatException($"{o.GetType()} is not part of the wire format"),
         };
 
-    /// <exception cref="WireFormatException">The message is longer than any node takes.</exception>
+    /// <exception cref="WireFormatException">The message exceeds <see cref="WireLimits.MessageBytesMax"/>.</exception>
     public override byte[] ToBinary(object obj)
     {
         var message = obj switch
@@ -200,10 +200,10 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
 
     internal static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    // Akka hands an empty manifest over as null.
+    // Akka.NET passes an empty manifest as null.
     private object Decode(byte[] bytes, string? manifest)
     {
-        // The length comes first: everything that is built of a message is bounded by it.
+        // Check the length first, because it bounds all allocations during decoding.
         if (bytes.Length > WireLimits.MessageBytesMax)
         {
             throw new WireFormatException($"{bytes.Length} bytes, more than {WireLimits.MessageBytesMax}");
@@ -215,8 +215,8 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
     }
 
     /// <summary>A kind of message on the wire.</summary>
-    /// <param name="Manifest">Its name there; never used again for another kind.</param>
-    /// <param name="Message">What it is in the cores. Its name is also that of the message in the schema.</param>
+    /// <param name="Manifest">The kind's name on the wire. Never reuse one for another kind.</param>
+    /// <param name="Message">The protocol's type for the message, which has the same name in presence.proto.</param>
     internal sealed record Kind(string Manifest, Type Message, Decoder Decode)
     {
         public Kind(string manifest, Type message, FieldIndex.Decoder<object> decode)

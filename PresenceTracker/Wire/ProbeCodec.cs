@@ -3,11 +3,11 @@ using static PresenceTracker.Protocol.Membership.MembershipMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>The messages of the failure detector on the wire. In all of them the same field has the same number.</summary>
+/// <summary>Encodes and decodes the failure detector's messages. Fields that they share have the same number in all of them.</summary>
 internal static class ProbeCodec
 {
-    /// <param name="from">Empty where the receiver takes it from the record.</param>
-    /// <param name="memoryMib">Of the process, for those that an ack tells of it.</param>
+    /// <param name="from">The sender's address; empty if the receiver can take it from the sender's record.</param>
+    /// <param name="memoryMib">The memory usage of this process, which only an ack carries.</param>
     public static IMessage Encode(MembershipMessage message, string from, int memoryMib = 0)
     {
         switch (message)

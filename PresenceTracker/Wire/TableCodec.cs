@@ -73,7 +73,7 @@ internal static class TableCodec
         return encoded;
     }
 
-    // A ban that was read from a lease can have any topic and reason that fit into a meta. Its key fits behind the prefix.
+    // A ban from the bans topic can have any topic and reason that fit in a meta. Its key must leave room for the key prefix.
     private static KeyValuePair<BanKey, BanValue> DecodeBan(in FieldIndex fields) =>
         new(
             new BanKey(

@@ -10,19 +10,19 @@ internal sealed class TrafficTable
 {
     private readonly ConcurrentDictionary<string, PeerTraffic> _peers = new(StringComparer.Ordinal);
 
-    /// <summary>With addresses that are not, or not yet, known.</summary>
-    public PeerTraffic Strangers { get; } = new();
+    /// <summary>The combined traffic of all addresses that are not known members.</summary>
+    public PeerTraffic UnknownPeers { get; } = new();
 
     public IEnumerable<KeyValuePair<string, PeerTraffic>> Peers => _peers;
 
-    public PeerTraffic Of(string address) => _peers.TryGetValue(address, out var traffic) ? traffic : Strangers;
+    public PeerTraffic Of(string address) => _peers.TryGetValue(address, out var traffic) ? traffic : UnknownPeers;
 
     public void Add(string address) => _peers.TryAdd(address, new PeerTraffic());
 
     public void Remove(string address) => _peers.TryRemove(address, out _);
 }
 
-/// <summary>Counts what goes between this node and one peer, and keeps what that says of its process. Thread-safe.</summary>
+/// <summary>The traffic counters for one peer, and the memory usage that it last reported. Thread-safe.</summary>
 internal sealed class PeerTraffic
 {
     private long _messagesSent;
@@ -34,7 +34,7 @@ internal sealed class PeerTraffic
 
     public NodeTraffic Received => new(Interlocked.Read(ref _messagesReceived), Interlocked.Read(ref _bytesReceived));
 
-    /// <summary>What the peer's process takes; 0 if it has not said so.</summary>
+    /// <summary>The working set of the peer's process in MiB; 0 if it has not been reported.</summary>
     public int MemoryMib { get; private set; }
 
     public void Receive(MembershipEnvelope envelope)

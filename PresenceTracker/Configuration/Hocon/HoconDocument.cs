@@ -2,28 +2,28 @@ using Akka.Configuration;
 
 namespace PresenceTracker.Configuration.Hocon;
 
-/// <summary>A HOCON text, read and checked, with the files that it includes.</summary>
+/// <summary>A parsed and validated HOCON text, including the files that it includes.</summary>
 internal sealed class HoconDocument
 {
     /// <summary>Ten times the size of the longest seed list. A larger file is assumed to be the wrong file.</summary>
     public const int LengthMax = 512 * 1024;
 
-    /// <summary>Of faults that are none of a setting.</summary>
+    /// <summary>The key under which errors are reported if they concern the text and not one setting.</summary>
     public const string Key = nameof(PresenceTrackerOptions.Hocon);
 
     private const int IncludesMax = 16;
 
     private readonly List<ConfigurationFault> _faults;
     private readonly Dictionary<string, string> _sources = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _open = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private int _includes;
 
     private HoconDocument(List<ConfigurationFault> faults) => _faults = faults;
 
-    /// <summary>For Akka, which reads it as it is meant.</summary>
+    /// <summary>The result, with all includes and substitutions resolved.</summary>
     public Config Config { get; private set; } = ConfigurationFactory.Empty;
 
-    /// <param name="name">Of the text, for messages.</param>
+    /// <param name="name">Identifies the text in error messages.</param>
     public static HoconDocument Parse(string text, string name, List<ConfigurationFault> faults)
     {
         var document = new HoconDocument(faults);
@@ -34,7 +34,7 @@ internal sealed class HoconDocument
     public static HoconDocument Load(string file, List<ConfigurationFault> faults)
     {
         var document = new HoconDocument(faults);
-        if (document.ParseFile(Path.GetFullPath(file), section: "", place: null) is { } root)
+        if (document.ParseFile(Path.GetFullPath(file), section: "", location: null) is { } root)
         {
             document.Resolve(root);
         }
@@ -42,30 +42,32 @@ internal sealed class HoconDocument
         return document;
     }
 
-    /// <summary>The file and line in which a setting, or the section that it would be in, is set last; null if it is not.</summary>
+    /// <summary>Returns the file and line where a setting or section was last set, or null if this document does not set it.</summary>
     public string? SourceOf(string key) => _sources.GetValueOrDefault(key);
 
     private void Resolve(SectionNode root)
     {
         var resolver = new HoconResolver(root, _sources, _faults);
         Config = resolver.Resolve();
-        _faults.AddRange(SettingsShape.UnknownRoots(Config, resolver.Used).Select(fault => fault with { Source = SourceOf(fault.Key) }));
+        _faults.AddRange(
+            SettingsShape.UnknownRoots(Config, resolver.ReferencedRoots).Select(fault => fault with { Source = SourceOf(fault.Key) })
+        );
     }
 
     private SectionNode ParseText(string text, string name, string folder, string section) =>
-        new HoconParser(text, name, section, _faults, (file, within, place) =>
-            ParseFile(Path.Combine(folder, file), within, place)
+        new HoconParser(text, name, section, _faults, (file, within, location) =>
+            ParseFile(Path.Combine(folder, file), within, location)
         ).Parse();
 
-    private SectionNode? ParseFile(string file, string section, string? place)
+    private SectionNode? ParseFile(string file, string section, string? location)
     {
-        // An included file stands in the way of those that include it.
-        if (!_open.Add(file) || ++_includes > IncludesMax)
+        // A file that is already being parsed is a circular include.
+        if (!_inProgress.Add(file) || ++_includes > IncludesMax)
         {
             _faults.Add(
                 new ConfigurationFault(Key, $"include {file}", $"at most {IncludesMax} included files, without circular includes")
                 {
-                    Source = place,
+                    Source = location,
                 }
             );
             return null;
@@ -80,19 +82,19 @@ internal sealed class HoconDocument
         {
             _faults.Add(
                 new ConfigurationFault(
-                    place is null ? nameof(PresenceTrackerOptions.HoconFile) : Key,
-                    $"{(place is null ? "" : "include ")}{file} ({unreadable.Message})",
+                    location is null ? nameof(PresenceTrackerOptions.HoconFile) : Key,
+                    $"{(location is null ? "" : "include ")}{file} ({unreadable.Message})",
                     "a readable file"
                 )
                 {
-                    Source = place,
+                    Source = location,
                 }
             );
             return null;
         }
         finally
         {
-            _open.Remove(file);
+            _inProgress.Remove(file);
         }
     }
 

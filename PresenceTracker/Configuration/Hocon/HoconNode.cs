@@ -1,24 +1,24 @@
 namespace PresenceTracker.Configuration.Hocon;
 
-/// <summary>What stands for a value in a HOCON text.</summary>
+/// <summary>A value in the syntax tree of a HOCON text.</summary>
 internal abstract record HoconNode;
 
 internal sealed record TextNode(string Text) : HoconNode;
 
 internal sealed record ListNode(List<HoconNode> Items) : HoconNode;
 
-/// <summary>Several in one line, which are one text, one list or one section.</summary>
+/// <summary>A concatenation: several values on one line that form one text, list or section.</summary>
 /// <param name="Source">Its file and line.</param>
-internal sealed record JoinedNode(List<HoconNode> Parts, string Source) : HoconNode;
+internal sealed record ConcatenationNode(List<HoconNode> Parts, string Source) : HoconNode;
 
-/// <summary><c>${NAME}</c>, or <c>${?NAME}</c> for what may be missing.</summary>
-/// <param name="Section">That which includes its file, where the name is looked for first; empty for the whole.</param>
+/// <summary>A substitution: <c>${NAME}</c>, or <c>${?NAME}</c> if it is optional.</summary>
+/// <param name="Section">The section into which its file was included, where the name is looked up first. Empty for the root.</param>
 /// <param name="Source">Its file and line.</param>
 internal sealed record SubstitutionNode(string Name, bool IsOptional, string Section, string Source) : HoconNode;
 
 internal sealed record SectionNode : HoconNode
 {
-    /// <summary>In their order.</summary>
+    /// <summary>The fields in source order.</summary>
     public OrderedDictionary<string, HoconField> Fields { get; } = [];
 
     public HoconField Field(string name, string source)
@@ -33,11 +33,11 @@ internal sealed record SectionNode : HoconNode
     }
 }
 
-/// <summary>All that is set for one key: a later section is merged with an earlier one, and anything else replaces it.</summary>
+/// <summary>All values assigned to one key. A later section is merged with an earlier one; any other value replaces it.</summary>
 internal sealed class HoconField
 {
     public List<HoconNode> Values { get; } = [];
 
-    /// <summary>The file and line of the last.</summary>
+    /// <summary>The file and line of the last assignment.</summary>
     public string Source { get; set; } = "";
 }

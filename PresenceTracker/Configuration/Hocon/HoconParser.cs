@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace PresenceTracker.Configuration.Hocon;
 
 /// <summary>
-/// Reads HOCON as Akka does, but refuses what Akka's own parser drops without a word: what follows one <c>}</c> too many, what stands in a
-/// quote that does not end, a key without a value. It goes on after a fault, so that one start is enough to find them all.
+/// Parses HOCON like Akka.NET, but reports the mistakes that its parser silently ignores, such as an extra <c>}</c>, an unclosed quote
+/// or a key without a value. It continues after an error, so that one run finds them all.
 /// </summary>
 internal sealed partial class HoconParser
 {
@@ -21,9 +21,9 @@ internal sealed partial class HoconParser
     private int _depth;
     private bool _isTooDeep;
 
-    /// <param name="name">Of the text, for messages.</param>
-    /// <param name="section">That which includes the text; empty for none.</param>
-    /// <param name="include">Reads the file of this name, which is included in this section, at this place.</param>
+    /// <param name="name">Identifies the text in error messages.</param>
+    /// <param name="section">The section into which the text is included; empty for the root.</param>
+    /// <param name="include">Parses an included file, given its name, the including section and the location of the include.</param>
     public HoconParser(
         string text,
         string name,
@@ -42,9 +42,9 @@ internal sealed partial class HoconParser
         );
     }
 
-    private string Here => $"{_name}, line {_scanner.Line}";
+    private string Location => $"{_name}, line {_scanner.Line}";
 
-    private bool IsGivenUp => _isTooDeep || _faults.Count - _faultsBefore >= FaultsMax;
+    private bool IsAborted => _isTooDeep || _faults.Count - _faultsBefore >= FaultsMax;
 
     public SectionNode Parse()
     {
@@ -52,32 +52,32 @@ internal sealed partial class HoconParser
         _scanner.SkipToText();
         if (_scanner.Take("{"))
         {
-            ParseFields(root, _section, Here);
+            ParseFields(root, _section, Location);
         }
 
-        ParseFields(root, _section, opened: null);
+        ParseFields(root, _section, openedAt: null);
         return root;
     }
 
-    /// <param name="opened">Where its brace is; null for the text itself, which needs none.</param>
-    private void ParseFields(SectionNode section, string path, string? opened)
+    /// <param name="openedAt">The location of the opening brace; null for a root without braces.</param>
+    private void ParseFields(SectionNode section, string path, string? openedAt)
     {
         var mayHaveComma = false;
-        while (!IsGivenUp)
+        while (!IsAborted)
         {
             _scanner.SkipToText();
             if (_scanner.IsAtEnd)
             {
-                if (opened is not null)
-                    Fault(path, "unclosed {", "a closing } for the section", opened);
+                if (openedAt is not null)
+                    ReportError(path, "unclosed {", "a closing } for the section", openedAt);
                 return;
             }
 
             if (_scanner.Take("}"))
             {
-                if (opened is not null)
+                if (openedAt is not null)
                     return;
-                Fault("", "unmatched }", "one } for each {");
+                ReportError("", "unmatched }", "one } for each {");
             }
             else if (mayHaveComma && _scanner.Take(","))
             {
@@ -93,26 +93,26 @@ internal sealed partial class HoconParser
 
     private void ParseField(SectionNode section, string path)
     {
-        var source = Here;
+        var source = Location;
         if (ParseKey() is not { } names)
         {
             return;
         }
 
-        if (names is [var word] && word.StartsWith(Include, StringComparison.Ordinal) && _scanner.Next == '"')
+        if (names is [var prefix] && prefix.StartsWith(Include, StringComparison.Ordinal) && _scanner.Next == '"')
         {
-            ParseInclude(section, path, word);
+            ParseInclude(section, path, prefix);
             return;
         }
 
         var key = path;
         for (var i = 0; i < names.Count; i++)
         {
-            names[i] = SettingsShape.Respelt(key, names[i]);
+            names[i] = SettingsShape.CanonicalName(key, names[i]);
             key = key.Length == 0 ? names[i] : $"{key}.{names[i]}";
         }
 
-        // A brace can stand in a line of its own, as in C#.
+        // The opening brace may be on the next line.
         _scanner.SkipToText();
         var isSection = _scanner.Next == '{';
         if (!isSection && !_scanner.Take("=") && !_scanner.Take(":"))
@@ -120,7 +120,7 @@ internal sealed partial class HoconParser
             var allowed = _scanner.IsAt("+=")
                 ? "= with the whole list, because += is not supported"
                 : "the setting's name to be followed by = and a value, or by a section in braces";
-            Fault(key, _scanner.IsAt("+=") ? "+=" : "nothing", allowed, source);
+            ReportError(key, _scanner.IsAt("+=") ? "+=" : "nothing", allowed, source);
             _scanner.SkipLine();
             return;
         }
@@ -128,7 +128,7 @@ internal sealed partial class HoconParser
         foreach (var name in names.SkipLast(1))
         {
             var field = section.Field(name, source);
-            section = field.Values.LastOrDefault() as SectionNode ?? Added(field, new SectionNode());
+            section = field.Values.LastOrDefault() as SectionNode ?? AddSection(field, new SectionNode());
         }
 
         if (ParseValue(key, source) is { } value)
@@ -137,13 +137,13 @@ internal sealed partial class HoconParser
         }
     }
 
-    private static SectionNode Added(HoconField field, SectionNode section)
+    private static SectionNode AddSection(HoconField field, SectionNode section)
     {
         field.Values.Add(section);
         return section;
     }
 
-    /// <returns>Its names, which dots part; null if there is a fault.</returns>
+    /// <returns>The dot-separated parts of the key, or null after an error.</returns>
     private List<string>? ParseKey()
     {
         List<string> names = [];
@@ -153,10 +153,10 @@ internal sealed partial class HoconParser
             var name = _scanner.Next == '"' ? TakeQuoted("") : _scanner.TakePlain(isKey: true).Trim();
             if (string.IsNullOrEmpty(name))
             {
-                // What was wrong with quotes has been told.
+                // A null name means that TakeQuoted has already reported the error.
                 var found = _scanner.IsAtEnd ? "nothing" : $"{_scanner.Next}";
                 if (name is not null)
-                    Fault("", found, "a key, quoted if it contains anything other than letters, digits, - and _");
+                    ReportError("", found, "a key, quoted if it contains anything other than letters, digits, - and _");
                 _scanner.SkipLine();
                 return null;
             }
@@ -167,16 +167,16 @@ internal sealed partial class HoconParser
         return names;
     }
 
-    /// <returns>Null if there is a fault.</returns>
+    /// <returns>Null after an error.</returns>
     private HoconNode? ParseValue(string key, string source)
     {
         _scanner.SkipToText();
         List<HoconNode> parts = [];
-        while (!_scanner.IsAtEndOfValue && !IsGivenUp)
+        while (!_scanner.IsAtEndOfValue && !IsAborted)
         {
             if (parts is [.., SectionNode or ListNode] && _scanner.Next is not ('{' or '[' or '$'))
             {
-                // The next setting, in the same line.
+                // The next setting starts on the same line.
                 break;
             }
 
@@ -188,7 +188,7 @@ internal sealed partial class HoconParser
 
             parts.Add(part);
 
-            // Between two texts they belong to the value.
+            // White space between two pieces of text is part of the value.
             if (_scanner.TakeBlanks() is { Length: > 0 } blanks && part is not (SectionNode or ListNode) && !_scanner.IsAtEndOfValue)
             {
                 parts.Add(new TextNode(blanks));
@@ -197,26 +197,26 @@ internal sealed partial class HoconParser
 
         if (parts.Count == 0)
         {
-            Fault(key, "nothing", "a value (use \"\" for an empty one)", source);
+            ReportError(key, "nothing", "a value (use \"\" for an empty one)", source);
         }
 
-        // In comments it does no harm.
+        // Invalid UTF-8 is decoded as U+FFFD. Only values are checked, because it is harmless in comments.
         if (parts.OfType<TextNode>().Any(part => part.Text.Contains('\uFFFD', StringComparison.Ordinal)))
         {
-            Fault(key, SettingsReader.Hidden, "a file saved as UTF-8", source);
+            ReportError(key, SettingsReader.Hidden, "a file saved as UTF-8", source);
         }
 
         return parts.Count switch
         {
             0 => null,
             1 => parts[0],
-            _ => new JoinedNode(parts, source),
+            _ => new ConcatenationNode(parts, source),
         };
     }
 
     private HoconNode? ParsePart(string key)
     {
-        var place = Here;
+        var location = Location;
         if (_scanner.Next == '"')
         {
             var isLiteral = _scanner.IsAt("\"\"\"");
@@ -224,24 +224,29 @@ internal sealed partial class HoconParser
                 return null;
             if (!isLiteral && Substitution().IsMatch(text))
             {
-                Fault(key, SettingsReader.Hidden, "${NAME} outside the quotes, because substitutions do not work inside them", place);
+                ReportError(
+                    key,
+                    SettingsReader.Hidden,
+                    "${NAME} outside the quotes, because substitutions do not work inside them",
+                    location
+                );
             }
             return new TextNode(text);
         }
 
-        if (_scanner.TakeSingleQuoted() is { } meant)
+        if (_scanner.TakeSingleQuoted() is { } singleQuoted)
         {
-            // A list has many in one line.
-            if (_faults.LastOrDefault()?.Source != place)
+            // Report once per line, because a list can have many single-quoted items.
+            if (_faults.LastOrDefault()?.Source != location)
             {
-                Fault(key, SettingsReader.Hidden, "double quotes, because HOCON treats single quotes as part of the text", place);
+                ReportError(key, SettingsReader.Hidden, "double quotes, because HOCON treats single quotes as part of the text", location);
             }
-            return new TextNode(meant);
+            return new TextNode(singleQuoted);
         }
 
         if (_scanner.Next is '{' or '[')
         {
-            return ParseNested(key, place);
+            return ParseNested(key, location);
         }
 
         if (_scanner.Take("${"))
@@ -250,8 +255,8 @@ internal sealed partial class HoconParser
             if (ParseKey() is not { } names)
                 return null;
             if (_scanner.Take("}"))
-                return new SubstitutionNode(string.Join('.', names), isOptional, _section, place);
-            Fault(key, "unclosed ${", "${NAME} or ${?NAME}");
+                return new SubstitutionNode(string.Join('.', names), isOptional, _section, location);
+            ReportError(key, "unclosed ${", "${NAME} or ${?NAME}");
             return null;
         }
 
@@ -260,16 +265,16 @@ internal sealed partial class HoconParser
             return new TextNode(plain);
         }
 
-        Fault(key, SettingsReader.Hidden, $"quotes around text that contains {_scanner.Next}, and one setting per line");
+        ReportError(key, SettingsReader.Hidden, $"quotes around text that contains {_scanner.Next}, and one setting per line");
         return null;
     }
 
-    private HoconNode? ParseNested(string key, string opened)
+    private HoconNode? ParseNested(string key, string openedAt)
     {
         if (_depth == DepthMax)
         {
             _isTooDeep = true;
-            Fault(key, $"nested {DepthMax} levels deep", "fewer nested sections and lists");
+            ReportError(key, $"nested {DepthMax} levels deep", "fewer nested sections and lists");
             return null;
         }
 
@@ -277,13 +282,13 @@ internal sealed partial class HoconParser
         HoconNode node;
         if (_scanner.Take("["))
         {
-            node = new ListNode(ParseItems(key, opened));
+            node = new ListNode(ParseItems(key, openedAt));
         }
         else
         {
             _scanner.Take("{");
             var section = new SectionNode();
-            ParseFields(section, key, opened);
+            ParseFields(section, key, openedAt);
             node = section;
         }
 
@@ -291,22 +296,22 @@ internal sealed partial class HoconParser
         return node;
     }
 
-    private List<HoconNode> ParseItems(string key, string opened)
+    private List<HoconNode> ParseItems(string key, string openedAt)
     {
         List<HoconNode> items = [];
-        while (!IsGivenUp)
+        while (!IsAborted)
         {
             _scanner.SkipToText();
             if (_scanner.Take("]"))
                 return items;
             if (_scanner.IsAtEnd || _scanner.Next is '}' or ',')
             {
-                Fault(key, "incomplete list", "a list such as [\"a\", \"b\"]", opened);
+                ReportError(key, "incomplete list", "a list such as [\"a\", \"b\"]", openedAt);
                 _scanner.SkipLine();
                 return items;
             }
 
-            if (ParseValue(key, Here) is { } item)
+            if (ParseValue(key, Location) is { } item)
                 items.Add(item);
             _scanner.SkipToText();
             _scanner.Take(",");
@@ -315,30 +320,28 @@ internal sealed partial class HoconParser
         return items;
     }
 
-    /// <param name="word">
-    /// With what stands between it and the file: <c>include "FILE"</c>, <c>include file("FILE")</c>, <c>include required("FILE")</c>.
-    /// </param>
-    private void ParseInclude(SectionNode section, string path, string word)
+    /// <param name="prefix">The text before the quoted file name: <c>include</c>, <c>include file(</c> or <c>include required(</c>.</param>
+    private void ParseInclude(SectionNode section, string path, string prefix)
     {
-        var place = Here;
+        var location = Location;
         if (TakeQuoted("") is not { } file)
         {
             return;
         }
 
-        var braces = word.Count(character => character == '(');
+        var parentheses = prefix.Count(character => character == '(');
         if (
-            word.Contains("url", StringComparison.Ordinal)
-            || word.Contains("classpath", StringComparison.Ordinal)
-            || !_scanner.Take(new string(')', braces))
+            prefix.Contains("url", StringComparison.Ordinal)
+            || prefix.Contains("classpath", StringComparison.Ordinal)
+            || !_scanner.Take(new string(')', parentheses))
         )
         {
-            Fault("", word + file, "include \"FILE\"", place);
+            ReportError("", prefix + file, "include \"FILE\"", location);
             _scanner.SkipLine();
             return;
         }
 
-        foreach (var (name, included) in _include(file, path, place)?.Fields ?? [])
+        foreach (var (name, included) in _include(file, path, location)?.Fields ?? [])
         {
             section.Field(name, included.Source).Values.AddRange(included.Values);
         }
@@ -347,27 +350,27 @@ internal sealed partial class HoconParser
     [GeneratedRegex(@"\$\{\??[A-Za-z_][\w.-]*\}")]
     private static partial Regex Substitution();
 
-    /// <returns>Null if there is a fault.</returns>
+    /// <returns>Null after an error.</returns>
     private string? TakeQuoted(string key)
     {
-        var place = Here;
+        var location = Location;
         try
         {
-            var text = _scanner.TakeQuoted(out var isWhole);
-            if (isWhole)
+            var text = _scanner.TakeQuoted(out var isClosed);
+            if (isClosed)
                 return text;
-            Fault(key, SettingsReader.Hidden, "a closing quote on the same line", place);
+            ReportError(key, SettingsReader.Hidden, "a closing quote on the same line", location);
         }
         catch (FormatException escape)
         {
-            Fault(key, escape.Message, "\\\\ for a backslash, or / in file paths", place);
+            ReportError(key, escape.Message, "\\\\ for a backslash, or / in file paths", location);
             _scanner.SkipLine();
         }
 
         return null;
     }
 
-    /// <param name="key">Empty for a fault of the text itself.</param>
-    private void Fault(string key, string value, string allowed, string? place = null) =>
-        _faults.Add(new ConfigurationFault(key.Length == 0 ? HoconDocument.Key : key, value, allowed) { Source = place ?? Here });
+    /// <param name="key">Empty if the error does not belong to a setting.</param>
+    private void ReportError(string key, string value, string allowed, string? location = null) =>
+        _faults.Add(new ConfigurationFault(key.Length == 0 ? HoconDocument.Key : key, value, allowed) { Source = location ?? Location });
 }

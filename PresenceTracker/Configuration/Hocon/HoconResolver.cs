@@ -4,47 +4,47 @@ using Akka.Configuration.Hocon;
 namespace PresenceTracker.Configuration.Hocon;
 
 /// <summary>
-/// Puts values in the place of <c>${NAME}</c>: what the text itself has under that name, or else a variable of the environment.
+/// Builds a configuration from the syntax tree. Replaces each <c>${NAME}</c> with the setting or environment variable of that name.
 /// </summary>
-/// <param name="sources">Gets the file and line of each key.</param>
+/// <param name="sources">Receives the file and line of each key.</param>
 internal sealed class HoconResolver(SectionNode root, Dictionary<string, string> sources, List<ConfigurationFault> faults)
 {
-    // Ten names that each stand for the next ten times are ten thousand million values.
+    // Nested substitutions can expand exponentially, as in the "billion laughs" attack.
     private const int ValuesMax = 200_000;
 
     private const int DepthMax = 128;
     private const string Token = "presence.token";
 
-    private readonly HashSet<SubstitutionNode> _open = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<SubstitutionNode> _inProgress = new(ReferenceEqualityComparer.Instance);
     private int _values;
     private int _depth;
-    private bool _isGivenUp;
+    private bool _isAborted;
 
-    /// <summary>The first names of what is referred to.</summary>
-    public HashSet<string> Used { get; } = new(StringComparer.Ordinal);
+    /// <summary>The top-level keys that substitutions refer to.</summary>
+    public HashSet<string> ReferencedRoots { get; } = new(StringComparer.Ordinal);
 
     public Config Resolve() => new(new HoconRoot(ValueOf([root], "", before: null)!));
 
-    /// <param name="set">All that is set for a key, in its order.</param>
-    /// <param name="before">What another section has set for it.</param>
+    /// <param name="assignments">The values assigned to the key, in source order.</param>
+    /// <param name="before">The key's value from an earlier section, if any.</param>
     /// <returns>Null if nothing is set.</returns>
-    private HoconValue? ValueOf(IEnumerable<HoconNode> set, string path, HoconValue? before)
+    private HoconValue? ValueOf(IEnumerable<HoconNode> assignments, string path, HoconValue? before)
     {
-        // Such as a section with a name in it that stands for the section.
+        // This happens, for example, if a section contains a substitution of itself.
         if (_depth == DepthMax)
-            GiveUp(path);
-        if (_isGivenUp)
+            Abort(path);
+        if (_isAborted)
             return before;
 
         _depth++;
         var value = before;
-        foreach (var node in set.SelectMany(Expanded))
+        foreach (var node in assignments.SelectMany(Expand))
         {
             if (_values++ == ValuesMax)
-                GiveUp(path);
+                Abort(path);
             value = node switch
             {
-                SectionNode section => Merged(value, section, path),
+                SectionNode section => Merge(value, section, path),
                 ListNode list => ConfigBuilder.ValueOf(Items(list, path)),
                 _ => ConfigBuilder.ValueOf(new HoconLiteral { Value = ((TextNode)node).Text }),
             };
@@ -54,7 +54,7 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
         return value;
     }
 
-    private HoconValue Merged(HoconValue? before, SectionNode section, string path)
+    private HoconValue Merge(HoconValue? before, SectionNode section, string path)
     {
         var merged = before is not null && before.IsObject() ? before : ConfigBuilder.ValueOf(new HoconObject());
         var items = merged.GetObject().Items;
@@ -83,18 +83,18 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
         return items;
     }
 
-    /// <summary>What stands for a value, without names that stand for others: sections, a list or a text.</summary>
-    private IEnumerable<HoconNode> Expanded(HoconNode node)
+    /// <summary>Resolves substitutions and concatenations, so that only sections, lists and text remain.</summary>
+    private IEnumerable<HoconNode> Expand(HoconNode node)
     {
         if (node is SubstitutionNode substitution)
-            return Expanded(substitution);
-        if (node is not JoinedNode joined)
+            return Expand(substitution);
+        if (node is not ConcatenationNode joined)
             return [node];
 
-        var parts = joined.Parts.SelectMany(Expanded).ToList();
+        var parts = joined.Parts.SelectMany(Expand).ToList();
         var text = string.Concat(parts.OfType<TextNode>().Select(part => part.Text));
         if (text.Length > HoconDocument.LengthMax)
-            GiveUp(HoconDocument.Key);
+            Abort(HoconDocument.Key);
         var kinds =
             parts.Where(part => part is not TextNode).Select(part => part.GetType()).Distinct().Count()
             + (string.IsNullOrWhiteSpace(text) ? 0 : 1);
@@ -113,23 +113,23 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
             : [new TextNode(text)];
     }
 
-    private List<HoconNode> Expanded(SubstitutionNode substitution)
+    private List<HoconNode> Expand(SubstitutionNode substitution)
     {
         if (_values++ == ValuesMax)
-            GiveUp(HoconDocument.Key);
-        if (_isGivenUp)
+            Abort(HoconDocument.Key);
+        if (_isAborted)
             return [];
-        Used.Add(substitution.Name.Split('.')[0]);
-        if (!_open.Add(substitution))
+        ReferencedRoots.Add(substitution.Name.Split('.')[0]);
+        if (!_inProgress.Add(substitution))
         {
-            Fault(substitution, ", which refers to itself", "a name that resolves to a value");
+            ReportError(substitution, ", which refers to itself", "a name that resolves to a value");
             return [];
         }
 
-        var found = FoundInSection(substitution);
+        var found = FindInSection(substitution);
         if (found.Count == 0)
-            found = [.. Find([root], substitution.Name.Split('.')).SelectMany(Expanded)];
-        _open.Remove(substitution);
+            found = [.. Find([root], substitution.Name.Split('.')).SelectMany(Expand)];
+        _inProgress.Remove(substitution);
         if (found.Count > 0)
         {
             return found;
@@ -142,7 +142,7 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
 
         if (!substitution.IsOptional)
         {
-            Fault(
+            ReportError(
                 substitution,
                 "",
                 $"the name of a setting in this file or of an environment variable, or ${{?{substitution.Name}}} if it is optional"
@@ -152,28 +152,30 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
         return [];
     }
 
-    /// <summary>What the section that includes the file has under that name, unless that leads back to where the name stands.</summary>
-    private List<HoconNode> FoundInSection(SubstitutionNode substitution)
+    /// <summary>
+    /// Looks up a substitution relative to the section that includes its file. Returns nothing if that fails, as for a self-reference.
+    /// </summary>
+    private List<HoconNode> FindInSection(SubstitutionNode substitution)
     {
         if (substitution.Section.Length == 0)
             return [];
 
         var before = faults.Count;
-        List<HoconNode> found = [.. Find([root], $"{substitution.Section}.{substitution.Name}".Split('.')).SelectMany(Expanded)];
-        if (faults.Count == before || _isGivenUp)
+        List<HoconNode> found = [.. Find([root], $"{substitution.Section}.{substitution.Name}".Split('.')).SelectMany(Expand)];
+        if (faults.Count == before || _isAborted)
             return found;
 
-        // What is wrong there is told where it stands.
+        // Discard these errors. A real one is reported when the setting that contains it is resolved.
         faults.RemoveRange(before, faults.Count - before);
         return [];
     }
 
-    private List<HoconNode> Find(List<HoconNode> set, ReadOnlySpan<string> names)
+    private List<HoconNode> Find(List<HoconNode> assignments, ReadOnlySpan<string> names)
     {
         foreach (var name in names)
         {
             List<HoconNode> below = [];
-            foreach (var node in set.SelectMany(Expanded).ToList())
+            foreach (var node in assignments.SelectMany(Expand).ToList())
             {
                 if (node is not SectionNode section)
                     below.Clear();
@@ -181,21 +183,21 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
                     below.AddRange(field.Values);
             }
 
-            set = below;
+            assignments = below;
         }
 
-        return set;
+        return assignments;
     }
 
-    private void Fault(SubstitutionNode substitution, string what, string allowed) =>
+    private void ReportError(SubstitutionNode substitution, string what, string allowed) =>
         faults.Add(new ConfigurationFault(HoconDocument.Key, $"${{{substitution.Name}}}{what}", allowed) { Source = substitution.Source });
 
-    private void GiveUp(string path)
+    private void Abort(string path)
     {
-        if (!_isGivenUp)
+        if (!_isAborted)
         {
             faults.Add(new ConfigurationFault(path, "(too large)", $"at most {DepthMax} nested sections and {ValuesMax} values"));
         }
-        _isGivenUp = true;
+        _isAborted = true;
     }
 }

@@ -4,14 +4,14 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.Configuration.Hocon;
 
-/// <summary>A HOCON text, character by character, with the number of the line.</summary>
+/// <summary>Reads a HOCON text character by character, and tracks the line number.</summary>
 internal sealed partial class HoconScanner(string text)
 {
-    /// <summary>Stands after the end.</summary>
+    /// <summary>The value of <see cref="Next"/> at the end of the text.</summary>
     public const char End = '\0';
 
-    // Of these HOCON keeps some for itself, and the others have a meaning in it.
-    private const string NotInText = "$\"{}[]:=,#`^?!@*&\\";
+    // The characters that HOCON does not allow in unquoted text.
+    private const string ReservedCharacters = "$\"{}[]:=,#`^?!@*&\\";
 
     private const int BlanksMax = 256;
 
@@ -19,7 +19,7 @@ internal sealed partial class HoconScanner(string text)
 
     private int _index;
 
-    /// <summary>From 1.</summary>
+    /// <summary>The current line, starting at 1.</summary>
     public int Line { get; private set; } = 1;
 
     public char Next => _index < _text.Length ? _text[_index] : End;
@@ -28,22 +28,22 @@ internal sealed partial class HoconScanner(string text)
 
     private bool IsAtComment => Next == '#' || IsAt("//");
 
-    /// <summary>Whether a value cannot go on here.</summary>
+    /// <summary>Whether the next character ends a value.</summary>
     public bool IsAtEndOfValue => IsAtEnd || Next is '\n' or ',' or '}' or ']' || IsAtComment;
 
     public bool IsAt(string expected) => string.CompareOrdinal(_text, _index, expected, 0, expected.Length) == 0;
 
     public bool Take(string expected)
     {
-        var isThere = IsAt(expected);
-        _index += isThere ? expected.Length : 0;
-        return isThere;
+        var matches = IsAt(expected);
+        _index += matches ? expected.Length : 0;
+        return matches;
     }
 
-    /// <summary>White space in this line.</summary>
+    /// <summary>Reads white space up to the end of the line.</summary>
     public string TakeBlanks() => TakeWhile(() => Next != '\n' && char.IsWhiteSpace(Next));
 
-    /// <summary>White space, line breaks and comments.</summary>
+    /// <summary>Skips white space, line breaks and comments.</summary>
     public void SkipToText()
     {
         while (!IsAtEnd)
@@ -59,24 +59,27 @@ internal sealed partial class HoconScanner(string text)
         }
     }
 
-    /// <summary>Up to the line break.</summary>
+    /// <summary>Skips to the next line break, without consuming it.</summary>
     public void SkipLine()
     {
         var end = _text.IndexOf('\n', _index);
         _index = end < 0 ? _text.Length : end;
     }
 
-    /// <summary>Text without quotes; empty if there is none.</summary>
-    /// <param name="isKey">Where a dot parts it.</param>
+    /// <summary>Reads unquoted text, which may be empty.</summary>
+    /// <param name="isKey">Whether to stop at a dot or at <c>+=</c>.</param>
     public string TakePlain(bool isKey) =>
         TakeWhile(() =>
-            Next != '\n' && !NotInText.Contains(Next, StringComparison.Ordinal) && !IsAt("//") && !(isKey && (Next == '.' || IsAt("+=")))
+            Next != '\n'
+            && !ReservedCharacters.Contains(Next, StringComparison.Ordinal)
+            && !IsAt("//")
+            && !(isKey && (Next == '.' || IsAt("+=")))
         );
 
-    /// <summary>Text in quotes, from its first. In three quotes it stands as it is.</summary>
-    /// <param name="isWhole">False if the quote at its end is missing. Then the rest of the line is taken.</param>
-    /// <exception cref="FormatException">An escape that there is not.</exception>
-    public string TakeQuoted(out bool isWhole)
+    /// <summary>Reads quoted text, starting at the opening quote. Text in triple quotes has no escapes.</summary>
+    /// <param name="isClosed">False if the closing quote is missing. The rest of the line is then consumed.</param>
+    /// <exception cref="FormatException">The text contains an invalid escape sequence.</exception>
+    public string TakeQuoted(out bool isClosed)
     {
         var quote = Take("\"\"\"") ? "\"\"\"" : "\"";
         _index += quote.Length == 1 ? 1 : 0;
@@ -87,12 +90,12 @@ internal sealed partial class HoconScanner(string text)
             taken.Append(Next == '\\' && quote.Length == 1 ? TakeEscaped() : _text[_index++]);
         }
 
-        isWhole = Take(quote);
+        isClosed = Take(quote);
         return taken.ToString();
     }
 
-    /// <summary>Text that was meant to be in quotes, from one single quote to the next, if HOCON takes it in double ones alone.</summary>
-    /// <returns>Null if there is none: other text may begin with an apostrophe.</returns>
+    /// <summary>Reads text in single quotes if it contains a character that HOCON allows only in double quotes.</summary>
+    /// <returns>Null otherwise, because valid unquoted text may begin with an apostrophe.</returns>
     public string? TakeSingleQuoted()
     {
         if (Next != '\'' || SingleQuoted().Match(_text, _index) is not { Success: true } quoted)
@@ -102,11 +105,11 @@ internal sealed partial class HoconScanner(string text)
         return quoted.Value[1..^1];
     }
 
-    // The first character in it that parts text or is more than text is one at which a value cannot end.
+    // Matches if the first special character inside the quotes is one that cannot end an unquoted value.
     [GeneratedRegex("""\G'(?:(?!//)[^'\n$"{}\[\]:=,#`^?!@*&\\])*[{\[:=`^?!@*&\\][^'\n]*'""")]
     private static partial Regex SingleQuoted();
 
-    // As a template or a shell puts a secret between the quotes with the line break at its end.
+    // Allows a line break just before the closing quote, as when a template inserts a secret with its trailing newline.
     private bool IsBlankUpToQuote()
     {
         var rest = _text.AsSpan(_index, Math.Min(BlanksMax, _text.Length - _index)).TrimStart();
@@ -131,10 +134,10 @@ internal sealed partial class HoconScanner(string text)
             : throw new FormatException($"\\u{digits}");
     }
 
-    private string TakeWhile(Func<bool> goesOn)
+    private string TakeWhile(Func<bool> condition)
     {
         var start = _index;
-        while (!IsAtEnd && goesOn())
+        while (!IsAtEnd && condition())
         {
             _index++;
         }

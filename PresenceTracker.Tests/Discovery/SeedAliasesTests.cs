@@ -2,18 +2,18 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Discovery;
 
-public sealed class SeedSpellingsTests
+public sealed class SeedAliasesTests
 {
     private const string Named = "chat.example:4053";
     private const string Numbered = "10.0.0.4:4053";
     private const string Self = "10.0.0.5:4053";
 
-    private readonly SeedSpellings _seeds = new([Named, Numbered, Self], Self, countMax: 100);
+    private readonly SeedAliases _seeds = new([Named, Numbered, Self], Self, countMax: 100);
 
     [Fact]
     public void A_host_name_is_greeted_under_the_addresses_that_it_resolves_to_as_well()
     {
-        Assert.Equal([(Named, "chat.example")], _seeds.ToLookUp);
+        Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
 
         Assert.True(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7"), IPAddress.IPv6Loopback]));
 
@@ -24,11 +24,11 @@ public sealed class SeedSpellingsTests
     [Fact]
     public void A_host_name_that_a_discovery_finds_is_a_seed_until_it_finds_another()
     {
-        Assert.Equal(["10.0.0.8:4053"], _seeds.Find(["file.example:4053", "10.0.0.8:4053"]).AsEnumerable());
+        Assert.Equal(["10.0.0.8:4053"], _seeds.SetDiscovered(["file.example:4053", "10.0.0.8:4053"]).AsEnumerable());
         Assert.True(_seeds.Resolved("file.example:4053", [IPAddress.Parse("10.0.0.7")]));
         Assert.Equal([Numbered, Named, "file.example:4053", "10.0.0.7:4053"], _seeds.All.AsEnumerable());
 
-        _seeds.Find(["other.example:4053"]);
+        _seeds.SetDiscovered(["other.example:4053"]);
 
         Assert.False(_seeds.Resolved("file.example:4053", [IPAddress.Parse("10.0.0.9")]));
         Assert.Equal([Numbered, Named, "other.example:4053"], _seeds.All.AsEnumerable());
@@ -43,7 +43,7 @@ public sealed class SeedSpellingsTests
         Assert.True(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.8")]));
 
         Assert.Equal([Numbered, Named, "10.0.0.8:4053"], _seeds.All.AsEnumerable());
-        Assert.Equal([(Named, "chat.example")], _seeds.ToLookUp);
+        Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
     }
 
     [Fact]
@@ -51,11 +51,11 @@ public sealed class SeedSpellingsTests
     {
         _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
 
-        Assert.True(Met("10.0.0.7:4053"));
+        Assert.True(SetLiveNodes("10.0.0.7:4053"));
 
         Assert.Equal([Numbered, "10.0.0.7:4053"], _seeds.All.AsEnumerable());
         Assert.Equal([Numbered], _seeds.Silent);
-        Assert.Empty(_seeds.ToLookUp);
+        Assert.Empty(_seeds.PendingLookups);
         Assert.False(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.8")]));
     }
 
@@ -64,16 +64,16 @@ public sealed class SeedSpellingsTests
     public void When_its_node_is_gone_the_name_of_a_seed_is_looked_up_and_followed_again_each_time()
     {
         _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
-        Met("10.0.0.7:4053");
+        SetLiveNodes("10.0.0.7:4053");
 
         foreach (var next in (string[])["10.0.0.8", "10.0.0.9"])
         {
-            Met();
-            Assert.Equal([(Named, "chat.example")], _seeds.ToLookUp);
+            SetLiveNodes();
+            Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
             Assert.True(_seeds.Resolved(Named, [IPAddress.Parse(next)]));
             Assert.Equal([Numbered, $"{next}:4053"], _seeds.All.AsEnumerable());
-            Met($"{next}:4053");
-            Assert.Empty(_seeds.ToLookUp);
+            SetLiveNodes($"{next}:4053");
+            Assert.Empty(_seeds.PendingLookups);
         }
     }
 
@@ -82,8 +82,8 @@ public sealed class SeedSpellingsTests
     public void A_seed_that_is_gone_and_still_has_its_address_is_greeted_there_alone()
     {
         _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
-        Met("10.0.0.7:4053");
-        Met();
+        SetLiveNodes("10.0.0.7:4053");
+        SetLiveNodes();
 
         Assert.False(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]));
         Assert.False(_seeds.Resolved(Named, []));
@@ -94,10 +94,10 @@ public sealed class SeedSpellingsTests
     [Fact]
     public void A_seed_that_advertises_its_name_is_greeted_by_that_alone_and_never_looked_up_again()
     {
-        Met(Named);
-        Met();
+        SetLiveNodes(Named);
+        SetLiveNodes();
 
-        Assert.Empty(_seeds.ToLookUp);
+        Assert.Empty(_seeds.PendingLookups);
         Assert.False(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]));
     }
 
@@ -106,8 +106,8 @@ public sealed class SeedSpellingsTests
     {
         IPAddress[] machines = [IPAddress.Parse("10.0.0.7"), IPAddress.Parse("10.0.0.8")];
         _seeds.Resolved(Named, machines);
-        Met("10.0.0.7:4053");
-        Met();
+        SetLiveNodes("10.0.0.7:4053");
+        SetLiveNodes();
 
         Assert.True(_seeds.Resolved(Named, machines));
 
@@ -118,7 +118,7 @@ public sealed class SeedSpellingsTests
     public void No_more_is_greeted_than_there_is_room_for_and_each_seed_comes_before_its_other_spellings()
     {
         var named = Enumerable.Range(0, 10).Select(i => $"host-{i}.example:4053").ToImmutableArray();
-        var seeds = new SeedSpellings(named, "10.1.0.1:4053", countMax: 12);
+        var seeds = new SeedAliases(named, "10.1.0.1:4053", countMax: 12);
         foreach (var seed in named)
         {
             seeds.Resolved(seed, Enumerable.Range(0, 8).Select(i => IPAddress.Parse($"10.0.{seed[5]}.{i}")));
@@ -126,7 +126,7 @@ public sealed class SeedSpellingsTests
 
         Assert.Equal([.. named, "10.0.0.0:4053", "10.0.0.1:4053"], seeds.All.AsEnumerable());
 
-        Assert.True(seeds.Met(new HashSet<string> { "10.0.0.1:4053" }));
+        Assert.True(seeds.SetLiveNodes(new HashSet<string> { "10.0.0.1:4053" }));
         Assert.Equal(named[1..], seeds.Silent);
         Assert.Equal(["10.0.0.1:4053", .. named[1..], "10.0.1.0:4053", "10.0.1.1:4053"], seeds.All.AsEnumerable());
     }
@@ -145,7 +145,7 @@ public sealed class SeedSpellingsTests
         Assert.False(_seeds.Resolved(Named, addresses.Select(IPAddress.Parse)));
 
         // Its name was given to another machine, which knows nobody else.
-        Assert.Equal([(Named, "chat.example")], _seeds.ToLookUp);
+        Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
         Assert.True(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]));
         Assert.Contains("10.0.0.7:4053", _seeds.All);
     }
@@ -153,7 +153,7 @@ public sealed class SeedSpellingsTests
     [Fact]
     public void On_one_machine_a_name_leads_to_the_nodes_at_other_ports()
     {
-        var seeds = new SeedSpellings(["localhost:1", "localhost:2"], "127.0.0.1:1", countMax: 10);
+        var seeds = new SeedAliases(["localhost:1", "localhost:2"], "127.0.0.1:1", countMax: 10);
         foreach (var seed in (string[])["localhost:1", "localhost:2"])
         {
             seeds.Resolved(seed, [IPAddress.IPv6Loopback, IPAddress.Loopback]);
@@ -183,11 +183,11 @@ public sealed class SeedSpellingsTests
     {
         _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
 
-        Assert.False(Met("10.0.0.6:4053"));
+        Assert.False(SetLiveNodes("10.0.0.6:4053"));
 
         Assert.Equal(3, _seeds.All.Length);
         Assert.Equal([Numbered, Named], _seeds.Silent);
     }
 
-    private bool Met(params string[] live) => _seeds.Met(live.ToHashSet(StringComparer.Ordinal));
+    private bool SetLiveNodes(params string[] live) => _seeds.SetLiveNodes(live.ToHashSet(StringComparer.Ordinal));
 }

@@ -4,12 +4,12 @@ using System.Threading.Channels;
 namespace PresenceTracker.Subscriptions;
 
 /// <summary>
-/// How a reader learns that the node has left because its host ends. The host tells its services so a moment later, by their token: a
-/// service that reads with that token ends by it, as it would with everything else that a host has, and does not fail in the log.
+/// Delays a reader's <see cref="TrackerStoppedException"/> during host shutdown. The node stops shortly before the host cancels its
+/// services' tokens. The delay lets a service end through normal cancellation instead of logging a failure.
 /// </summary>
-internal static class ReaderEnd
+internal static class ShutdownAwareReads
 {
-    // By then a host has told its services, unless requests hold it up; and those may be reading here.
+    // The delay is bounded, because the host may be waiting for a request that is itself reading here.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(2);
 
     /// <inheritdoc cref="ChannelReader{T}.WaitToReadAsync"/>

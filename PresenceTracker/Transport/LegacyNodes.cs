@@ -4,44 +4,41 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Transport;
 
 /// <summary>
-/// The nodes of the former release, which receive messages at the former path (see <see cref="FormerPathActor"/>).
-/// Only the monitor writes this set. All actors that send to other nodes read it.
+/// The peers that run release 0.1, whose actors are under <see cref="ActorPaths.LegacyRoot"/>. Only the membership actor writes this
+/// set. All actors that send to other nodes read it.
 /// </summary>
 /// <param name="nodesMax">The maximum number of addresses to remember.</param>
-internal sealed class FormerNodes(int nodesMax)
+internal sealed class LegacyNodes(int nodesMax)
 {
     private volatile ImmutableHashSet<string> _addresses = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
 
     public bool Contains(string address) => _addresses.Contains(address);
 
-    /// <summary>
-    /// Only a handshake marks a node as being of the former release. Any message that arrives by the current path removes the mark.
-    /// </summary>
-    public void Heard(MembershipEnvelope envelope)
+    /// <summary>A handshake at the legacy path adds its sender to the set. Any message at the current path removes its sender.</summary>
+    public void OnReceived(MembershipEnvelope envelope)
     {
         var address = envelope.FromAddress;
-        if (!envelope.CameByFormerPath)
+        if (!envelope.ArrivedAtLegacyPath)
         {
             _addresses = _addresses.Remove(address);
         }
         else if (envelope.Message is MembershipMessage.Hello or MembershipMessage.Welcome)
         {
-            // No cluster has this many nodes, so a full set means that a stranger has made up addresses. Contact attempts soon restore the
-            // real ones.
+            // No cluster has this many nodes, so a full set contains forged addresses. Later handshakes restore the real ones.
             _addresses = (_addresses.Count < nodesMax ? _addresses : _addresses.Clear()).Add(address);
         }
     }
 }
 
 /// <summary>
-/// Forwards messages from nodes of the former release, which look for the tracker's actors below <c>/user/presence</c>. That name belongs
-/// to the application, so the tracker has no actor there. Akka reports such a message as a dead letter, and this actor picks it up.
+/// Forwards messages from nodes of release 0.1, which look for the tracker's actors under <c>/user/presence</c>. That name belongs to
+/// the application, so the tracker has no actor there. Akka.NET reports such a message as a dead letter, and this actor picks it up.
 /// </summary>
-internal sealed class FormerPathActor : ReceiveActor
+internal sealed class LegacyPathActor : ReceiveActor
 {
     public const string Name = "former-path";
 
-    public FormerPathActor() =>
+    public LegacyPathActor() =>
         Receive<SuppressedDeadLetter>(letter =>
         {
             if (
@@ -49,7 +46,9 @@ internal sealed class FormerPathActor : ReceiveActor
                 && letter.Recipient.Path.Elements is ["user", ActorPaths.RootName, var actor]
             )
             {
-                ((IInternalActorRef)Context.Parent).GetChild([actor]).Tell(envelope with { CameByFormerPath = true }, ActorRefs.NoSender);
+                ((IInternalActorRef)Context.Parent)
+                    .GetChild([actor])
+                    .Tell(envelope with { ArrivedAtLegacyPath = true }, ActorRefs.NoSender);
             }
         });
 

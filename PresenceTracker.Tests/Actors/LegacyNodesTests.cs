@@ -4,11 +4,11 @@ using PresenceTracker.Transport;
 namespace PresenceTracker.Tests.Actors;
 
 /// <summary>Where nodes of the former release are spoken to, and when they are no longer taken for such.</summary>
-public sealed class FormerNodesTests
+public sealed class LegacyNodesTests
 {
     private const string Address = "10.0.0.7:4053";
 
-    private readonly FormerNodes _nodes = new(nodesMax: 2);
+    private readonly LegacyNodes _nodes = new(nodesMax: 2);
 
     [Fact]
     public void A_node_is_of_the_former_release_from_its_handshake_until_it_has_been_upgraded()
@@ -25,7 +25,7 @@ public sealed class FormerNodesTests
     {
         var leaving = new MembershipMessage.Leaving(CoreDriver.Node(Address, counter: 1));
 
-        _nodes.Heard(new MembershipEnvelope(Address, leaving) { CameByFormerPath = true });
+        _nodes.OnReceived(new MembershipEnvelope(Address, leaving) { ArrivedAtLegacyPath = true });
 
         Assert.False(_nodes.Contains(Address));
     }
@@ -43,7 +43,7 @@ public sealed class FormerNodesTests
     }
 
     private void Hear(string address, bool byFormerPath) =>
-        _nodes.Heard(
-            new MembershipEnvelope(address, CoreDriver.Welcome(CoreDriver.Node(address, counter: 1))) { CameByFormerPath = byFormerPath }
+        _nodes.OnReceived(
+            new MembershipEnvelope(address, CoreDriver.Welcome(CoreDriver.Node(address, counter: 1))) { ArrivedAtLegacyPath = byFormerPath }
         );
 }

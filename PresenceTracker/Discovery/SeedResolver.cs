@@ -6,14 +6,14 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Discovery;
 
 /// <summary>
-/// Looks up the host names of seeds, again and again while no node is known there: a machine that starts later may not have its name yet,
-/// or another address. Used by one actor alone.
+/// Resolves the host names of seeds repeatedly, until a live node is known there. A machine that starts later may have no DNS record
+/// yet, or a new address. Not thread-safe.
 /// </summary>
-/// <param name="resolve">Asks for the addresses of a name.</param>
-/// <param name="self">Host and port by which others know the node.</param>
+/// <param name="resolve">Resolves a host name to its addresses.</param>
+/// <param name="self">The host and port that this node advertises.</param>
 /// <param name="family">The address family in which Akka.Remote resolves names.</param>
-internal sealed class SeedLookUps(
-    SeedSpellings seeds,
+internal sealed class SeedResolver(
+    SeedAliases seeds,
     Func<string, Task<IPAddress[]>> resolve,
     ILogger log,
     string self,
@@ -23,7 +23,7 @@ internal sealed class SeedLookUps(
     private readonly HashSet<string> _inFlight = new(StringComparer.Ordinal);
     private readonly LoopbackWarning _loopback = new(log, self);
     private readonly HashSet<string> _failed = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _ofOtherFamily = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _warnedOfFamily = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Starts the lookups. Each result is sent to the actor as <see cref="Resolved"/> or <see cref="Unresolved"/>, and the actor passes it
@@ -31,9 +31,9 @@ internal sealed class SeedLookUps(
     /// </summary>
     public void Begin(IActorRef actor)
     {
-        foreach (var (seed, host) in seeds.ToLookUp)
+        foreach (var (seed, host) in seeds.PendingLookups)
         {
-            // While a name server hangs, questions would pile up.
+            // One lookup per seed at a time, so that they do not pile up while a DNS server hangs.
             if (_inFlight.Add(seed))
             {
                 resolve(host)
@@ -42,15 +42,15 @@ internal sealed class SeedLookUps(
         }
     }
 
-    /// <summary>Says so if no machine of these addresses can reach this one.</summary>
-    public void Take(Resolved resolved)
+    /// <summary>Completes a lookup, and warns if the addresses show that the seed and this node cannot connect.</summary>
+    public void OnResolved(Resolved resolved)
     {
         _inFlight.Remove(resolved.Seed);
-        _loopback.Consider(resolved.Addresses.Select(address => $"{address}"));
+        _loopback.WarnIfRemote(resolved.Addresses.Select(address => $"{address}"));
 
         // If this node advertises an IP address, the seed probably does too, and is then contacted at that address.
         var advertisesName = !IPAddress.TryParse(NodeAddress.HostOf(self), out _);
-        if (advertisesName && resolved.Addresses.All(address => address.AddressFamily != family) && _ofOtherFamily.Add(resolved.Seed))
+        if (advertisesName && resolved.Addresses.All(address => address.AddressFamily != family) && _warnedOfFamily.Add(resolved.Seed))
         {
             log.SeedAddressFamilyMismatch(
                 resolved.Seed,
@@ -60,8 +60,8 @@ internal sealed class SeedLookUps(
         }
     }
 
-    /// <summary>Says so once for each seed.</summary>
-    public void Take(Unresolved unresolved)
+    /// <summary>Completes a failed lookup, and logs the first failure for each seed.</summary>
+    public void OnUnresolved(Unresolved unresolved)
     {
         _inFlight.Remove(unresolved.Seed);
         if (_failed.Add(unresolved.Seed))

@@ -3,28 +3,28 @@ using System.Text;
 namespace PresenceTracker.Clients;
 
 /// <summary>Splits a topic's events into parts that each fit in one message.</summary>
-internal static class NewsParts
+internal static class EventChunks
 {
-    // An address, the numbers of a replica, field tags and lengths, rounded up: see the schema of the wire.
+    // An upper bound for the node address, replica id, field tags and lengths. See Listed in presence.proto.
     private const int PresenceOverheadBytes = WireLimits.AddressBytesMax + 128;
 
     private const int PartBytesMax = WireLimits.MessageBytesMax - 256;
 
-    /// <returns>At least one part, and none without events but where there are none at all.</returns>
+    /// <returns>At least one part. A part is empty only if there are no events.</returns>
     public static IEnumerable<ImmutableArray<PresenceEvent>> Of(IEnumerable<PresenceEvent> events)
     {
         var part = ImmutableArray.CreateBuilder<PresenceEvent>();
         var bytes = 0;
-        foreach (var told in events)
+        foreach (var change in events)
         {
-            var size = SizeOf(told.Presence) + (told.Previous is null ? 0 : SizeOf(told.Previous));
+            var size = SizeOf(change.Presence) + (change.Previous is null ? 0 : SizeOf(change.Previous));
             if (bytes + size > PartBytesMax)
             {
                 yield return part.DrainToImmutable();
                 bytes = 0;
             }
 
-            part.Add(told);
+            part.Add(change);
             bytes += size;
         }
 

@@ -5,8 +5,8 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>Carries out, as a caller of this node, what a program outside the cluster has asked.</summary>
-internal sealed class ClientCallServing(Tracker tracker)
+/// <summary>Executes a batch of calls from a <see cref="PresenceClient"/> on this node's tracker.</summary>
+internal sealed class ClientCallExecutor(Tracker tracker)
 {
     private readonly RequestCheck _check = new(tracker.Settings);
 
@@ -29,10 +29,10 @@ internal sealed class ClientCallServing(Tracker tracker)
 
                 (call.IsEnd ? ends : renewals).Add((index, request));
             }
-            catch (LimitExceededException refused)
+            catch (LimitExceededException rejected)
             {
-                // One that is refused keeps no other from being served.
-                results[index] = new ClientResult(new TrackResult(TrackStatus.NotTracked, null), refused.Message);
+                // A rejected call does not fail the rest of the batch.
+                results[index] = new ClientResult(new TrackResult(TrackStatus.NotTracked, null), rejected.Message);
             }
         }
 
@@ -46,7 +46,7 @@ internal sealed class ClientCallServing(Tracker tracker)
             results[index] = result;
         }
 
-        await EndHeldAsync([
+        await ExpireOrphanedAsync([
             .. ends.Zip(await ended).Where(end => end.Second.Status == TrackStatus.Unanswered).Select(end => end.First.Request),
         ]);
         ClientResult.Fit(results);
@@ -64,7 +64,7 @@ internal sealed class ClientCallServing(Tracker tracker)
             if (requests.Count == 1)
                 return [new ClientResult(new TrackResult(TrackStatus.NotTracked, null), full.Message)];
 
-            // What is renewed takes no more room, so only what is new is refused.
+            // The node is at its presence limit. Retry one by one, so that renewals succeed and only new presences are rejected.
             List<ClientResult> results = [];
             foreach (var request in requests)
                 results.AddRange(await RenewAsync([request]));
@@ -76,7 +76,7 @@ internal sealed class ClientCallServing(Tracker tracker)
     /// Ends leases whose holder is gone; otherwise every node would list them until they expire. It takes them over with the minimum lease
     /// duration, so they expire after that time.
     /// </summary>
-    private Task EndHeldAsync(IReadOnlyCollection<TrackRequest> ends) =>
+    private Task ExpireOrphanedAsync(IReadOnlyCollection<TrackRequest> ends) =>
         tracker.TrackOrUpdateManyAsync([
             .. from end in ends
             from presence in tracker.GetByKey(end.Topic, end.Key)
@@ -89,7 +89,7 @@ internal sealed class ClientCallServing(Tracker tracker)
             },
         ]);
 
-    // If this node dies, the others list the presence for as long as the client had the lease: it renews it with one of them meanwhile.
+    // The leave grace equals the lease duration. If this node fails, the presence stays listed while the client fails over.
     private static TrackRequest RequestOf(LeaseCall call) =>
         new(
             call.Id.Topic,

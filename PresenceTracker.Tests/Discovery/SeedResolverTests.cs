@@ -9,13 +9,13 @@ using PresenceTracker.Tests.Membership;
 namespace PresenceTracker.Tests.Discovery;
 
 /// <summary>When the monitor of a node looks up the name of its only seed, and whom it greets then, on virtual time.</summary>
-public sealed class SeedLookUpsTests : VirtualClockTest
+public sealed class SeedResolverTests : VirtualClockTest
 {
     private readonly Channel<TaskCompletionSource<IPAddress[]>> _lookUps = Channel.CreateUnbounded<TaskCompletionSource<IPAddress[]>>();
     private readonly TestProbe _network;
     private readonly IActorRef _monitor;
 
-    public SeedLookUpsTests()
+    public SeedResolverTests()
         : base("presence.seeds = [\"a.example:4053\"]")
     {
         // Without remoting, all that is said to other nodes ends there.

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Actors;
 
 /// <summary>Creates the exceptions that callers get once the node has stopped.</summary>
-internal static class StopFault
+internal static class StopExceptions
 {
     public static Func<TrackerStoppedException> Of(StopCause cause) =>
         cause switch
@@ -13,8 +13,9 @@ internal static class StopFault
             _ => throw new InvalidOperationException($"Unknown stop cause {cause.GetType().Name}."),
         };
 
-    public static Func<TrackerStoppedException> OfCrash(IActorRef actor, Exception cause) =>
+    public static Func<TrackerStoppedException> ForCrash(IActorRef actor, Exception cause) =>
         () => new TrackerStoppedException($"{actor.Path.Name} crashed: {cause.Message}");
 
-    public static Func<TrackerStoppedException> OfEnd(IActorRef actor) => () => new TrackerStoppedException($"{actor.Path.Name} stopped");
+    public static Func<TrackerStoppedException> ForTermination(IActorRef actor) =>
+        () => new TrackerStoppedException($"{actor.Path.Name} stopped");
 }

@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Actors;
 /// A member of an Akka.Cluster that has no tracker would log a warning for each greeting: two each 0.8 s from every new node, while an
 /// application gets its tracker by a rolling deployment.
 /// </summary>
-public sealed class MissingTrackersTests() : VirtualClockTest()
+public sealed class TrackerProbeTests() : VirtualClockTest()
 {
     private static readonly MembershipEnvelope PendingHello = MembershipEnvelope.Of(
         "new:1",
@@ -17,7 +17,7 @@ public sealed class MissingTrackersTests() : VirtualClockTest()
     [Fact]
     public void Who_has_no_tracker_is_asked_and_not_greeted_until_there_is_one()
     {
-        var missing = new MissingTrackers(TestActor);
+        var missing = new TrackerProbe(TestActor);
         Sys.EventStream.Subscribe(TestActor, typeof(AllDeadLetters));
         for (var i = 0; i < 3; i++)
         {
@@ -26,12 +26,12 @@ public sealed class MissingTrackersTests() : VirtualClockTest()
             // Whatever is said to nobody would come before the answer to the next question.
             var answer = ExpectMsg<ActorIdentity>();
             Assert.Null(answer.Subject);
-            missing.Take(answer);
+            missing.OnIdentity(answer);
         }
 
         Sys.ActorOf(Props.Create(() => new Forwarder(TestActor)), "monitor");
         missing.SendHello(Monitor(), PendingHello);
-        missing.Take(ExpectMsg<ActorIdentity>());
+        missing.OnIdentity(ExpectMsg<ActorIdentity>());
 
         Assert.Same(PendingHello, ExpectMsg<MembershipEnvelope>());
     }
@@ -39,13 +39,13 @@ public sealed class MissingTrackersTests() : VirtualClockTest()
     [Fact]
     public void A_stranger_who_answers_in_the_name_of_another_is_not_given_the_greeting()
     {
-        var missing = new MissingTrackers(ActorRefs.Nobody);
+        var missing = new TrackerProbe(ActorRefs.Nobody);
         Sys.ActorOf(Props.Create(() => new Forwarder(TestActor)), "monitor");
         var stranger = CreateTestProbe();
         var monitor = Monitor();
 
         missing.SendHello(monitor, PendingHello);
-        missing.Take(new ActorIdentity(monitor.Path.ToString(), stranger));
+        missing.OnIdentity(new ActorIdentity(monitor.Path.ToString(), stranger));
 
         Assert.Same(PendingHello, ExpectMsg<MembershipEnvelope>());
         Assert.False(stranger.HasMessages);
@@ -54,7 +54,7 @@ public sealed class MissingTrackersTests() : VirtualClockTest()
     [Fact]
     public void Who_does_not_answer_is_greeted_all_the_same()
     {
-        var missing = new MissingTrackers(ActorRefs.Nobody);
+        var missing = new TrackerProbe(ActorRefs.Nobody);
         Sys.ActorOf(Props.Create(() => new Forwarder(TestActor)), "monitor");
 
         missing.SendHello(Monitor(), PendingHello);
