@@ -9,7 +9,7 @@ internal sealed class RecoveryDeadline : Checker
 {
     private static readonly TimeSpan AfterLastFault = TimeSpan.FromSeconds(30);
 
-    // A reset waits 6 s, and is planned and sent at a tick.
+    // A reporter delays a reset event by 6 s, and then sends it at its next timer tick.
     private static readonly TimeSpan AfterLastVerdict = TimeSpan.FromSeconds(10);
 
     private MonotonicTime _lastFaultAt;

@@ -18,7 +18,7 @@ internal sealed class BusyCluster : Checker
     private readonly Prng _prng;
     private readonly SimulatedNode[] _nodes;
 
-    // By node: the user whose turn it is, and the last write of each user.
+    // For each node: a counter that selects the next user, and each user's last write.
     private readonly int[] _turns;
     private readonly WriteOperation?[,] _lastWrites;
     private readonly LookupTable<ReplicaId, ReplicaWrites> _replicas = new();

@@ -16,7 +16,7 @@ internal sealed class MeasuredCluster : Checker
     private readonly SortedDictionary<ulong, SortedSet<string>> _visiblePeers = [];
     private readonly SortedSet<ulong> _unaware = [];
 
-    // The sum over all nodes.
+    // The total size of the sets in _visiblePeers, so that AreAllUp does not have to scan them.
     private int _visiblePeerCount;
 
     /// <summary>Starts the nodes, and runs until they all know each other.</summary>

@@ -19,7 +19,7 @@ internal static class MessageSize
     /// <summary>Shard, epoch and context as varints; a node is written once, but counted with each of its contexts.</summary>
     private const int ContextBytes = 30;
 
-    // Three numbers, and the tag and length around them.
+    // A shard's epoch consists of three numbers, plus a Protobuf tag and length.
     private const int EpochBytes = 30;
 
     public static int Of(NodeId sender, GossipMessage message) =>

@@ -11,7 +11,7 @@ internal sealed class PublishedView
 
     public IReadOnlyDictionary<ReplicaId, ulong> Contexts => _contexts;
 
-    /// <summary>The state for a new epoch, which reads it before anything else is published.</summary>
+    /// <summary>The published state, from which a restarted shard begins its new epoch.</summary>
     public PublishedState State => new(_version, [.. _topics.Values], [.. _contexts]);
 
     public TopicView Topic(string topic) => _topics.GetValueOrDefault(topic) ?? TopicView.Empty(topic, _version);

@@ -12,7 +12,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     private const double SlowShare = 0.05;
     private const int SlowBytesMax = 500;
 
-    // An arbitrary number.
+    // An arbitrary number that gives the reader its own random sequence.
     private const ulong ReaderSalt = 0x726561646572;
 
     private static readonly TimeSpan SlowForMax = TimeSpan.FromSeconds(10);
@@ -62,7 +62,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
         Tell(Name, new DeliveryInput.Send(++_lastRequest, content, To: null, [group]));
     }
 
-    /// <summary>With a small probability, makes this node's reader take little or nothing for the next few seconds.</summary>
+    /// <summary>Occasionally makes this node's reader slow down or stall for a few seconds.</summary>
     public void MaySlowDown()
     {
         if (_slowBytes is not null || !_prng.Chance(SlowShare))
@@ -93,7 +93,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
                     _unreadBytes += content.Length;
                 break;
             case DeliveryEffect.PassOver:
-                // Skips only a reader that takes nothing. The node waits for a slow reader.
+                // A stalled reader is skipped, but the node keeps waiting for one that is only slow.
                 if (_slowBytes == 0)
                     Read(_unreadBytes);
                 Node.Cluster.Marks.Add(_slowBytes == 0 ? "reader skipped" : "slow reader waited for");

@@ -15,7 +15,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
             );
         });
 
-    /// <summary>Asks the holders to act on all presences of the owner that readers of this node see.</summary>
+    /// <summary>Applies a moderation action to all of the owner's presences that this node lists, by contacting their holders.</summary>
     public void Order(HolderAction action, string owner) =>
         node.Call(() =>
         {

@@ -48,7 +48,7 @@ internal sealed class SimulatedOwnerGone(SimulatedNode node, string owner, int s
         Answer(isDone: false);
     }
 
-    // Only the first answer counts. A notice with several batches can fail more than once.
+    // Only the first result counts. The shard may process the owner's presences in several batches, and each can fail.
     private void Answer(bool isDone)
     {
         if (!_isAnswered)

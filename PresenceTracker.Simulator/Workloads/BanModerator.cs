@@ -3,10 +3,10 @@ namespace PresenceTracker.Simulator.Workloads;
 /// <summary>Bans, changes bans and unbans on random nodes while faults occur, and records the order of its decisions.</summary>
 internal sealed class BanModerator(SimulatedCluster cluster)
 {
-    /// <summary>Longer than any run, and than all steps of a wall clock together.</summary>
+    /// <summary>Longer than any run, even after all of its wall clock jumps.</summary>
     public static readonly TimeSpan Forever = TimeSpan.FromDays(100 * 365);
 
-    // An arbitrary number.
+    // An arbitrary number that gives the moderator its own random sequence.
     private const ulong Salt = 0x62616e73;
     private const int DecisionsMax = 16;
 
@@ -50,7 +50,7 @@ internal sealed class BanModerator(SimulatedCluster cluster)
     }
 }
 
-/// <summary>A ban or an unban, which its reason identifies.</summary>
+/// <summary>A ban or an unban. Its reason is unique, and serves as its id.</summary>
 internal sealed class BanDecision(BanKey key, long until, string reason, KeyPresences listed) : BanRequest(key, until, reason, listed)
 {
     /// <summary>The decisions that the moderator's node had made or received before this one, and those that preceded them.</summary>

@@ -45,7 +45,7 @@ public sealed class PackageTests(PackageFolder packages)
             Assert.Matches("^[0-9a-f]{40}$", repository.Attribute("commit")?.Value);
         }
 
-        // For Unity.
+        // Unity needs the .NET Standard build.
         Assert.Contains("lib/netstandard2.1/PresenceTracker.SignalR.Client.dll", FilesIn("PresenceTracker.SignalR.Client", "nupkg"));
     }
 

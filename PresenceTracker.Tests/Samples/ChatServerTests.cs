@@ -29,7 +29,7 @@ public sealed class ChatServerTests
         await alice.StartAsync();
         await alice.InvokeAsync("Enter", "lobby", "alice", "phone");
 
-        // On the other server.
+        // Bob connects to the other server.
         await using var bob = Connect(other.Groups[1].Value);
         var bobReceived = new TaskCompletionSource<string>();
         var typing = new TaskCompletionSource<string>();
