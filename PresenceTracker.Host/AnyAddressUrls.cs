@@ -12,7 +12,7 @@ internal static class AnyAddressUrls
     private const string Ipv4Any = "://0.0.0.0";
 
     /// <param name="publicHost">The address that the node advertises, if it was set.</param>
-    public static string Fit(string urls, string? publicHost) =>
+    public static string WidenToIpv6(string urls, string? publicHost) =>
         urls.Contains(Ipv4Any, StringComparison.Ordinal) && (IsIpv6(publicHost) || MachineAddress.AreIpv6Only(MachineAddress.All()))
             ? urls.Replace(Ipv4Any, "://[::]", StringComparison.Ordinal)
             : urls;

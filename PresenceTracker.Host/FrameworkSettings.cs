@@ -2,7 +2,7 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Host;
 
-/// <summary>What ASP.NET Core passes over in its own settings, or refuses without saying where it stands.</summary>
+/// <summary>Finds mistakes in ASP.NET Core's own settings, which it would ignore or reject without naming the key.</summary>
 internal static class FrameworkSettings
 {
     private const string Logging = "Logging";
@@ -15,8 +15,8 @@ internal static class FrameworkSettings
         ("Kestrel", ["Endpoints", "Certificates"]),
     ];
 
-    /// <summary>What of a file stands under almost one of its names.</summary>
-    public static IEnumerable<ConfigurationFault> Misspelt(IConfigurationProvider file) =>
+    /// <summary>Finds keys in a settings file that are close to a known key.</summary>
+    public static IEnumerable<ConfigurationFault> FindMisspelledKeys(IConfigurationProvider file) =>
         from known in Known
         from name in file.GetChildKeys([], known.Section)
             .Distinct(StringComparer.OrdinalIgnoreCase)
@@ -27,35 +27,33 @@ internal static class FrameworkSettings
         where suggestion is not null
         select Spelling.Unknown(known.Section is null ? name : $"{known.Section}:{name}", "a known key", suggestion);
 
-    /// <summary>Levels of the log that there are not, and one that is given for no category.</summary>
-    public static IEnumerable<string> FaultsOfLevels(IConfiguration configuration)
+    /// <summary>Finds unknown log levels, and levels that are set without a category.</summary>
+    public static IEnumerable<string> ValidateLogLevels(IConfiguration configuration)
     {
-        foreach (
-            var (place, text) in configuration.GetSection(Logging).AsEnumerable().Where(setting => !string.IsNullOrEmpty(setting.Value))
-        )
+        foreach (var (key, text) in configuration.GetSection(Logging).AsEnumerable().Where(setting => !string.IsNullOrEmpty(setting.Value)))
         {
-            var names = place.Split(':');
+            var names = key.Split(':');
             if (IsLevels(names[^1]))
             {
-                yield return $"{place} {text}: expected a level for each category, such as {place}:Default";
+                yield return $"{key} {text}: expected a level for each category, such as {key}:Default";
             }
             else if (names is [.., var section, _] && IsLevels(section) && !Enum.TryParse<LogLevel>(text, ignoreCase: true, out _))
             {
-                yield return $"{place} {text}: expected {string.Join(", ", Enum.GetNames<LogLevel>())}";
+                yield return $"{key} {text}: expected {string.Join(", ", Enum.GetNames<LogLevel>())}";
             }
         }
     }
 
     /// <summary>
-    /// Has an empty variable leave the level that a file says. Without one ASP.NET Core logs every request, with the API key that browsers
-    /// put into its URL.
+    /// Makes an empty environment variable fall back to the log level in the settings files. Without a level, ASP.NET Core logs every
+    /// request, including the API key that browsers put in the URL.
     /// </summary>
-    public static void PassOverEmptyLevels(IConfigurationRoot configuration)
+    public static void IgnoreEmptyLogLevels(IConfigurationRoot configuration)
     {
-        foreach (var (place, _) in configuration.GetSection(Logging).AsEnumerable().Where(setting => setting.Value is "").ToList())
+        foreach (var (key, _) in configuration.GetSection(Logging).AsEnumerable().Where(setting => setting.Value is "").ToList())
         {
-            configuration[place] = configuration
-                .Providers.Select(source => source.TryGet(place, out var text) ? text : null)
+            configuration[key] = configuration
+                .Providers.Select(source => source.TryGet(key, out var text) ? text : null)
                 .LastOrDefault(text => !string.IsNullOrEmpty(text));
         }
     }

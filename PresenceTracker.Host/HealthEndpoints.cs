@@ -2,7 +2,7 @@ using PresenceTracker.Host.Tokens;
 
 namespace PresenceTracker.Host;
 
-/// <summary>For orchestrators: whether the process works, and whether it is to be sent requests.</summary>
+/// <summary>The liveness and readiness probes.</summary>
 internal static class HealthEndpoints
 {
     public static void MapHealth(this IEndpointRouteBuilder endpoints)
@@ -22,12 +22,12 @@ internal static class HealthEndpoints
             .Produces<Readiness>()
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
 
-        // As some load balancers ask. In the API's description they would have the names of those above.
+        // Some load balancers probe with HEAD. In the OpenAPI document these would duplicate the operations above.
         health.MapMethods("live", [HttpMethods.Head], live).ExcludeFromDescription();
         health.MapMethods("ready", [HttpMethods.Head], ready).ExcludeFromDescription();
     }
 
-    // No reason to be sent no requests: the node serves them, and lists all that it hears of.
+    // A quarantined peer is reported but does not affect readiness, because this node can still serve requests.
     private static IEnumerable<string> Quarantined(Tracker tracker) =>
         tracker.Nodes.Where(node => node.IsQuarantined).Select(node => node.Node.Address);
 

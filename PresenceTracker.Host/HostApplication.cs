@@ -12,38 +12,36 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Host;
 
-/// <summary>Puts the node together: the tracker, its HTTP API and hub, health, metrics.</summary>
+/// <summary>Builds and starts the web application: the tracker, its client endpoints, health checks and telemetry.</summary>
 internal static partial class HostApplication
 {
     // ASP.NET Core's own setting.
     private const string AllowedHosts = "AllowedHosts";
 
-    // Streams and hub connections end when the stop begins; what is left after this is cut off.
+    // Streams and hub connections close when shutdown begins. Requests that are still running after this time are aborted.
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(8);
 
-    // They log what they also throw, with a stack trace; the program says it in one line.
-    private static readonly string[] SpeakOfStart =
+    // These log a startup error with a stack trace and also throw it. They are muted during startup, and the program prints one line.
+    private static readonly string[] MutedDuringStartup =
     [
         "Microsoft.Extensions.Hosting.Internal.Host",
         "Microsoft.AspNetCore.Server.Kestrel",
         "Akka.Remote",
     ];
 
-    /// <exception cref="HostStartException">
-    /// An argument or an option cannot be used; names all, so that one start is enough to find them.
-    /// </exception>
+    /// <exception cref="HostStartException">An argument or an option is invalid. The message lists all errors.</exception>
     public static WebApplication Build(IReadOnlyList<string> arguments, Action<IServiceCollection>? replaceServices = null)
     {
         var builder = SettingsFile.CreateBuilder();
         var settings = ReadSettings(builder, arguments);
         if (settings.AllowedHosts is { } hosts)
             builder.Configuration[AllowedHosts] = hosts;
-        FrameworkSettings.PassOverEmptyLevels(builder.Configuration);
-        builder.WebHost.UseUrls(AnyAddressUrls.Fit(settings.Urls, settings.NodePublicHost));
+        FrameworkSettings.IgnoreEmptyLogLevels(builder.Configuration);
+        builder.WebHost.UseUrls(AnyAddressUrls.WidenToIpv6(settings.Urls, settings.NodePublicHost));
         builder
             .WebHost.ConfigureKestrel(kestrel => kestrel.AddServerHeader = false)
             .ConfigureKestrel(RequestLimitsMiddleware.RaiseKestrelLimits)
-            .ConfigureKestrel(kestrel => RenewedCertificate.Follow(kestrel, builder.Configuration));
+            .ConfigureKestrel(kestrel => RenewedCertificate.EnableReload(kestrel, builder.Configuration));
         WebApplication? app = null;
         FilterLogs(builder, () => app is { Lifetime.ApplicationStarted.IsCancellationRequested: true });
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = ShutdownTimeout);
@@ -55,12 +53,11 @@ internal static partial class HostApplication
             api.PreviousApiKey = settings.PreviousApiKey;
             api.EventStreamsMax = settings.EventStreamsMax;
         });
-        builder.Services.AddSignalR(signalR => signalR.AddFilter<HubFaultLog>()).AddMessagePackProtocol().AddPresence(settings.ApplyTo);
+        builder.Services.AddSignalR(signalR => signalR.AddFilter<HubErrorLog>()).AddMessagePackProtocol().AddPresence(settings.ApplyTo);
         builder.Services.AddSingleton(settings);
         builder.Services.AddSingleton<IConnectionListenerFactory, ListenerFactory>();
 
-        // Who has read from a connection goes on with what it says, instead of waking another thread for that. ASP.NET Core calls it unsafe
-        // for applications that block; nothing here does.
+        // Handle received data on the thread that read it, which saves a thread switch. This is unsafe only for code that blocks.
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.UnsafePreferInlineScheduling = true);
 
         // By default, Kestrel reads 1 MiB ahead for each client that sends faster than its calls are handled.
@@ -88,7 +85,7 @@ internal static partial class HostApplication
 
         replaceServices?.Invoke(builder.Services);
         app = builder.Build();
-        Serve(app, settings);
+        ConfigurePipeline(app, settings);
         return app;
     }
 
@@ -102,10 +99,10 @@ internal static partial class HostApplication
 
     private static HostSettings ReadSettings(WebApplicationBuilder builder, IReadOnlyList<string> arguments)
     {
-        List<string> faults = [];
+        List<string> errors = [];
         List<SecretFile> secretFiles = [];
-        builder.Configuration.AddInMemoryCollection(HostArguments.FromEnvironment(Variables(), faults, secretFiles));
-        var given = HostArguments.Parse(arguments, faults);
+        builder.Configuration.AddInMemoryCollection(HostArguments.FromEnvironment(Variables(), errors, secretFiles));
+        var given = HostArguments.Parse(arguments, errors);
         builder.Configuration.AddInMemoryCollection(given);
         SettingsFile.AddNamedFile(builder.Configuration);
 
@@ -113,22 +110,22 @@ internal static partial class HostApplication
         foreach (var file in secretFiles.Where(file => !given.ContainsKey(file.Option.Key)))
             builder.Services.AddSingleton(file);
 
-        var settings = HostSettings.From(builder.Configuration, faults);
-        AddFaultsOfOthers(builder.Configuration, settings, faults);
-        return faults.Count == 0 ? settings : throw new HostStartException(string.Join("; ", faults));
+        var settings = HostSettings.From(builder.Configuration, errors);
+        ValidateComponents(builder.Configuration, settings, errors);
+        return errors.Count == 0 ? settings : throw new HostStartException(string.Join("; ", errors));
     }
 
     private static void FilterLogs(WebApplicationBuilder builder, Func<bool> hasStarted)
     {
         var levels = builder.Configuration.GetSection("Logging:LogLevel");
-        foreach (var category in SpeakOfStart)
+        foreach (var category in MutedDuringStartup)
         {
-            // As it is set for the category or for its family.
-            var wanted = levels.GetValue<LogLevel?>(category) ?? levels.GetValue(category.Split('.')[0], LogLevel.Warning);
-            builder.Logging.AddFilter(category, level => level >= wanted && hasStarted());
+            // The level that is configured for the category, or else for its top-level namespace.
+            var minimum = levels.GetValue<LogLevel?>(category) ?? levels.GetValue(category.Split('.')[0], LogLevel.Warning);
+            builder.Logging.AddFilter(category, level => level >= minimum && hasStarted());
         }
 
-        builder.Logging.AddFilter(HubFaultLog.ReplacedCategory, LogLevel.None);
+        builder.Logging.AddFilter(HubErrorLog.ReplacedCategory, LogLevel.None);
 
         // Without user tokens, any client of the Host may use any presence key. That is intended, so it needs no warning.
         builder.Logging.AddFilter("PresenceTracker.SignalR.Access", LogLevel.Error);
@@ -145,7 +142,7 @@ internal static partial class HostApplication
         }
     }
 
-    private static void Serve(WebApplication app, HostSettings settings)
+    private static void ConfigurePipeline(WebApplication app, HostSettings settings)
     {
         // Routing comes second, or a path base such as /rooms would match one of our own routes first.
         if (settings.PathBase is { Length: > 0 } pathBase)
@@ -174,26 +171,26 @@ internal static partial class HostApplication
         app.MapPrometheusScrapingEndpoint();
     }
 
-    /// <summary>Starts it: the node first, then HTTP.</summary>
+    /// <summary>Starts the node, and then the HTTP server.</summary>
     /// <exception cref="HostStartException">
-    /// A setting cannot be used, or the node cannot listen or a URL cannot be served, for example because its port is taken.
+    /// A setting is invalid, or an address cannot be bound, for example because its port is in use.
     /// </exception>
-    /// <exception cref="OperationCanceledException">A stop was asked for meanwhile.</exception>
+    /// <exception cref="OperationCanceledException">Shutdown was requested during startup.</exception>
     public static async Task StartAsync(WebApplication app)
     {
         foreach (var variable in HostArguments.Unknown(Variables()))
         {
-            IgnoresVariable(app.Logger, variable, HostArguments.Help);
+            LogUnknownVariable(app.Logger, variable, HostArguments.Help);
         }
 
         foreach (var variable in HostArguments.Quoted(Variables()))
         {
-            TakesQuotes(app.Logger, variable);
+            LogQuotedVariable(app.Logger, variable);
         }
 
-        if (SettingsFile.Unread(Environment.CurrentDirectory) is { } file)
+        if (SettingsFile.FindIgnoredFile(Environment.CurrentDirectory) is { } file)
         {
-            IgnoresFile(app.Logger, file, AppContext.BaseDirectory);
+            LogIgnoredFile(app.Logger, file, AppContext.BaseDirectory);
         }
 
         try
@@ -201,28 +198,28 @@ internal static partial class HostApplication
             _ = app.Services.GetRequiredService<PresenceNode>();
             await app.StartAsync();
         }
-        catch (NodeStartException refused)
+        catch (NodeStartException error)
         {
-            throw StartFaults.From(refused);
+            throw StartupErrors.From(error);
         }
-        catch (Exception refused) when (refused is CryptographicException or FileNotFoundException or DirectoryNotFoundException)
+        catch (Exception error) when (error is CryptographicException or FileNotFoundException or DirectoryNotFoundException)
         {
             throw new HostStartException(
-                $"{refused.Message} (check the certificate settings under Kestrel:Certificates or Kestrel:Endpoints)"
+                $"{error.Message} (check the certificate settings under Kestrel:Certificates or Kestrel:Endpoints)"
             );
         }
-        catch (Exception refused) when (refused is IOException or SocketException or FormatException or InvalidOperationException)
+        catch (Exception error) when (error is IOException or SocketException or FormatException or InvalidOperationException)
         {
-            throw new HostStartException($"{refused.Message} (option: {HostOption.Urls.Argument})");
+            throw new HostStartException($"{error.Message} (option: {HostOption.Urls.Argument})");
         }
     }
 
-    /// <summary>What the library, the hub and Kestrel would refuse later, one after the other.</summary>
-    private static void AddFaultsOfOthers(IConfiguration configuration, HostSettings settings, List<string> faults)
+    /// <summary>Validates the settings of the tracker, the hub and Kestrel early, so that one start reports all errors.</summary>
+    private static void ValidateComponents(IConfiguration configuration, HostSettings settings, List<string> errors)
     {
         var options = new PresenceTrackerOptions();
         settings.ApplyTo(options);
-        faults.AddRange(options.Faults().Select(StartFaults.Of));
+        errors.AddRange(options.Faults().Select(StartupErrors.Of));
         var services = new ServiceCollection();
         services.AddSignalR().AddPresence(settings.ApplyTo);
         using var provider = services.BuildServiceProvider();
@@ -230,16 +227,16 @@ internal static partial class HostApplication
         {
             _ = provider.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
         }
-        catch (OptionsValidationException refused)
+        catch (OptionsValidationException error)
         {
-            faults.AddRange(refused.Failures.Select(failure => $"{failure} (section {HostOption.Section}:hub)"));
+            errors.AddRange(error.Failures.Select(failure => $"{failure} (section {HostOption.Section}:hub)"));
         }
 
         var certificates = configuration
             .GetSection("Kestrel:Certificates")
             .GetChildren()
             .Concat(configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint.GetSection("Certificate")));
-        faults.AddRange(
+        errors.AddRange(
             from certificate in certificates
             where certificate["Path"] is { Length: > 0 }
             let file = Path.Combine(AppContext.BaseDirectory, certificate["Path"]!)
@@ -255,11 +252,11 @@ internal static partial class HostApplication
             .Select(variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value));
 
     [LoggerMessage(4301, LogLevel.Warning, "Ignoring the environment variable {Variable}, which is not an option. See {Help}")]
-    private static partial void IgnoresVariable(ILogger logger, string variable, string help);
+    private static partial void LogUnknownVariable(ILogger logger, string variable, string help);
 
     [LoggerMessage(4302, LogLevel.Warning, "The quotes in {Variable} are part of its value. Docker's --env-file does not remove them")]
-    private static partial void TakesQuotes(ILogger logger, string variable);
+    private static partial void LogQuotedVariable(ILogger logger, string variable);
 
     [LoggerMessage(4303, LogLevel.Warning, "Ignoring {File}. The server reads appsettings.json from {Folder}")]
-    private static partial void IgnoresFile(ILogger logger, string file, string folder);
+    private static partial void LogIgnoredFile(ILogger logger, string file, string folder);
 }

@@ -18,19 +18,19 @@ internal static partial class HostArguments
     private const string FileSuffix = "_FILE";
 
     /// <summary>The arguments as configuration: <c>--name value</c>, <c>--name=value</c>, or <c>--name</c> alone for a switch.</summary>
-    /// <param name="faults">
+    /// <param name="errors">
     /// Receives an error for each argument that is unknown, repeated or missing its value. Such arguments are skipped.
     /// </param>
-    public static IReadOnlyDictionary<string, string?> Parse(IReadOnlyList<string> arguments, List<string> faults)
+    public static IReadOnlyDictionary<string, string?> Parse(IReadOnlyList<string> arguments, List<string> errors)
     {
         var settings = new Dictionary<string, string?>();
-        string? before = null;
+        string? previousOption = null;
         for (var i = 0; i < arguments.Count; i++)
         {
-            if (before is not null && !arguments[i].StartsWith('-'))
+            if (previousOption is not null && !arguments[i].StartsWith('-'))
             {
-                // It may be the rest of a secret.
-                faults.Add($"more than one value follows {before}: quote a value that contains spaces");
+                // The extra value is not shown, because it may be the rest of a secret.
+                errors.Add($"more than one value follows {previousOption}: quote a value that contains spaces");
                 while (i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-'))
                     i++;
                 continue;
@@ -39,21 +39,21 @@ internal static partial class HostArguments
             var (name, value) = arguments[i].Split('=', 2) is [var left, var right] ? (left, right) : (arguments[i], null);
             if (OptionOf(name) is not { } option)
             {
-                // What follows the name may be a secret.
-                faults.Add($"unknown argument {name}{(HintFor(name) is { } hint ? Spelling.Hint(hint) : $"; see {Help}")}");
+                // Only the name is shown, because the value may be a secret.
+                errors.Add($"unknown argument {name}{(HintFor(name) is { } hint ? Spelling.Hint(hint) : $"; see {Help}")}");
                 while (name.StartsWith('-') && i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-'))
                     i++;
                 continue;
             }
 
-            before = name;
+            previousOption = name;
 
             var next = i + 1 < arguments.Count && !arguments[i + 1].StartsWith(Prefix, StringComparison.Ordinal) ? arguments[i + 1] : null;
             if (value is null && (option.Value is not null || (next is not null && PlainText.Flag(next) is not null)))
             {
                 if (next is null)
                 {
-                    faults.Add($"{option.Argument} needs a value: {option.Argument} {option.Value}");
+                    errors.Add($"{option.Argument} needs a value: {option.Argument} {option.Value}");
                     continue;
                 }
 
@@ -63,7 +63,7 @@ internal static partial class HostArguments
 
             if (!settings.TryAdd(option.Key, value ?? bool.TrueString))
             {
-                faults.Add($"{option.Argument} is given twice");
+                errors.Add($"{option.Argument} is given twice");
             }
         }
 
@@ -74,19 +74,19 @@ internal static partial class HostArguments
     /// Converts the environment variables that are program options to configuration. An empty variable is ignored, unless it is a secret:
     /// then it is kept, as a secret that failed to arrive.
     /// </summary>
-    /// <param name="faults">Receives an error for each variable that only resembles an option's name, or sets an option twice.</param>
+    /// <param name="errors">Receives an error for each variable that only resembles an option's name, or sets an option twice.</param>
     /// <param name="files">Receives the secrets that were read from files.</param>
     public static IReadOnlyDictionary<string, string?> FromEnvironment(
         IEnumerable<KeyValuePair<string, string?>> variables,
-        List<string> faults,
+        List<string> errors,
         List<SecretFile>? files = null
     )
     {
         var settings = new Dictionary<string, string?>();
         var inFiles = new HashSet<HostOption>();
 
-        // Scripts leave variables empty that somebody did not set. These come last, because a secret can also be in its other variable.
-        foreach (var (variable, value) in Own(variables).OrderBy(variable => string.IsNullOrWhiteSpace(variable.Value)))
+        // Scripts pass unset variables as empty. Process those last, so that an empty NAME does not hide NAME_FILE, or the reverse.
+        foreach (var (variable, value) in HostVariables(variables).OrderBy(variable => string.IsNullOrWhiteSpace(variable.Value)))
         {
             var option = OptionFor(variable) ?? SecretInFile(variable);
             if (string.IsNullOrWhiteSpace(value))
@@ -97,12 +97,12 @@ internal static partial class HostArguments
             else if (option is not null)
             {
                 var isInFile = SecretInFile(variable) is not null;
-                var content = isInFile ? Content(variable, value, faults) : value;
+                var content = isInFile ? ReadSecretFile(variable, value, errors) : value;
                 if (isInFile && content is not null)
                     files?.Add(new SecretFile(option, value, content));
                 if (!settings.TryAdd(option.Key, content))
                 {
-                    faults.Add(
+                    errors.Add(
                         isInFile == inFiles.Contains(option)
                             ? $"{option.Variable} is given twice, in two spellings"
                             : $"{option.Variable} and {option.Variable}{FileSuffix} are both set: remove one of them"
@@ -112,25 +112,25 @@ internal static partial class HostArguments
                 if (isInFile)
                     inFiles.Add(option);
             }
-            else if ((WithoutSuffix(variable) ?? Intended(NameOf(variable))) is { } nearest)
+            else if ((WithoutSuffix(variable) ?? GuessOption(NameOf(variable))) is { } nearest)
             {
-                faults.Add($"unknown environment variable {variable}{Spelling.Hint(nearest.Variable)}");
+                errors.Add($"unknown environment variable {variable}{Spelling.Hint(nearest.Variable)}");
             }
         }
 
         return settings;
     }
 
-    /// <summary>The variables that begin as options do, and are like none.</summary>
+    /// <summary>The names of the <c>PRESENCE_</c> variables that match no option.</summary>
     public static IEnumerable<string> Unknown(IEnumerable<KeyValuePair<string, string?>> variables) =>
-        Own(variables)
+        HostVariables(variables)
             .Select(variable => variable.Key)
             .Where(variable => (OptionFor(variable) ?? SecretInFile(variable)) is null)
             .Order(StringComparer.Ordinal);
 
     /// <summary>The variables whose values are enclosed in quotes, perhaps by mistake: a key with quotes is a different key.</summary>
     public static IEnumerable<string> Quoted(IEnumerable<KeyValuePair<string, string?>> variables) =>
-        Own(variables)
+        HostVariables(variables)
             .Where(variable => variable.Value?.Trim() is ['"', .., '"'] or ['\'', .., '\''])
             .Select(variable => variable.Key)
             .Order(StringComparer.Ordinal);
@@ -167,7 +167,7 @@ internal static partial class HostArguments
             .ToString();
     }
 
-    private static string? Content(string variable, string file, List<string> faults)
+    private static string? ReadSecretFile(string variable, string file, List<string> errors)
     {
         try
         {
@@ -176,14 +176,14 @@ internal static partial class HostArguments
         catch (Exception unreadable)
             when (unreadable is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
-            // People write the secret itself there, and it must not come into a log.
+            // Show the value only if it looks like a path, because users sometimes put the secret itself in this variable.
             var name = Path.IsPathRooted(file) || file.StartsWith('.') ? $" {file}" : "";
-            faults.Add($"{variable}{name}: the file cannot be read ({unreadable.GetType().Name})");
+            errors.Add($"{variable}{name}: the file cannot be read ({unreadable.GetType().Name})");
             return null;
         }
     }
 
-    // Also as .NET's own arguments have it: --Presence:NodePort.
+    // Also accepts the .NET configuration form, such as --Presence:NodePort.
     private static HostOption? OptionOf(string argument)
     {
         const string section = $"{Prefix}{HostOption.Section}:";
@@ -195,34 +195,35 @@ internal static partial class HostArguments
     private static string? HintFor(string argument) =>
         argument.Length >= 100 ? null
         : HostOption.Names.Nearest(argument) is { } nearest ? HostOption.Find(nearest)!.Argument
-        : Intended(argument)?.Argument;
+        : GuessOption(argument)?.Argument;
 
-    private static HostOption? Intended(string spelling) => HostOption.Names.Intended(spelling) is { } name ? HostOption.Find(name) : null;
+    private static HostOption? GuessOption(string spelling) =>
+        HostOption.Names.Intended(spelling) is { } name ? HostOption.Find(name) : null;
 
     private static HostOption? OptionFor(string variable) => HostOption.Find(NameOf(variable));
 
     private static string NameOf(string variable) => variable[HostOption.VariablePrefix.Length..];
 
-    // As containers are given secrets: PRESENCE_TOKEN_FILE names the file in which the token is.
+    // The convention for container secrets: PRESENCE_TOKEN_FILE is the path of a file that contains the token.
     private static HostOption? SecretInFile(string variable) =>
         WithoutSuffix(variable) is { IsSecret: true } option && OptionFor(variable) is null ? option : null;
 
     private static HostOption? WithoutSuffix(string variable) =>
         variable.EndsWith(FileSuffix, StringComparison.OrdinalIgnoreCase) ? OptionFor(variable[..^FileSuffix.Length]) : null;
 
-    // PRESENCE__SEEDS__0 is .NET's own spelling of a member of the section, and is read with that. Kubernetes sets variables for each
-    // service, also for one called presence-node: PRESENCE_NODE_PORT=tcp://10.96.0.12:4053.
-    private static IEnumerable<KeyValuePair<string, string?>> Own(IEnumerable<KeyValuePair<string, string?>> variables) =>
+    // Skips .NET-style names such as PRESENCE__SEEDS__0, which the configuration system reads. Also skips the variables that Kubernetes
+    // sets for each service, such as PRESENCE_NODE_PORT=tcp://10.96.0.12:4053 for a service named presence-node.
+    private static IEnumerable<KeyValuePair<string, string?>> HostVariables(IEnumerable<KeyValuePair<string, string?>> variables) =>
         variables.Where(variable =>
             variable.Key.StartsWith(HostOption.VariablePrefix, StringComparison.OrdinalIgnoreCase)
             && !variable.Key.StartsWith($"{HostOption.VariablePrefix}_", StringComparison.OrdinalIgnoreCase)
-            && (OptionFor(variable.Key) is not null || !OfKubernetes().IsMatch(variable.Key))
-            && !AddressOfKubernetes().IsMatch(variable.Value ?? "")
+            && (OptionFor(variable.Key) is not null || !KubernetesServiceVariable().IsMatch(variable.Key))
+            && !KubernetesServiceAddress().IsMatch(variable.Value ?? "")
         );
 
     [GeneratedRegex(@"^PRESENCE_(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_)", RegexOptions.IgnoreCase)]
-    private static partial Regex OfKubernetes();
+    private static partial Regex KubernetesServiceVariable();
 
     [GeneratedRegex(@"^(tcp|udp|sctp)://", RegexOptions.IgnoreCase)]
-    private static partial Regex AddressOfKubernetes();
+    private static partial Regex KubernetesServiceAddress();
 }

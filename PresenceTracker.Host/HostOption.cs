@@ -4,24 +4,24 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Host;
 
 /// <summary>
-/// One option of the program: <c>--node-port</c> as an argument, <c>PRESENCE_NODE_PORT</c> in the environment, <c>Presence:NodePort</c> in
-/// <c>appsettings.json</c>, each in any spelling. The first of these that is given rules.
+/// An option of the Host. In order of precedence, it is set as an argument (<c>--node-port</c>), an environment variable
+/// (<c>PRESENCE_NODE_PORT</c>) or in <c>appsettings.json</c> (<c>Presence:NodePort</c>). Case and separators do not matter.
 /// </summary>
-/// <param name="Name">Without dashes in front. What belongs together has a section before a dot.</param>
-/// <param name="Value">What the value is, for the help; null for a switch.</param>
-/// <param name="Default">As it would be written; what stands for none, if there is none.</param>
-/// <param name="Text">What follows from it, for the manual. The first sentence is also the help.</param>
+/// <param name="Name">The name without leading dashes. A dot separates a section, as in <c>hub.topics-max</c>.</param>
+/// <param name="Value">The placeholder for the value in the help; null for a switch.</param>
+/// <param name="Default">The default as the help shows it.</param>
+/// <param name="Text">The description in the manual. The help shows its first sentence.</param>
 /// <remarks>
-/// <see cref="All"/> is the table behind every source of options, <c>--help</c> and the table in docs/reference/configuration.md. A new
-/// option of the program is one row here, read in <see cref="HostSettings"/>; one of the hub a property and a row; one of the tracker is a
-/// key in <c>reference.conf</c>, with its comment, and comes here by itself. A test then prints the line for the manual.
+/// <see cref="All"/> drives parsing, <c>--help</c> and the table in docs/reference/configuration.md. To add a Host option, add it here and
+/// read it in <c>HostSettings</c>. A hub option needs a property and a row here. A tracker option needs only a commented key in
+/// <c>reference.conf</c>. A failing test then prints the new table for the manual.
 /// </remarks>
 internal sealed partial record HostOption(string Name, string? Value, string Default, string Text)
 {
     public const string Section = "Presence";
     public const string VariablePrefix = "PRESENCE_";
 
-    /// <summary>Of the names of those that are properties of <see cref="SignalR.Hubs.PresenceHubOptions"/>.</summary>
+    /// <summary>The prefix of the options that set properties of <see cref="SignalR.Hubs.PresenceHubOptions"/>.</summary>
     public const string HubPrefix = "hub.";
 
     /// <summary>The default URL for HTTP.</summary>
@@ -197,7 +197,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "The old webhook secret, which adds a second signature during a rotation"
     );
 
-    private static readonly HostOption[] OfHub =
+    private static readonly HostOption[] HubOptions =
     [
         new("hub.topics-max", "NUMBER", "100", "Maximum number of topics per connection"),
         new("hub.connections-per-key-max", "NUMBER", None, "Maximum number of connections (tabs and devices) per key"),
@@ -238,16 +238,16 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.enricher-cache-time", "TIME", "30 s", "Time to cache the enricher's results"),
     ];
 
-    // Those of the tracker are the keys of reference.conf below presence.
-    private static readonly HostOption[] OfTracker =
+    // One option for each key in the presence section of reference.conf.
+    private static readonly HostOption[] TrackerOptions =
     [
         .. ReferenceSetting.All.Select(setting => new HostOption(
             setting.Key,
             // Its default, auto, does not show that it takes a duration.
             setting.Key == "flush-window"
                 ? "TIME"
-                : ValueFor(setting.Default),
-            Shown(setting.Default),
+                : PlaceholderFor(setting.Default),
+            DisplayDefault(setting.Default),
             setting.Summary
         )),
     ];
@@ -279,8 +279,8 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         WebhookUrl,
         WebhookSecret,
         PreviousWebhookSecret,
-        .. OfHub,
-        .. OfTracker,
+        .. HubOptions,
+        .. TrackerOptions,
     ];
 
     public static HostOption Token { get; } = All.Single(option => option.Name == "token");
@@ -295,7 +295,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
 
     public string Key => $"{Section}:{Name}";
 
-    /// <summary>Whether it can also be in a file that a variable names.</summary>
+    /// <summary>Whether the option is a secret, which can also be read from the file in a <c>_FILE</c> variable.</summary>
     public bool IsSecret => EmptySecret.AppliesTo(Name) || IsPreviousSecret;
 
     /// <summary>Whether it holds the old value of a secret during a rotation. It is empty the rest of the time.</summary>
@@ -304,12 +304,12 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     /// <summary>The argument and the environment variable that set this option, for use in error messages.</summary>
     public string Spellings => $"{Argument} or {Variable}";
 
-    /// <summary>Null if there is none of this name, in any spelling.</summary>
+    /// <summary>Finds an option, ignoring case and separators. Returns null if there is none.</summary>
     public static HostOption? Find(string name) => Names.Find(name) is { } known ? All.First(option => option.Name == known) : null;
 
-    private static string Shown(string value) => value is "" or "[]" ? None : value;
+    private static string DisplayDefault(string value) => value is "" or "[]" ? None : value;
 
-    private static string? ValueFor(string value) =>
+    private static string? PlaceholderFor(string value) =>
         value switch
         {
             "[]" => "HOST:PORT,...",

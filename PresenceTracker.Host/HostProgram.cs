@@ -6,15 +6,15 @@ using PresenceTracker.Host.Tokens;
 
 namespace PresenceTracker.Host;
 
-/// <summary>The life of the process: what cannot start says why in one line, and the exit code is not 0.</summary>
+/// <summary>The entry point. A failure is reported as one line on standard error, with a nonzero exit code.</summary>
 internal static class HostProgram
 {
     public const string Name = "PresenceTracker";
 
     private const int Failed = 1;
 
-    // Until the process has ended: .NET calls ours last, after that of Akka.NET, which waits for the end of the actor system, and a signal
-    // may come twice.
+    // Kept until the process exits. A signal can arrive twice, and .NET calls our handler only after that of Akka.NET, which waits for the
+    // actor system to terminate.
     private static PosixSignalRegistration[] _signals = [];
 
     public static string Version { get; } =
@@ -54,16 +54,16 @@ internal static class HostProgram
             Console.WriteLine(TokenCommand.Run(arguments));
             return 0;
         }
-        catch (Exception fault)
+        catch (Exception error)
         {
-            await Console.Error.WriteLineAsync($"{Name} cannot {(isCheck ? "check" : "create")} a token: {OneLine(fault)}");
+            await Console.Error.WriteLineAsync($"{Name} cannot {(isCheck ? "check" : "create")} a token: {OneLine(error)}");
             return Failed;
         }
     }
 
     private static async Task<int> StartAndServeAsync(string[] arguments)
     {
-        // From the beginning: the application takes them only once it starts.
+        // Handle signals from the beginning, because ASP.NET Core registers its handlers only when the application starts.
         var stop = new CancellationTokenSource();
         _signals =
         [
@@ -75,14 +75,14 @@ internal static class HostProgram
         try
         {
             await using var app = HostApplication.Build(arguments);
-            await using var ended = stop.Token.Register(app.Lifetime.StopApplication);
+            await using var stopRegistration = stop.Token.Register(app.Lifetime.StopApplication);
             try
             {
                 await HostApplication.StartAsync(app);
             }
             catch (Exception) when (stop.IsCancellationRequested || app.Lifetime.ApplicationStopping.IsCancellationRequested)
             {
-                // What was still to start gives up in its own way; it was asked to.
+                // Shutdown was requested during startup. Components abort with various exceptions, none of which is a failure.
                 return 0;
             }
 
@@ -90,9 +90,9 @@ internal static class HostProgram
             await app.WaitForShutdownAsync();
             return app.Services.GetRequiredService<Tracker>().HasFailed ? Failed : 0;
         }
-        catch (Exception fault)
+        catch (Exception error)
         {
-            await Console.Error.WriteLineAsync($"{Name} {(hasStarted ? "did not shut down cleanly" : "cannot start")}: {OneLine(fault)}");
+            await Console.Error.WriteLineAsync($"{Name} {(hasStarted ? "did not shut down cleanly" : "cannot start")}: {OneLine(error)}");
             return Failed;
         }
 
@@ -103,15 +103,17 @@ internal static class HostProgram
         }
     }
 
-    /// <summary>Ours say all in their message; others say in those of their causes what exactly was wrong.</summary>
-    private static string OneLine(Exception refused)
+    /// <summary>
+    /// Formats an error as one line. Third-party exceptions often have the details in inner exceptions, so those are appended.
+    /// </summary>
+    private static string OneLine(Exception error)
     {
-        var text = refused.Message;
-        if (refused is not (HostStartException or PresenceException))
+        var text = error.Message;
+        if (error is not (HostStartException or PresenceException))
         {
-            for (var cause = refused.InnerException; cause is not null; cause = cause.InnerException)
+            for (var cause = error.InnerException; cause is not null; cause = cause.InnerException)
             {
-                // .NET counts the lines of a file from 0, and names the place at the end.
+                // JsonException ends its message with a zero-based line number. Replace it with a one-based one.
                 var message = cause is JsonException { LineNumber: { } line }
                     ? $"Line {line + 1}: {cause.Message.Split(" LineNumber:")[0]}"
                     : cause.Message;

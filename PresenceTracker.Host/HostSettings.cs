@@ -6,11 +6,11 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Host;
 
-/// <summary>The options of the program, read and checked.</summary>
+/// <summary>The Host's parsed and validated options.</summary>
 internal sealed class HostSettings
 {
-    // Files are found where the program is started, and the tracker takes whole paths.
-    private static readonly string[] Files = ["discovery.file", "tls.certificate", "tls.key", "tls.authority"];
+    // The tracker requires absolute paths, so these are resolved against the working directory.
+    private static readonly string[] PathOptions = ["discovery.file", "tls.certificate", "tls.key", "tls.authority"];
 
     private readonly SettingValues _values;
     private readonly SettingsReader _reader;
@@ -37,13 +37,13 @@ internal sealed class HostSettings
     /// <summary>Null if user tokens are not enabled.</summary>
     public TokenSettings? Tokens { get; init; }
 
-    /// <summary>The hosts under which the node may be asked; null for all.</summary>
+    /// <summary>The accepted values of the Host header, separated by semicolons; null to accept any.</summary>
     public string? AllowedHosts { get; init; }
 
-    /// <summary>Whether people of other machines may come, through a proxy on this one, and write without a key.</summary>
+    /// <summary>Whether a reverse proxy on this machine could let remote clients write without an API key.</summary>
     public bool IsOpenThroughProxy { get; private init; }
 
-    /// <summary>As browsers write them.</summary>
+    /// <summary>Normalized to the form that browsers send in the Origin header.</summary>
     public required IReadOnlyList<string> AllowedOrigins { get; init; }
 
     /// <summary>Percent-encoded, with a leading slash and no trailing one; null or empty if there is none.</summary>
@@ -56,7 +56,7 @@ internal sealed class HostSettings
     /// <summary>The URL that receives events; null if no webhook is configured.</summary>
     public Uri? WebhookUrl { get; init; }
 
-    /// <summary>The key itself. There is one if there is a URL.</summary>
+    /// <summary>The decoded signing key. Always set if there is a webhook URL.</summary>
     public byte[]? WebhookSecret { get; set; }
 
     public byte[]? PreviousWebhookSecret { get; set; }
@@ -64,16 +64,16 @@ internal sealed class HostSettings
     /// <summary>The keys that a webhook is signed with now. <see cref="SecretFiles"/> can change them.</summary>
     public IReadOnlyList<byte[]> WebhookSecrets => [.. new[] { WebhookSecret, PreviousWebhookSecret }.OfType<byte[]>()];
 
-    /// <param name="faults">What cannot be used is added here, each fault as one line; then the settings are of no use.</param>
-    public static HostSettings From(IConfigurationRoot configuration, List<string> faults)
+    /// <param name="errors">Receives one line for each invalid setting. If any is added, the result must not be used.</param>
+    public static HostSettings From(IConfigurationRoot configuration, List<string> errors)
     {
-        var values = SettingsFile.Read(configuration, faults);
-        faults.AddRange(values.Where(EmptySecret.Is).Select(StartFaults.OfEmptySecret));
+        var values = SettingsFile.Read(configuration, errors);
+        errors.AddRange(values.Where(EmptySecret.Is).Select(StartupErrors.OfEmptySecret));
 
         // An empty value counts as not set. Secret files usually end with a line break.
         var reader = new SettingsReader(
             key => values[key] is { IsBlank: false } value ? value with { Text = value.Joined.Trim() } : null,
-            (value, shown, expected) => faults.Add(StartFaults.Of(value, shown, expected))
+            (value, shown, expected) => errors.Add(StartupErrors.Of(value, shown, expected))
         );
         var defaults = new PresenceTrackerOptions();
 
@@ -81,9 +81,9 @@ internal sealed class HostSettings
         var urls = new[] { reader.Text(HostOption.Urls.Name), configuration["urls"], HostOption.DefaultUrls }
             .Select(PlainText.Items)
             .First(items => items.Length > 0);
-        var served = LoopbackHosts.Served(urls, configuration, faults);
-        var hosts = LoopbackHosts.Given(configuration, faults);
-        var tokens = TokenSettings.Read(values, reader, faults);
+        var served = LoopbackHosts.ServedUrls(urls, configuration, errors);
+        var hosts = LoopbackHosts.ReadAllowedHosts(configuration, errors);
+        var tokens = TokenSettings.Read(values, reader, errors);
         var isOpen = tokens is null && values[HostOption.ApiKey.Name] is null && !reader.Flag(HostOption.Insecure.Name);
         var settings = new HostSettings(values, reader)
         {
@@ -95,7 +95,7 @@ internal sealed class HostSettings
             NodePublicHost = reader.Text(HostOption.NodePublicHost.Name),
             NodePort = reader.OptionalInteger(HostOption.NodePort.Name, 0, ushort.MaxValue) ?? defaults.NodePort,
             NodePublicPort = reader.OptionalInteger(HostOption.NodePublicPort.Name, 1, ushort.MaxValue),
-            Config = LoadHocon(reader.Text(HostOption.Config.Name), faults),
+            Config = LoadHocon(reader.Text(HostOption.Config.Name), errors),
             ApiKey = reader.Text(HostOption.ApiKey.Name),
             PreviousApiKey = reader.Text(HostOption.PreviousApiKey.Name),
             AllowedOrigins = reader.List(
@@ -103,7 +103,7 @@ internal sealed class HostSettings
                 "an origin such as https://chat.example",
                 OriginMiddleware.Normalize
             ),
-            PathBase = reader.Read(HostOption.PathBase.Name, "a path such as /presence", Prefix),
+            PathBase = reader.Read(HostOption.PathBase.Name, "a path such as /presence", NormalizePathBase),
             Telemetry = new Telemetry(
                 configuration,
                 reader.Read(HostOption.OtlpEndpoint.Name, "a URL such as http://127.0.0.1:4317", HttpUrlOf)
@@ -114,15 +114,15 @@ internal sealed class HostSettings
             WebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.WebhookSecret.Name)),
             PreviousWebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.PreviousWebhookSecret.Name)),
         };
-        faults.AddRange(FaultsOfSecrets(values, reader));
+        errors.AddRange(ValidateSecrets(values, reader));
 
         // Kestrel serves its own endpoints in place of the URLs, if it has any.
         if (!configuration.GetSection("Kestrel:Endpoints").GetChildren().Any())
-            faults.AddRange(SamePorts(served, settings, reader));
-        faults.AddRange(FrameworkSettings.FaultsOfLevels(configuration));
+            errors.AddRange(PortConflicts(served, settings, reader));
+        errors.AddRange(FrameworkSettings.ValidateLogLevels(configuration));
         if (isOpen)
         {
-            faults.AddRange(
+            errors.AddRange(
                 served
                     .Where(url => !LoopbackHosts.IsLoopback(url))
                     .Select(url =>
@@ -151,7 +151,7 @@ internal sealed class HostSettings
         options.SectionValues.Override(
             from value in _values
             where !value.IsBlank && ReferenceSetting.Find(value.Key) is not null
-            select Files.Contains(value.Key) ? value with { Text = Path.GetFullPath(value.Joined.Trim()) } : value
+            select PathOptions.Contains(value.Key) ? value with { Text = Path.GetFullPath(value.Joined.Trim()) } : value
         );
     }
 
@@ -170,29 +170,29 @@ internal sealed class HostSettings
         }
     }
 
-    private static HoconDocument? LoadHocon(string? file, List<string> faults)
+    private static HoconDocument? LoadHocon(string? file, List<string> errors)
     {
         if (file is null || SettingsFile.IsAppSettings(file))
             return null;
 
         List<ConfigurationFault> found = [];
         var document = HoconDocument.Load(file, found);
-        faults.AddRange(found.Select(StartFaults.Of));
+        errors.AddRange(found.Select(StartupErrors.Of));
         return document;
     }
 
-    // The node listens first, and what HTTP is told then names no other option.
-    private static IEnumerable<string> SamePorts(IReadOnlyCollection<string> served, HostSettings settings, SettingsReader reader)
+    // Checked in advance, because Kestrel's "address in use" error would not mention the node port.
+    private static IEnumerable<string> PortConflicts(IReadOnlyCollection<string> served, HostSettings settings, SettingsReader reader)
     {
-        // A file may have another port for nodes, if no option has one.
-        var ofNodes = reader.Text(HostOption.NodePort.Name) is not null || settings.Config is null ? settings.NodePort : 0;
+        // Without the option, the HOCON file may set the node port, so a conflict is not certain.
+        var nodePort = reader.Text(HostOption.NodePort.Name) is not null || settings.Config is null ? settings.NodePort : 0;
         return from url in served
-            where LoopbackHosts.Takes(url, settings.NodeHost, ofNodes)
-            select $"{HostOption.Urls.Argument} {url} and {HostOption.NodePort.Argument} {ofNodes} use the same port: change one of them";
+            where LoopbackHosts.ConflictsWith(url, settings.NodeHost, nodePort)
+            select $"{HostOption.Urls.Argument} {url} and {HostOption.NodePort.Argument} {nodePort} use the same port: change one of them";
     }
 
     // The tracker checks its own token. No message repeats a secret, which may be almost right.
-    private static IEnumerable<string> FaultsOfSecrets(SettingValues values, SettingsReader reader)
+    private static IEnumerable<string> ValidateSecrets(SettingValues values, SettingsReader reader)
     {
         (HostOption Current, HostOption Previous)[] secrets =
         [
@@ -203,7 +203,7 @@ internal sealed class HostSettings
         {
             foreach (var option in new[] { current, previous })
             {
-                if (reader.Text(option.Name) is { } secret && Secrets.ExpectedInsteadOf(option, secret) is { } expected)
+                if (reader.Text(option.Name) is { } secret && Secrets.FindFormatError(option, secret) is { } expected)
                 {
                     yield return $"{option.Spellings}: expected {expected}";
                 }
@@ -225,7 +225,7 @@ internal sealed class HostSettings
     public static Uri? HttpUrlOf(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
 
-    private static string? Prefix(string text) =>
+    private static string? NormalizePathBase(string text) =>
         text.Contains("//", StringComparison.Ordinal)
         || text.Contains("%00", StringComparison.Ordinal)
         || text.AsSpan().ContainsAny(@"?#\")

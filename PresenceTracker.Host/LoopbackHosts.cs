@@ -3,14 +3,14 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Host;
 
-/// <summary>Which of the URLs that a node serves are reached from its own machine alone.</summary>
+/// <summary>Validates the URLs that the Host serves, and determines whether only this machine can reach them.</summary>
 internal static class LoopbackHosts
 {
-    // What a browser on the machine calls it.
+    // The host names that a browser uses for its own machine.
     private static readonly string[] Names = ["localhost", "127.0.0.1", "[::1]"];
 
-    /// <summary>Why it is no URL that can be served; null if it is one. Only those can be asked about below.</summary>
-    public static string? FaultOf(string url)
+    /// <summary>Returns why Kestrel cannot serve the URL, or null if it can. The other methods require a valid URL.</summary>
+    public static string? ValidateUrl(string url)
     {
         try
         {
@@ -29,16 +29,16 @@ internal static class LoopbackHosts
     /// <summary>
     /// The URLs to serve: the given ones plus those in Kestrel's own configuration section, if any. Invalid URLs are skipped.
     /// </summary>
-    /// <param name="faults">Receives one error line for each invalid URL.</param>
-    public static IReadOnlyList<string> Served(IEnumerable<string> urls, IConfiguration configuration, List<string> faults)
+    /// <param name="errors">Receives one error line for each invalid URL.</param>
+    public static IReadOnlyList<string> ServedUrls(IEnumerable<string> urls, IConfiguration configuration, List<string> errors)
     {
         var sections = configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint["Url"]).OfType<string>();
         var served = new List<string>();
         foreach (var url in urls.Concat(sections))
         {
-            if (FaultOf(url) is { } fault)
+            if (ValidateUrl(url) is { } error)
             {
-                faults.Add($"{HostOption.Urls.Argument} {url}: {fault}");
+                errors.Add($"{HostOption.Urls.Argument} {url}: {error}");
             }
             else
             {
@@ -50,16 +50,16 @@ internal static class LoopbackHosts
     }
 
     /// <summary>
-    /// What <c>AllowedHosts</c> says, with semicolons as ASP.NET Core wants them. It passes over a list, and would refuse every request for
-    /// a name that none can have.
+    /// Reads <c>AllowedHosts</c> as the semicolon-separated text that ASP.NET Core expects. ASP.NET Core would ignore a JSON array, and an
+    /// invalid name would make it reject every request.
     /// </summary>
     /// <returns>Null if it is not set.</returns>
-    public static string? Given(IConfiguration configuration, List<string> faults)
+    public static string? ReadAllowedHosts(IConfiguration configuration, List<string> errors)
     {
         const string name = "AllowedHosts";
         var section = configuration.GetSection(name);
         var hosts = PlainText.Items(string.Join(';', section.GetChildren().Select(host => host.Value).Prepend(section.Value)));
-        faults.AddRange(
+        errors.AddRange(
             hosts
                 .Where(host => !IsHost(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host))
                 .Select(host => $"{name} {host}: expected a name such as presence.example, without http:// and port")
@@ -75,13 +75,13 @@ internal static class LoopbackHosts
 
     /// <summary>Whether serving the URL would conflict with a listener on the given host and port.</summary>
     /// <param name="port">The listener's port; 0 means any free port.</param>
-    public static bool Takes(string url, string host, int port)
+    public static bool ConflictsWith(string url, string host, int port)
     {
         var address = BindingAddress.Parse(url);
         if (IsPipe(address) || port == 0 || address.Port != port)
             return false;
 
-        // Kestrel serves every address of the machine under any other name.
+        // For any host name other than localhost, Kestrel binds to all addresses.
         var (served, listened) = (AddressOf(address.Host) ?? IPAddress.Any, AddressOf(host));
         return IsAny(served) || (listened is not null && (IsAny(listened) || listened.Equals(served)));
 
@@ -92,14 +92,14 @@ internal static class LoopbackHosts
             : null;
     }
 
-    /// <summary>Whether only this machine is called so.</summary>
+    /// <summary>Whether the host is <c>localhost</c> or a loopback address.</summary>
     public static bool IsLocal(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));
 
     /// <summary>
-    /// The hosts under which a node may be asked whose URLs are all on this machine: a foreign name that leads here is that of a site which
-    /// wants its pages to be taken for the node's own. Null if the node is to be reached by other names: from elsewhere, or through pipes.
+    /// The default for <c>AllowedHosts</c>. A node that serves only loopback URLs accepts only local names, which prevents DNS rebinding.
     /// </summary>
+    /// <returns>Null, which allows any name, if other machines can reach the node or it serves only pipes.</returns>
     public static string? AllowedHosts(IReadOnlyCollection<string> urls)
     {
         var addresses = urls.Select(BindingAddress.Parse).Where(address => !IsPipe(address)).ToList();
@@ -108,7 +108,7 @@ internal static class LoopbackHosts
             : null;
     }
 
-    // The parser takes whatever has :// in it.
+    // BindingAddress.Parse accepts any text that contains ://.
     private static bool IsHttp(BindingAddress address) =>
         address.Scheme.ToUpperInvariant() is "HTTP" or "HTTPS"
         && address.PathBase.Length == 0

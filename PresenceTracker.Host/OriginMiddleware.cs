@@ -5,12 +5,12 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Host;
 
 /// <summary>
-/// Lets pages of other sites neither write nor connect. A browser sends a <c>POST</c> of text and opens a WebSocket for whatever page asks
-/// for it, to whatever the machine reaches; it names the page's site as the origin, which programs other than browsers do not do.
+/// Rejects writes and connections from origins that are not allowed. CORS is not enough, because browsers send a plain-text <c>POST</c> and
+/// open a WebSocket without a preflight. Requests without an Origin header do not come from a web page, and are allowed.
 /// </summary>
 internal sealed partial class OriginMiddleware(RequestDelegate next, HostSettings settings, ILogger<OriginMiddleware> logger)
 {
-    // Strangers can name as many as they like.
+    // Bounds the log and the set below, because a client can send any number of origins.
     private const int LoggedMax = 10;
 
     private readonly ConcurrentDictionary<string, bool> _logged = new(StringComparer.OrdinalIgnoreCase);
@@ -28,17 +28,17 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
     public Task InvokeAsync(HttpContext context)
     {
         var origin = context.Request.Headers.Origin.ToString();
-        return origin.Length == 0 || !IsGuarded(context.Request) || IsOwn(origin, context.Request) || settings.AllowsOrigin(origin)
+        return origin.Length == 0 || !IsGuarded(context.Request) || IsSameOrigin(origin, context.Request) || settings.AllowsOrigin(origin)
             ? next(context)
-            : RefuseAsync(context, origin);
+            : RejectAsync(context, origin);
     }
 
-    private Task RefuseAsync(HttpContext context, string origin)
+    private Task RejectAsync(HttpContext context, string origin)
     {
-        // Here too: a browser does not tell a page why its WebSocket was refused.
+        // Also log it, because a browser does not show a page why its WebSocket was rejected.
         if (_logged.Count < LoggedMax && _logged.TryAdd(origin, true))
         {
-            Refused(Diagnostics.LogText.Escape(origin), HostOption.AllowedOrigins.Argument);
+            LogRejected(Diagnostics.LogText.Escape(origin), HostOption.AllowedOrigins.Argument);
         }
 
         return HostProblems
@@ -56,7 +56,7 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
         || request.Path.StartsWithSegments("/realtime", StringComparison.OrdinalIgnoreCase)
         || !(HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method) || HttpMethods.IsOptions(request.Method));
 
-    private static bool IsOwn(string origin, HttpRequest request) =>
+    private static bool IsSameOrigin(string origin, HttpRequest request) =>
         Uri.TryCreate(origin, UriKind.Absolute, out var site)
         && Uri.TryCreate($"{request.Scheme}://{request.Host}", UriKind.Absolute, out var own)
         && site.GetLeftPart(UriPartial.Authority).Equals(own.GetLeftPart(UriPartial.Authority), StringComparison.OrdinalIgnoreCase);
@@ -66,5 +66,5 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
     private static partial Regex AppOrigin();
 
     [LoggerMessage(4305, LogLevel.Warning, "Rejected a cross-origin request from {Site}. If this is your site, add it to {Option}")]
-    private partial void Refused(string site, string option);
+    private partial void LogRejected(string site, string option);
 }

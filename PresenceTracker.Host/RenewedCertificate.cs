@@ -7,27 +7,27 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Host;
 
 /// <summary>
-/// Serves HTTPS with the certificate that is in its file now. For the addresses of <c>--urls</c> Kestrel reads it at the start alone, and a
-/// node that runs for longer than the certificate lasts would lose all clients. Thread-safe.
+/// Reloads the HTTPS certificate when its file changes. For the addresses in <c>--urls</c>, Kestrel reads it only at startup, so a
+/// long-running node would serve an expired certificate. Thread-safe.
 /// </summary>
 internal sealed partial class RenewedCertificate(string file, string? keyFile, string? password, ILogger logger, TimeProvider clock)
 {
-    // Each new connection may look.
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    // New connections trigger a check of the files, at most this often.
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly LogThrottle _logThrottle = new();
-    private byte[] _read = Read(file, keyFile);
-    private long _lookedAt = clock.GetTimestamp();
+    private byte[] _contents = Read(file, keyFile);
+    private long _checkedAt = clock.GetTimestamp();
     private volatile SslStreamCertificateContext? _renewed;
 
-    /// <summary>For all addresses that have the default certificate.</summary>
-    public static void Follow(KestrelServerOptions kestrel, IConfiguration configuration)
+    /// <summary>Enables reloading on every endpoint that uses the default certificate.</summary>
+    public static void EnableReload(KestrelServerOptions kestrel, IConfiguration configuration)
     {
-        // Kestrel has no such callback for HTTP/3.
-        var kestrels = configuration.GetSection("Kestrel");
+        // Kestrel does not support OnAuthenticate with HTTP/3.
+        var section = configuration.GetSection("Kestrel");
         if (
-            kestrels
+            section
                 .AsEnumerable()
                 .Any(setting =>
                     setting.Key.EndsWith(":Protocols", StringComparison.OrdinalIgnoreCase)
@@ -38,9 +38,9 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
 
         kestrel.ConfigureHttpsDefaults(https =>
         {
-            var given = kestrels.GetSection("Certificates:Default");
+            var given = section.GetSection("Certificates:Default");
             var (path, key) = (PathOf(given["Path"]), PathOf(given["KeyPath"]));
-            if (path is null || FirstIn(path, given["Password"]) is not { } first)
+            if (path is null || ThumbprintOf(path, given["Password"]) is not { } initial)
                 return;
 
             var certificate = new RenewedCertificate(
@@ -52,8 +52,8 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
             );
             https.OnAuthenticate = (_, connection) =>
             {
-                // An address may have a certificate of its own.
-                if (connection.ServerCertificateContext?.TargetCertificate.Thumbprint == first && certificate.Renewed() is { } renewed)
+                // Skip endpoints that have their own certificate.
+                if (connection.ServerCertificateContext?.TargetCertificate.Thumbprint == initial && certificate.Renewed() is { } renewed)
                     connection.ServerCertificateContext = renewed;
             };
         });
@@ -61,16 +61,16 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
 
     private static string? PathOf(string? path) => string.IsNullOrEmpty(path) ? null : Path.Combine(AppContext.BaseDirectory, path);
 
-    /// <returns>The thumbprint of the certificate that Kestrel has read; null if it is for Kestrel to say what is wrong.</returns>
-    private static string? FirstIn(string file, string? password)
+    /// <returns>Null if the file cannot be loaded. Kestrel then reports the error.</returns>
+    private static string? ThumbprintOf(string file, string? password)
     {
         try
         {
-            using var first =
+            using var initial =
                 X509Certificate2.GetCertContentType(file) == X509ContentType.Pkcs12
                     ? X509CertificateLoader.LoadPkcs12FromFile(file, password)
                     : X509CertificateLoader.LoadCertificateFromFile(file);
-            return first.Thumbprint;
+            return initial.Thumbprint;
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or CryptographicException)
         {
@@ -78,36 +78,36 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
         }
     }
 
-    // Not the times of the files: Kubernetes changes a link.
+    // Changes are detected by content and not by timestamp, because Kubernetes swaps a symbolic link.
     private static byte[] Read(string file, string? keyFile) =>
         [.. File.ReadAllBytes(file), .. keyFile is null ? [] : File.ReadAllBytes(keyFile)];
 
-    /// <returns>Null while the file is as it was at the start.</returns>
+    /// <returns>The latest valid certificate; null if it has not changed since startup.</returns>
     public SslStreamCertificateContext? Renewed()
     {
-        // One looks, and the others have what there is: to find who has signed a certificate may take seconds.
+        // Other connections use the current certificate instead of waiting, because building a chain can take seconds.
         if (!_gate.TryEnter())
             return _renewed;
 
         try
         {
-            if (clock.GetElapsedTime(_lookedAt) < LookInterval)
+            if (clock.GetElapsedTime(_checkedAt) < CheckInterval)
                 return _renewed;
 
-            _lookedAt = clock.GetTimestamp();
-            if (Read(file, keyFile) is var read && !read.AsSpan().SequenceEqual(_read))
+            _checkedAt = clock.GetTimestamp();
+            if (Read(file, keyFile) is var contents && !contents.AsSpan().SequenceEqual(_contents))
             {
                 _renewed = Load();
-                _read = read;
-                IsRenewed(file, _renewed.TargetCertificate.NotAfter.ToUniversalTime());
+                _contents = contents;
+                LogReloaded(file, _renewed.TargetCertificate.NotAfter.ToUniversalTime());
             }
         }
         catch (Exception unusable)
             when (unusable is IOException or UnauthorizedAccessException or CryptographicException or InvalidOperationException)
         {
-            // Perhaps one of the two files has yet to be written.
+            // Only one of the two files may have been replaced so far. The next check retries.
             if (_logThrottle.ShouldLog(unusable.Message))
-                NotRenewed(file, unusable.Message);
+                LogReloadFailed(file, unusable.Message);
         }
         finally
         {
@@ -131,7 +131,7 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
             ? X509Certificate2.CreateFromPemFile(file, keyFile)
             : X509Certificate2.CreateFromEncryptedPemFile(file, password, keyFile);
 
-        // On Windows TLS takes no key that was not imported.
+        // On Windows, TLS cannot use an ephemeral PEM key, so import it through PKCS #12.
         return SslStreamCertificateContext.Create(
             X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null),
             chain
@@ -139,8 +139,8 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
     }
 
     [LoggerMessage(4306, LogLevel.Information, "Reloaded the HTTPS certificate from {File}. It expires at {End:u}")]
-    private partial void IsRenewed(string file, DateTime end);
+    private partial void LogReloaded(string file, DateTime end);
 
     [LoggerMessage(4307, LogLevel.Warning, "Failed to reload the HTTPS certificate from {File}. Keeping the current one: {Fault}")]
-    private partial void NotRenewed(string file, string fault);
+    private partial void LogReloadFailed(string file, string fault);
 }

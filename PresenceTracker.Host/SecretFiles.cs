@@ -25,11 +25,11 @@ internal sealed partial class SecretFiles(
         foreach (var file in _files.Where(file => file.Reload()).ToList().AsEnumerable().Reverse())
         {
             if (Apply(file) is { } error)
-                Ignored(file.Option.Argument, file.Path, error);
+                LogReloadFailed(file.Option.Argument, file.Path, error);
             else if (file.Content is { Length: > 0 })
-                Reloaded(file.Option.Argument, file.Path);
+                LogReloaded(file.Option.Argument, file.Path);
             else
-                Removed(file.Option.Argument, file.Path);
+                LogRemoved(file.Option.Argument, file.Path);
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed partial class SecretFiles(
             return ApplyJwtSecrets(TokenSettings.LinesOf(secret!));
         if (secret is not null && settings.Tokens?.Secrets.Contains(secret) == true)
             return "it is the same as the JWT secret";
-        if (secret is not null && Secrets.ExpectedInsteadOf(option, secret) is { } expected)
+        if (secret is not null && Secrets.FindFormatError(option, secret) is { } expected)
             return $"expected {expected}";
 
         if (option == HostOption.ApiKey)
@@ -78,7 +78,7 @@ internal sealed partial class SecretFiles(
 
     private string? ApplyJwtSecrets(string[] secrets)
     {
-        if (TokenSettings.ExpectedInsteadOf(secrets, [api.Value.ApiKey, api.Value.PreviousApiKey]) is { } expected)
+        if (TokenSettings.FindFormatError(secrets, [api.Value.ApiKey, api.Value.PreviousApiKey]) is { } expected)
         {
             return $"expected {expected}";
         }
@@ -88,13 +88,13 @@ internal sealed partial class SecretFiles(
     }
 
     [LoggerMessage(4101, LogLevel.Information, "Reloaded {Option} from {File}")]
-    private partial void Reloaded(string option, string file);
+    private partial void LogReloaded(string option, string file);
 
     [LoggerMessage(4102, LogLevel.Information, "Removed {Option} from the secrets in use, because its file {File} is now empty or missing")]
-    private partial void Removed(string option, string file);
+    private partial void LogRemoved(string option, string file);
 
     [LoggerMessage(4103, LogLevel.Warning, "Failed to reload {Option} from {File}: {Error}. The node keeps the value that it has")]
-    private partial void Ignored(string option, string file, string error);
+    private partial void LogReloadFailed(string option, string file, string error);
 }
 
 /// <summary>A file that a variable such as <c>PRESENCE_API_KEY_FILE</c> names.</summary>

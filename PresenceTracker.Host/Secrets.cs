@@ -4,13 +4,13 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Host;
 
-/// <summary>The formats of the secrets, for startup and for files that change later.</summary>
+/// <summary>Validates the format of secrets, at startup and when their files are reloaded.</summary>
 internal static class Secrets
 {
     public const string WebhookFormat = "24 to 64 bytes in base64, such as the output of openssl rand -base64 32";
 
-    /// <returns>What the secret must be instead; null if it is valid. Never contains the secret.</returns>
-    public static string? ExpectedInsteadOf(HostOption option, string secret)
+    /// <returns>A description of the expected format; null if the secret is valid. Never contains the secret.</returns>
+    public static string? FindFormatError(HostOption option, string secret)
     {
         if (option == HostOption.WebhookSecret || option == HostOption.PreviousWebhookSecret)
         {

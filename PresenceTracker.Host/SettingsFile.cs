@@ -8,13 +8,13 @@ using PresenceTracker.Configuration.Hocon;
 
 namespace PresenceTracker.Host;
 
-/// <summary>Reads the section <c>Presence</c> of every source, and says of <c>appsettings.json</c> where it is wrong.</summary>
+/// <summary>Reads the <c>Presence</c> section from all configuration sources. Errors in JSON files are reported with their line.</summary>
 internal static class SettingsFile
 {
-    // Of ASP.NET Core.
+    // ASP.NET Core's own top-level key, which is not a misplaced option.
     private const string Urls = "urls";
 
-    /// <summary>Begins an application with the settings beside this program.</summary>
+    /// <summary>Creates a builder that reads the settings files in the program's folder.</summary>
     /// <exception cref="HostStartException">A file is too long, or is not UTF-8 or UTF-16.</exception>
     public static WebApplicationBuilder CreateBuilder()
     {
@@ -31,7 +31,7 @@ internal static class SettingsFile
             }
         );
 
-        // What the container image says rules over the files, which may be those of somebody's own machine, and not over the environment.
+        // The container image's settings override appsettings files, which may come from a developer's machine, but not the environment.
         var files = builder
             .Configuration.Sources.Select((source, index) => (source, index))
             .Last(file => file.source is JsonConfigurationSource)
@@ -48,10 +48,10 @@ internal static class SettingsFile
         return builder;
     }
 
-    /// <summary>If <c>--config</c> names a file in the format of appsettings.json, adds it above the other files.</summary>
+    /// <summary>If <c>--config</c> names a file in the format of appsettings.json, adds it with precedence over the other files.</summary>
     public static void AddNamedFile(ConfigurationManager configuration)
     {
-        var path = Read(configuration, faults: [])[HostOption.Config.Name]?.Joined.Trim();
+        var path = Read(configuration, errors: [])[HostOption.Config.Name]?.Joined.Trim();
         if (!IsAppSettings(path))
             return;
 
@@ -96,9 +96,9 @@ internal static class SettingsFile
         }
     }
 
-    /// <summary>Other programs read this file where they are started, and this one reads it beside itself.</summary>
-    /// <returns>Null if there is none that was meant for it.</returns>
-    public static string? Unread(string folder)
+    /// <summary>Finds an appsettings.json in the working directory. Most .NET programs would read it, but the Host does not.</summary>
+    /// <returns>Null if there is no such file with a <c>Presence</c> section.</returns>
+    public static string? FindIgnoredFile(string folder)
     {
         var file = Path.Combine(folder, "appsettings.json");
         if (!File.Exists(file) || folder == Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory))
@@ -114,7 +114,7 @@ internal static class SettingsFile
         }
     }
 
-    public static SettingValues Read(IConfigurationRoot configuration, List<string> faults)
+    public static SettingValues Read(IConfigurationRoot configuration, List<string> errors)
     {
         List<ConfigurationFault> found = [];
         var (values, source) = (new SettingValues(), new SectionSource(HostOption.Names, found));
@@ -123,13 +123,13 @@ internal static class SettingsFile
             values.Override(source.Read(HostOption.Section, MembersOf(provider, HostOption.Section)));
             if (provider is JsonConfigurationProvider { Source: { Path: { } name, FileProvider: { } files } } json)
             {
-                found.AddRange(FaultsBeside(json).Concat(FrameworkSettings.Misspelt(json)));
+                found.AddRange(FindMisplacedKeys(json).Concat(FrameworkSettings.FindMisspelledKeys(json)));
                 if (found.Count > 0)
-                    faults.AddRange(Placed(found, files.GetFileInfo(name).PhysicalPath ?? name));
+                    errors.AddRange(WithLineNumbers(found, files.GetFileInfo(name).PhysicalPath ?? name));
             }
             else
             {
-                faults.AddRange(found.Select(fault => $"{fault}"));
+                errors.AddRange(found.Select(fault => $"{fault}"));
             }
 
             found.Clear();
@@ -138,7 +138,7 @@ internal static class SettingsFile
         return values;
     }
 
-    /// <summary>What a provider has below a path, by the paths within that.</summary>
+    /// <summary>Enumerates a provider's values under a path, with keys relative to that path.</summary>
     private static IEnumerable<KeyValuePair<string, string?>> MembersOf(IConfigurationProvider provider, string path)
     {
         foreach (var key in provider.GetChildKeys([], path).Distinct(StringComparer.OrdinalIgnoreCase))
@@ -146,7 +146,7 @@ internal static class SettingsFile
             var full = ConfigurationPath.Combine(path, key);
             var isGiven = provider.TryGet(full, out var value);
 
-            // A template writes null for a missing secret, so null counts as empty. A missing webhook secret opens nothing.
+            // Templates write null for a missing secret, so treat null as empty. Omitting the webhook secret is harmless, so it is exempt.
             if (
                 isGiven
                 && path == HostOption.Section
@@ -159,20 +159,20 @@ internal static class SettingsFile
             {
                 yield return KeyValuePair.Create(key, (string?)value);
 
-                // A value in a file has nothing below it, and a provider looks through all that it has for that.
+                // In a file, a value has no children. Skip the lookup, which scans all of the provider's keys.
                 if (provider is FileConfigurationProvider)
                     continue;
             }
 
-            foreach (var (below, deeper) in MembersOf(provider, full))
+            foreach (var (childKey, childValue) in MembersOf(provider, full))
             {
-                yield return KeyValuePair.Create($"{key}:{below}", deeper);
+                yield return KeyValuePair.Create($"{key}:{childKey}", childValue);
             }
         }
     }
 
-    /// <summary>What was meant for the section, and stands beside it or under almost its name.</summary>
-    private static IEnumerable<ConfigurationFault> FaultsBeside(JsonConfigurationProvider file)
+    /// <summary>Finds options that are outside the <c>Presence</c> section, and misspellings of the section's name.</summary>
+    private static IEnumerable<ConfigurationFault> FindMisplacedKeys(JsonConfigurationProvider file)
     {
         if (file.TryGet(HostOption.Section, out var value) && !string.IsNullOrEmpty(value))
         {
@@ -186,7 +186,7 @@ internal static class SettingsFile
         foreach (var name in file.GetChildKeys([], null).Distinct(StringComparer.OrdinalIgnoreCase))
         {
             var isSection = file.GetChildKeys([], name).Any();
-            if (!name.Equals(HostOption.Section, StringComparison.OrdinalIgnoreCase) && IsMeant(Spelling.Letters(name), isSection))
+            if (!name.Equals(HostOption.Section, StringComparison.OrdinalIgnoreCase) && ResemblesSection(Spelling.Letters(name), isSection))
             {
                 yield return Spelling.Unknown(name, "a known key", HostOption.Section);
             }
@@ -197,23 +197,23 @@ internal static class SettingsFile
         }
     }
 
-    // Also of PresenceTracker, and of Presence.NodePort with a dot.
-    private static bool IsMeant(string letters, bool isSection) =>
+    // Matches typos, PresenceTracker, and dotted keys such as Presence.NodePort.
+    private static bool ResemblesSection(string letters, bool isSection) =>
         (
             letters.StartsWith("presence", StringComparison.Ordinal)
             && letters["presence".Length..] is var rest
             && (rest == "tracker" || HostOption.Find(rest) is not null)
         ) || (isSection && Spelling.Distance(letters, "presence") <= 2);
 
-    private static IEnumerable<string> Placed(List<ConfigurationFault> faults, string file)
+    private static IEnumerable<string> WithLineNumbers(List<ConfigurationFault> errors, string file)
     {
         var lines = LinesOf(Encoding.UTF8.GetBytes(File.ReadAllText(file)));
-        return faults.Select(fault =>
+        return errors.Select(fault =>
             $"{fault with { Source = lines.TryGetValue(fault.Key, out var line) ? $"{file}, line {line}" : file }}"
         );
     }
 
-    /// <summary>The line of each member, by its path with colons.</summary>
+    /// <summary>Maps each member's colon-separated path to its line number.</summary>
     private static Dictionary<string, int> LinesOf(ReadOnlySpan<byte> json)
     {
         var lines = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase);

@@ -5,7 +5,7 @@ using PresenceTracker.Errors;
 
 namespace PresenceTracker.Host;
 
-/// <summary>Says in one line what has started, once it has joined its cluster.</summary>
+/// <summary>Logs warnings about the configuration, and one summary line when the node has joined its cluster.</summary>
 internal sealed partial class StartNotice(
     Tracker tracker,
     IServer server,
@@ -20,7 +20,7 @@ internal sealed partial class StartNotice(
         await using var onStarted = lifetime.ApplicationStarted.Register(started.SetResult);
         await started.Task.WaitAsync(stoppingToken);
         if (settings is { Tokens: not null, ApiKey: null })
-            NoApiKey();
+            LogNoApiKey();
         if (settings.Tokens is { Issuers: null, KeySources.Count: > 0 })
             LogIssuerNotChecked();
         if (settings.Tokens is { AllowsHttp: true })
@@ -28,22 +28,29 @@ internal sealed partial class StartNotice(
         foreach (var ignored in settings.Telemetry.IgnoredVariables)
             LogIgnoredTelemetryVariable(ignored.Name, ignored.Expected);
         if (settings.IsOpenThroughProxy)
-            OpenThroughProxy(settings.AllowedHosts, HostOption.ApiKey.Argument, HostOption.Insecure.Argument);
+            LogOpenThroughProxy(settings.AllowedHosts, HostOption.ApiKey.Argument, HostOption.Insecure.Argument);
 
         try
         {
             await tracker.Ready.WaitAsync(stoppingToken);
-            Started(HostProgram.Name, HostProgram.Version, Addresses(), tracker.Self.Address, tracker.Settings.ClusterName, Company());
+            LogStarted(
+                HostProgram.Name,
+                HostProgram.Version,
+                Addresses(),
+                tracker.Self.Address,
+                tracker.Settings.ClusterName,
+                DescribePeers()
+            );
         }
         catch (TrackerStoppedException)
         {
-            // The tracker itself says why.
+            // The tracker logs why it stopped.
         }
     }
 
     private string Addresses() => string.Join(", ", server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses);
 
-    private string Company()
+    private string DescribePeers()
     {
         var others = tracker.Nodes.Where(node => !node.IsSelf).Select(node => node.Node.Address).ToList();
         return others.Count == 0 ? "alone" : "with " + string.Join(", ", others);
@@ -55,13 +62,13 @@ internal sealed partial class StartNotice(
         "AllowedHosts is {Hosts}, and there is no API key: if a reverse proxy on this machine forwards requests for those hosts, "
             + "its clients can create or remove any presence. Set {Key}, or accept the risk with {Insecure}"
     )]
-    private partial void OpenThroughProxy(string? hosts, string key, string insecure);
+    private partial void LogOpenThroughProxy(string? hosts, string key, string insecure);
 
-    [LoggerMessage(4309, LogLevel.Information, "{Program} {Version} serves {Urls}; it is node {Node} of cluster {Cluster}, {Company}")]
-    private partial void Started(string program, string version, string urls, string node, string cluster, string company);
+    [LoggerMessage(4309, LogLevel.Information, "{Program} {Version} serves {Urls}; it is node {Node} of cluster {Cluster}, {Peers}")]
+    private partial void LogStarted(string program, string version, string urls, string node, string cluster, string peers);
 
     [LoggerMessage(4203, LogLevel.Warning, "No --api-key is set, so leases, moderation, the admin page and metrics cannot be used")]
-    private partial void NoApiKey();
+    private partial void LogNoApiKey();
 
     [LoggerMessage(
         4204,

@@ -11,7 +11,7 @@ internal sealed class HostAuthorizer(TokenSettings settings) : IPresenceAuthoriz
 
     private readonly ClaimsPresenceAuthorizer _users = settings.Authorizer;
 
-    // Not a claim, which a token could contain too.
+    // A backend is marked by its authentication type, because a token could imitate a claim.
     public static ClaimsPrincipal NewBackend() => new(new ClaimsIdentity(ApiKeyAuthentication));
 
     public static bool IsBackend(ClaimsPrincipal? user) => user?.Identity?.AuthenticationType == ApiKeyAuthentication;

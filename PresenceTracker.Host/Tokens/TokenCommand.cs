@@ -18,7 +18,7 @@ internal static class TokenCommand
     private static readonly string[] PatternOptions = ["join", "list", "friends"];
     private static readonly string[] OwnOptions = ["user", "meta", "expires", .. PatternOptions];
 
-    /// <param name="arguments">Those after the command's name. Any that are not its own are options of the Host.</param>
+    /// <param name="arguments">The arguments after <c>token</c>: the command's own options, and those of the Host.</param>
     /// <exception cref="HostStartException">An argument or a setting is invalid.</exception>
     public static string Run(IReadOnlyList<string> arguments)
     {

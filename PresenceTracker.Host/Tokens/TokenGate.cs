@@ -8,7 +8,7 @@ internal enum EndpointAccess
     Backends,
     Users,
 
-    /// <summary>It has no data, or checks credentials itself.</summary>
+    /// <summary>The endpoint returns no data, or checks credentials itself.</summary>
     Anyone,
 }
 

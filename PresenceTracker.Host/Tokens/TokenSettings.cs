@@ -3,7 +3,7 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Host.Tokens;
 
-/// <summary>The <c>--jwt-*</c> options, read and checked.</summary>
+/// <summary>The <c>--jwt-*</c> options, parsed and validated.</summary>
 internal sealed class TokenSettings
 {
     public const string ValidKeyUrl = "an https:// URL, or an http:// URL on this machine or with --jwt-allow-http";
@@ -48,7 +48,7 @@ internal sealed class TokenSettings
     public ClaimsPresenceAuthorizer Authorizer { get; private set; } = new();
 
     /// <returns>Null if no option is given.</returns>
-    public static TokenSettings? Read(SettingValues values, SettingsReader reader, List<string> faults)
+    public static TokenSettings? Read(SettingValues values, SettingsReader reader, List<string> errors)
     {
         var allowsHttp = reader.Flag(HostOption.JwtAllowHttp.Name);
         if (!allowsHttp && !Options.Any(IsSet))
@@ -66,28 +66,28 @@ internal sealed class TokenSettings
             AllowsHttp = allowsHttp,
             DefaultTopics = reader.List(HostOption.JwtTopics.Name, "topic patterns", PlainText.Unquoted),
         };
-        settings.KeySources = settings.ReadKeySources(reader, faults);
+        settings.KeySources = settings.ReadKeySources(reader, errors);
 
         var hasProvider = IsSet(HostOption.JwtKeysUrl) || IsSet(HostOption.JwtIssuer);
         if (settings.Secrets.Count == 0 && !hasProvider)
-            faults.Add("user tokens need a key: set --jwt-secret, --jwt-keys-url or --jwt-issuer");
-        if (ExpectedInsteadOf(settings.Secrets, apiKeys) is { } expected)
-            faults.Add($"{HostOption.JwtSecret.Spellings}: expected {expected}");
+            errors.Add("user tokens need a key: set --jwt-secret, --jwt-keys-url or --jwt-issuer");
+        if (FindFormatError(settings.Secrets, apiKeys) is { } expected)
+            errors.Add($"{HostOption.JwtSecret.Spellings}: expected {expected}");
         if (hasProvider && !IsSet(HostOption.JwtAudience))
-            faults.Add("--jwt-issuer and --jwt-keys-url require --jwt-audience, so that tokens for other applications are rejected");
+            errors.Add("--jwt-issuer and --jwt-keys-url require --jwt-audience, so that tokens for other applications are rejected");
         if (IsSet(HostOption.JwtAudienceClaim) && !IsSet(HostOption.JwtAudience))
-            faults.Add("--jwt-audience-claim requires --jwt-audience");
+            errors.Add("--jwt-audience-claim requires --jwt-audience");
         if (settings.AudienceClaim == "iss")
-            faults.Add("--jwt-audience-claim cannot be iss, which would accept the issuer's tokens for all other applications");
+            errors.Add("--jwt-audience-claim cannot be iss, which would accept the issuer's tokens for all other applications");
         if (reader.Flag(HostOption.Insecure.Name))
-            faults.Add("--insecure cannot be combined with user tokens");
+            errors.Add("--insecure cannot be combined with user tokens");
         try
         {
             settings.Authorizer = new ClaimsPresenceAuthorizer(settings.DefaultTopics);
         }
         catch (FormatException invalid)
         {
-            faults.Add($"{HostOption.JwtTopics.Argument}: {invalid.Message}");
+            errors.Add($"{HostOption.JwtTopics.Argument}: {invalid.Message}");
         }
 
         return settings;
@@ -102,8 +102,8 @@ internal sealed class TokenSettings
     public static string[] LinesOf(string text) =>
         text.Split(['\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    /// <returns>What the secrets must be instead; null if they are valid. Never contains a secret.</returns>
-    public static string? ExpectedInsteadOf(IReadOnlyList<string> secrets, IEnumerable<string?> apiKeys) =>
+    /// <returns>A description of the expected format; null if the secrets are valid. Never contains a secret.</returns>
+    public static string? FindFormatError(IReadOnlyList<string> secrets, IEnumerable<string?> apiKeys) =>
         secrets.Any(PlainText.IsPlaceholder) ? PlainText.InPlaceOfPlaceholder
         : secrets.Any(secret => secret.Any(character => char.IsControl(character) || character == '\uFFFD')) ? "text in UTF-8"
         // A comment would become a secret that anyone can guess.
@@ -120,7 +120,7 @@ internal sealed class TokenSettings
             ? url
             : null;
 
-    private List<KeySource> ReadKeySources(SettingsReader reader, List<string> faults)
+    private List<KeySource> ReadKeySources(SettingsReader reader, List<string> errors)
     {
         if (reader.Text(HostOption.JwtKeysUrl.Name) is not null)
             return reader.Read(HostOption.JwtKeysUrl.Name, ValidKeyUrl, KeyUrlOf) is { } keysUrl ? [new(keysUrl, Issuer: null)] : [];
@@ -133,7 +133,7 @@ internal sealed class TokenSettings
             if (KeyUrlOf($"{issuer.TrimEnd('/')}/.well-known/openid-configuration") is { } url)
                 sources.Add(new KeySource(url, issuer));
             else
-                faults.Add($"{HostOption.JwtIssuer.Argument} {issuer}: expected {ValidKeyUrl}");
+                errors.Add($"{HostOption.JwtIssuer.Argument} {issuer}: expected {ValidKeyUrl}");
         }
 
         return sources;

@@ -3,13 +3,13 @@ using PresenceTracker.Host;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Who may write.</summary>
+/// <summary>Which requests and which listen addresses require the API key.</summary>
 public sealed class AccessTests
 {
     private const string Path = "/api/topics/room:1/presences/alice";
 
     [Fact]
-    public async Task With_a_key_writes_the_names_of_topics_and_the_hub_need_it_and_other_reads_do_not()
+    public async Task The_API_key_is_required_for_writes_topic_names_and_the_hub_but_not_for_other_reads()
     {
         await using var node = await HostNode.StartAsync("--api-key", "secret");
 
@@ -42,7 +42,7 @@ public sealed class AccessTests
         await Problem.OfAsync(await SendAsync(node, HttpMethod.Post, null, Negotiate + "&access_token=wrong"), HttpStatusCode.Unauthorized);
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Post, "Bearer secret", Negotiate)).StatusCode);
 
-        // Without a negotiation before it.
+        // Connect directly, without negotiation.
         await Assert.ThrowsAsync<WebSocketException>(() => ConnectAsync(node, "?access_token=wrong"));
         using var socket = await ConnectAsync(node, "?access_token=secret");
         Assert.Equal(WebSocketState.Open, socket.State);
@@ -62,7 +62,7 @@ public sealed class AccessTests
     [InlineData("http://10.0.0.1:0")]
     [InlineData("http://example.org:0")]
     [InlineData("http://127.0.0.1:0;http://0.0.0.0:0")]
-    public async Task Beyond_this_machine_a_node_needs_a_key_or_to_be_told_that_it_needs_none(string urls)
+    public async Task A_public_URL_requires_an_API_key_or_the_insecure_switch(string urls)
     {
         var refused = Assert.Throws<HostStartException>(() => HostApplication.Build(["--urls", urls]));
 
@@ -76,9 +76,9 @@ public sealed class AccessTests
     [InlineData("http://localhost:0")]
     [InlineData("http://127.0.0.2:0")]
     [InlineData("http://[::1]:0")]
-    public Task On_this_machine_it_needs_none(string urls) => AcceptsAsync("--urls", urls);
+    public Task A_loopback_URL_requires_no_API_key(string urls) => AcceptsAsync("--urls", urls);
 
-    /// <summary>Throws if they are refused.</summary>
+    /// <summary>Throws if the arguments are rejected.</summary>
     private static async Task AcceptsAsync(params string[] arguments) => await HostApplication.Build(arguments).DisposeAsync();
 
     private static async Task<ClientWebSocket> ConnectAsync(HostNode node, string query)

@@ -9,7 +9,7 @@ public sealed partial class AlertTests
 
     [ProgramFact("promtool", "prometheus")]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task The_rules_are_such_and_fire_when_they_should()
+    public async Task Alert_rules_are_valid_and_fire_as_expected()
     {
         await ConsoleProcess.ExecuteAsync("promtool", "check", "rules", Path.Combine(Folder, "prometheus-alerts.yaml"));
         await ConsoleProcess.ExecuteAsync("promtool", "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yaml"));
@@ -17,14 +17,14 @@ public sealed partial class AlertTests
 
     [ProgramFact("promtool", "prometheus")]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task The_queries_of_the_dashboard_are_such()
+    public async Task Dashboard_queries_are_valid_PromQL()
     {
         var queries = Query()
             .Matches(Repository.Read("packaging", "grafana-dashboard.json"))
             .Select(query => JsonSerializer.Deserialize<string>(query.Groups[1].Value)!)
             .ToList();
 
-        // As rules, for promtool reads nothing else without a server. What Grafana puts in there is put in before.
+        // Without a server, promtool checks only rules. So wrap each query in a rule, and substitute Grafana's variable.
         using var folder = new TestFolder();
         var rules = folder.Write(
             "rules.yaml",
@@ -45,13 +45,13 @@ public sealed partial class AlertTests
     [Theory]
     [InlineData("prometheus-alerts.yaml")]
     [InlineData("grafana-dashboard.json")]
-    public void Every_metric_that_is_asked_for_is_in_the_manual(string file)
+    public void Every_queried_metric_is_documented(string file)
     {
         var manual = Repository.Read("docs", "reference", "metrics.md");
-        var asked = Metric().Matches(Repository.Read("packaging", file)).Select(metric => metric.Value).Distinct().ToList();
+        var queried = Metric().Matches(Repository.Read("packaging", file)).Select(metric => metric.Value).Distinct().ToList();
 
-        Assert.True(asked.Count > 4, $"{file} asks for {asked.Count}");
-        Assert.All(asked, name => Assert.Contains($"`{Suffix().Replace(name, "").Replace('_', '.')}`", manual, StringComparison.Ordinal));
+        Assert.True(queried.Count > 4, $"{file} asks for {queried.Count}");
+        Assert.All(queried, name => Assert.Contains($"`{Suffix().Replace(name, "").Replace('_', '.')}`", manual, StringComparison.Ordinal));
     }
 
     [GeneratedRegex(

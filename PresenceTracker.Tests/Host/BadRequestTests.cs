@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Whatever is wrong is answered with what is wrong, and changes nothing.</summary>
+/// <summary>An invalid request gets problem details that name the cause, and changes nothing.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class BadRequestTests(SharedHost host)
 {
@@ -18,9 +18,9 @@ public sealed class BadRequestTests(SharedHost host)
     [InlineData("25h")]
     [InlineData("86401s")]
     [InlineData("999999999999999s")]
-    public async Task An_unknown_lease_is_refused(string lease)
+    public async Task An_invalid_lease_is_rejected(string lease)
     {
-        var problem = await RefusedAsync(HttpStatusCode.BadRequest, "{}", "?lease=" + Uri.EscapeDataString(lease));
+        var problem = await AssertRejectedAsync(HttpStatusCode.BadRequest, "{}", "?lease=" + Uri.EscapeDataString(lease));
 
         Assert.Equal(("lease", lease), ((string)problem["limit"]!, (string)problem["value"]!));
         Assert.Equal("a duration between 1 s and 1 d, for example 30s, 5m or 00:00:30", (string)problem["allowed"]!);
@@ -42,7 +42,7 @@ public sealed class BadRequestTests(SharedHost host)
     [InlineData("00:00:30")]
     [InlineData("PT30S")]
     [InlineData("+30+seconds+")]
-    public async Task A_lease_from_a_second_to_a_day_is_taken_in_each_spelling_that_options_have(string lease) =>
+    public async Task A_lease_from_one_second_to_one_day_is_accepted_in_every_duration_format(string lease) =>
         await _node.PutAsync(_topic, "alice", query: "?lease=" + lease);
 
     [Theory]
@@ -53,29 +53,29 @@ public sealed class BadRequestTests(SharedHost host)
     [InlineData("{\"a\":1,\"a\":2}", "duplicate")]
     [InlineData("{\"phx_ref\":\"x\"}", "phx_ref")]
     [InlineData("{\"a\":\"\\ud800\"}", "surrogate")]
-    public async Task What_is_no_meta_is_refused(string body, string fault) =>
+    public async Task An_invalid_meta_is_rejected_with_the_cause(string body, string cause) =>
         Assert.Contains(
-            fault,
-            (string)(await RefusedAsync(HttpStatusCode.BadRequest, body))["detail"]!,
+            cause,
+            (string)(await AssertRejectedAsync(HttpStatusCode.BadRequest, body))["detail"]!,
             StringComparison.OrdinalIgnoreCase
         );
 
     [Fact]
     public async Task A_body_that_is_not_utf8_is_refused() =>
-        await RefusedAsync(HttpStatusCode.BadRequest, new ByteArrayContent([.. "{\"a\":\""u8, 0xff, .. "\"}"u8]));
+        await AssertRejectedAsync(HttpStatusCode.BadRequest, new ByteArrayContent([.. "{\"a\":\""u8, 0xff, .. "\"}"u8]));
 
     [Fact]
     public async Task A_body_of_3000_levels_is_refused() =>
-        await RefusedAsync(HttpStatusCode.BadRequest, "{\"a\":" + new string('[', 3_000));
+        await AssertRejectedAsync(HttpStatusCode.BadRequest, "{\"a\":" + new string('[', 3_000));
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_body_of_5_KB_is_too_large_whether_or_not_it_says_its_length(bool saysLength)
+    public async Task A_meta_of_5_KB_is_too_large_with_or_without_Content_Length(bool hasContentLength)
     {
         var body = new ByteArrayContent(new byte[5_000]);
         using var request = new HttpRequestMessage(HttpMethod.Put, HostNode.PathOf(_topic, "alice", "")) { Content = body };
-        request.Headers.TransferEncodingChunked = !saysLength;
+        request.Headers.TransferEncodingChunked = !hasContentLength;
 
         var problem = await Problem.OfAsync(await _node.Http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
 
@@ -83,7 +83,7 @@ public sealed class BadRequestTests(SharedHost host)
             ("meta", "at most 4096 bytes", "presence.limits.meta"),
             ((string)problem["limit"]!, (string)problem["allowed"]!, (string)problem["option"]!)
         );
-        NothingChanged();
+        AssertTopicIsEmpty();
     }
 
     [Theory]
@@ -102,25 +102,25 @@ public sealed class BadRequestTests(SharedHost host)
         var problem = await Problem.OfAsync(await http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
 
         Assert.Equal((limit, "100000000 bytes"), ((string)problem["limit"]!, (string)problem["value"]!));
-        NothingChanged();
+        AssertTopicIsEmpty();
     }
 
-    /// <summary>Who sends all of it before looking for an answer, as most clients do, gets the answer.</summary>
+    /// <summary>Most clients send the whole body before they read the response, which a connection reset would discard.</summary>
     [Theory]
     [InlineData("PUT", "meta", false)]
     [InlineData("PUT", "meta", true)]
     [InlineData("POST", "body", false)]
     [InlineData("POST", "body", true)]
-    public async Task A_body_of_100_MB_that_is_sent_is_answered(string method, string limit, bool saysLength)
+    public async Task A_client_that_sends_all_of_a_100_MB_body_still_receives_the_413(string method, string limit, bool hasContentLength)
     {
         var path = method == "PUT" ? HostNode.PathOf(_topic, "alice", "") : "/api/presences";
         using var request = new HttpRequestMessage(new HttpMethod(method), path) { Content = new ByteArrayContent(new byte[100_000_000]) };
-        request.Headers.TransferEncodingChunked = !saysLength;
+        request.Headers.TransferEncodingChunked = !hasContentLength;
 
         var problem = await Problem.OfAsync(await _node.Http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
 
         Assert.Equal(limit, (string)problem["limit"]!);
-        NothingChanged();
+        AssertTopicIsEmpty();
     }
 
     [Theory]
@@ -128,7 +128,7 @@ public sealed class BadRequestTests(SharedHost host)
     [InlineData("POST", "/api/nodes", HttpStatusCode.MethodNotAllowed)]
     [InlineData("PUT", "/api/topics/x/presences/k?owner=", HttpStatusCode.BadRequest)]
     [InlineData("GET", "/api/topics/x/events?nodes=perhaps", HttpStatusCode.BadRequest)]
-    public async Task It_is_a_problem_also_for_who_accepts_something_else(string method, string target, HttpStatusCode expected)
+    public async Task Errors_are_problem_details_regardless_of_the_Accept_header(string method, string target, HttpStatusCode expected)
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), target);
         request.Headers.Accept.ParseAdd("text/event-stream");
@@ -160,9 +160,9 @@ public sealed class BadRequestTests(SharedHost host)
     [InlineData("GET", "/api/presences", HttpStatusCode.BadRequest)]
     [InlineData("DELETE", "/api/presences?topic=room:1", HttpStatusCode.BadRequest)]
     [InlineData("DELETE", "/api/presences?key=", HttpStatusCode.BadRequest)]
-    public async Task What_is_wrong_with_a_request_is_a_problem(string method, string target, HttpStatusCode expected)
+    public async Task An_invalid_path_query_or_method_gets_problem_details(string method, string target, HttpStatusCode expected)
     {
-        // Kept from being tidied up on its way.
+        // Stop Uri from normalizing the path.
         var uri = new Uri(
             _node.Url.GetLeftPart(UriPartial.Authority) + target,
             new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }
@@ -176,7 +176,7 @@ public sealed class BadRequestTests(SharedHost host)
     [InlineData(8_200, 10, HttpStatusCode.RequestUriTooLong, "at most 8192 bytes of path and query")]
     [InlineData(100_000, 10, HttpStatusCode.RequestUriTooLong, "at most 8192 bytes of path and query")]
     [InlineData(10, 33_000, HttpStatusCode.RequestHeaderFieldsTooLarge, "at most 100 with 32768 bytes")]
-    public async Task A_target_and_headers_have_limits_that_are_told(int target, int header, HttpStatusCode expected, string allowed)
+    public async Task An_oversized_URL_or_header_is_rejected_with_the_limit(int target, int header, HttpStatusCode expected, string allowed)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, "/api/nodes?" + new string('x', target))
         {
@@ -191,7 +191,7 @@ public sealed class BadRequestTests(SharedHost host)
     [Theory]
     [InlineData("GET", "/api/topics/x/presences?nodes=1")]
     [InlineData("DELETE", "/api/presences?key=nobody&disconnect=1")]
-    public async Task A_switch_that_is_written_otherwise_is_refused_with_what_is_allowed(string method, string target)
+    public async Task An_invalid_boolean_parameter_is_rejected_with_the_allowed_values(string method, string target)
     {
         var problem = await Problem.OfAsync(
             await _node.Http.SendAsync(new HttpRequestMessage(new HttpMethod(method), target)),
@@ -202,7 +202,7 @@ public sealed class BadRequestTests(SharedHost host)
     }
 
     [Fact]
-    public async Task Keys_and_owners_have_limits_too()
+    public async Task An_oversized_key_or_owner_is_rejected()
     {
         var key = await Problem.OfAsync(
             await _node.Http.PutAsync(HostNode.PathOf(_topic, new string('k', 257), ""), null),
@@ -216,23 +216,23 @@ public sealed class BadRequestTests(SharedHost host)
         Assert.Equal("key", (string)key["limit"]!);
         Assert.Equal("owner", (string)owner["limit"]!);
         await Problem.OfAsync(await _node.Http.GetAsync("/api/keys/" + new string('k', 257)), HttpStatusCode.BadRequest);
-        NothingChanged();
+        AssertTopicIsEmpty();
     }
 
-    private Task<JsonObject> RefusedAsync(HttpStatusCode status, string body, string query = "") =>
-        RefusedAsync(status, new ByteArrayContent(Encoding.UTF8.GetBytes(body)), query);
+    private Task<JsonObject> AssertRejectedAsync(HttpStatusCode status, string body, string query = "") =>
+        AssertRejectedAsync(status, new ByteArrayContent(Encoding.UTF8.GetBytes(body)), query);
 
-    private async Task<JsonObject> RefusedAsync(HttpStatusCode status, HttpContent body, string query = "")
+    private async Task<JsonObject> AssertRejectedAsync(HttpStatusCode status, HttpContent body, string query = "")
     {
         var problem = await Problem.OfAsync(await _node.Http.PutAsync(HostNode.PathOf(_topic, "alice", query), body), status);
-        NothingChanged();
+        AssertTopicIsEmpty();
         return problem;
     }
 
-    private void NothingChanged() => Assert.Equal(0, _node.Tracker.Count(_topic).Metas);
+    private void AssertTopicIsEmpty() => Assert.Equal(0, _node.Tracker.Count(_topic).Metas);
 }
 
-/// <summary>A body that says how long it is, and must not be asked for.</summary>
+/// <summary>A body that declares its length, and throws if it is sent.</summary>
 internal sealed class UnsentContent(long length) : HttpContent
 {
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>

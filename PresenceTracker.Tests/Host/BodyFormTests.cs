@@ -2,7 +2,7 @@ using System.IO.Compression;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>The same presences as people and programs save them: each form gives them, or a refusal that names the cause.</summary>
+/// <summary>Bulk requests in the layouts and encodings that real tools produce. Each is accepted, or rejected with the cause.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class BodyFormTests(SharedHost host)
 {
@@ -28,39 +28,33 @@ public sealed class BodyFormTests(SharedHost host)
 
     private static readonly UnicodeEncoding Utf16 = new(bigEndian: false, byteOrderMark: true);
     private static readonly UnicodeEncoding Utf16BigEndian = new(bigEndian: true, byteOrderMark: true);
-    private static readonly UTF8Encoding Utf8WithMark = new(encoderShouldEmitUTF8Identifier: true);
+    private static readonly UTF8Encoding Utf8WithBom = new(encoderShouldEmitUTF8Identifier: true);
 
     private static readonly Dictionary<string, byte[]> Forms = new()
     {
         ["lines"] = Utf8(Lines),
         ["lines without a break at the end"] = Utf8(Lines.TrimEnd()),
-        ["lines of Windows"] = Utf8(Lines.Replace("\n", "\r\n", StringComparison.Ordinal)),
-        ["lines with a mark"] = [.. Utf8WithMark.Preamble, .. Utf8(Lines)],
-        ["lines of Windows with a mark"] = [.. Utf8WithMark.Preamble, .. Utf8(Lines.Replace("\n", "\r\n", StringComparison.Ordinal))],
+        ["CRLF lines"] = Utf8(Lines.Replace("\n", "\r\n", StringComparison.Ordinal)),
+        ["lines with a BOM"] = [.. Utf8WithBom.Preamble, .. Utf8(Lines)],
+        ["CRLF lines with a BOM"] = [.. Utf8WithBom.Preamble, .. Utf8(Lines.Replace("\n", "\r\n", StringComparison.Ordinal))],
         ["lines with blank ones between, and indented"] = Utf8("\n\n  " + Lines.Replace("\n", " \n\n\t", StringComparison.Ordinal)),
         ["lines with commas at their ends"] = Utf8(Ann + ",\n" + Ben + ",\n"),
         ["lines without their breaks, as curl -d sends a file"] = Utf8(Ann + Ben),
-        ["lines in UTF-16 with a mark, as PowerShell writes them"] = [.. Utf16.Preamble, .. Utf16.GetBytes(Lines)],
-        ["lines in UTF-16 without a mark"] = Utf16.GetBytes(Lines),
-        ["lines in UTF-16, high bytes first"] = [.. Utf16BigEndian.Preamble, .. Utf16BigEndian.GetBytes(Lines)],
-        ["lines in UTF-32 with a mark"] = [.. Encoding.UTF32.Preamble, .. Encoding.UTF32.GetBytes(Lines)],
-        ["lines, packed"] = Packed(Utf8(Lines)),
-        ["an array, packed, with a mark"] = Packed([.. Utf8WithMark.Preamble, .. Utf8(Array)]),
-        ["an array in UTF-16, packed"] = Packed([.. Utf16.Preamble, .. Utf16.GetBytes(Array)]),
+        ["lines in UTF-16 with a BOM, as PowerShell writes them"] = [.. Utf16.Preamble, .. Utf16.GetBytes(Lines)],
+        ["lines in UTF-16 without a BOM"] = Utf16.GetBytes(Lines),
+        ["lines in UTF-16, big-endian"] = [.. Utf16BigEndian.Preamble, .. Utf16BigEndian.GetBytes(Lines)],
+        ["lines in UTF-32 with a BOM"] = [.. Encoding.UTF32.Preamble, .. Encoding.UTF32.GetBytes(Lines)],
+        ["lines, compressed"] = Gzip(Utf8(Lines)),
+        ["an array, compressed, with a BOM"] = Gzip([.. Utf8WithBom.Preamble, .. Utf8(Array)]),
+        ["an array in UTF-16, compressed"] = Gzip([.. Utf16.Preamble, .. Utf16.GetBytes(Array)]),
         ["an array"] = Utf8(Array),
         ["an array on one line"] = Utf8($"[{Ann},{Ben}]"),
         ["an array with a comma at its end"] = Utf8($"[{Ann},{Ben},]"),
-        ["an array with a mark and lines of Windows"] =
-        [
-            .. Utf8WithMark.Preamble,
-            .. Utf8(Array.Replace("\n", "\r\n", StringComparison.Ordinal)),
-        ],
+        ["an array with a BOM and CRLF lines"] = [.. Utf8WithBom.Preamble, .. Utf8(Array.Replace("\n", "\r\n", StringComparison.Ordinal))],
         ["an array of objects over several lines"] = Utf8("[" + Pretty.Replace("}\n{", "},\n{", StringComparison.Ordinal) + "]"),
         ["objects over several lines"] = Utf8(Pretty),
         ["objects over several lines, in UTF-16"] = [.. Utf16.Preamble, .. Utf16.GetBytes(Pretty)],
-        ["objects with a comma behind their last member, as people leave it"] = Utf8(
-            Lines.Replace("}\n", ",}\n", StringComparison.Ordinal)
-        ),
+        ["objects with a trailing comma"] = Utf8(Lines.Replace("}\n", ",}\n", StringComparison.Ordinal)),
         ["a sequence of JSON texts"] = Utf8($"\u001e{Ann}\n\u001e{Ben}\n"),
         ["names with capitals, as .NET writes them"] = Utf8(
             """[{"Topic":"ROOM","Key":"ann","Meta":{"name":"Änn 😀"}},{"Topic":"ROOM","Key":"ben","Meta":null}]"""
@@ -68,15 +62,15 @@ public sealed class BodyFormTests(SharedHost host)
         ["text with escapes, as Python writes it"] = Utf8(Lines.Replace("Änn 😀", "\\u00c4nn \\ud83d\\ude00", StringComparison.Ordinal)),
     };
 
-    /// <summary>With a part of what must be said.</summary>
-    private static readonly Dictionary<string, (byte[] Body, string Cause)> Refused = new()
+    /// <summary>Each body has a fragment of its expected error message.</summary>
+    private static readonly Dictionary<string, (byte[] Body, string Cause)> InvalidBodies = new()
     {
-        ["a spreadsheet's text"] = (Utf8("topic,key\nROOM,ann\n"), "Line 1: not valid JSON"),
+        ["CSV"] = (Utf8("topic,key\nROOM,ann\n"), "Line 1: not valid JSON"),
         ["a word"] = (Utf8("hello"), "Line 1: not valid JSON"),
         ["an array that is cut off"] = (Utf8("[" + Ann + ",\n"), "it was cut off"),
         ["an array with a wrong element"] = (Utf8($"[hello,{Ben}]"), "line 1 is not valid JSON"),
         ["an object that is cut off"] = (Utf8("""{"topic":"ROOM","key":"ann""" + '"'), "Line 1: not valid JSON"),
-        ["a packed body that is cut off"] = (Packed(Utf8(Lines))[..^12], "corrupt or truncated"),
+        ["a compressed body that is cut off"] = (Gzip(Utf8(Lines))[..^12], "corrupt or truncated"),
         ["UTF-16 that is cut off"] = ([.. Utf16.Preamble, .. Utf16.GetBytes("""{"topic":"ROOM","key":"ann"}""")[..^1]], "UTF-16"),
         ["Latin-1"] = (Encoding.Latin1.GetBytes("""{"topic":"ROOM","key":"Änn"}"""), "UTF-8"),
         ["an object around the array"] = (Utf8("""{"presences":[]}"""), "The member presences is unknown"),
@@ -84,7 +78,7 @@ public sealed class BodyFormTests(SharedHost host)
         ["no key"] = (Utf8("""{"topic":"ROOM"}"""), "The member key is missing."),
         ["a meta that is text"] = (Utf8("""{"topic":"ROOM","key":"k","meta":"away"}"""), "not String. Expected a JSON object"),
         ["a member of the meta that is there twice"] = (Utf8("""{"topic":"ROOM","key":"k","meta":{"a":1,"a":2}}"""), "uplicate"),
-        ["an object that is longer than one may be"] = (
+        ["an object over the size limit"] = (
             Utf8("{\"topic\":\"ROOM\",\n\"key\":\"k\",\"meta\":{\"a\":\"" + new string('x', 20_000) + "\"}}"),
             "at most 16384 bytes"
         ),
@@ -95,11 +89,11 @@ public sealed class BodyFormTests(SharedHost host)
 
     public static TheoryData<string> FormNames => [.. Forms.Keys];
 
-    public static TheoryData<string> RefusedNames => [.. Refused.Keys];
+    public static TheoryData<string> InvalidBodyNames => [.. InvalidBodies.Keys];
 
     [Theory]
     [MemberData(nameof(FormNames))]
-    public async Task Each_form_gives_the_same_presences(string form)
+    public async Task Every_supported_format_tracks_the_same_presences(string form)
     {
         using var response = await _node.Http.PostAsync("/api/presences", new ByteArrayContent(InTopic(Forms[form])));
 
@@ -113,10 +107,10 @@ public sealed class BodyFormTests(SharedHost host)
     }
 
     [Theory]
-    [MemberData(nameof(RefusedNames))]
-    public async Task What_cannot_be_taken_is_refused_with_the_cause(string form)
+    [MemberData(nameof(InvalidBodyNames))]
+    public async Task An_unsupported_body_is_rejected_with_the_cause(string form)
     {
-        var (body, cause) = Refused[form];
+        var (body, cause) = InvalidBodies[form];
 
         var problem = await Problem.OfAsync(
             await _node.Http.PostAsync("/api/presences", new ByteArrayContent(body)),
@@ -127,7 +121,7 @@ public sealed class BodyFormTests(SharedHost host)
     }
 
     [Fact]
-    public async Task A_line_that_breaks_off_costs_no_other()
+    public async Task A_truncated_line_does_not_affect_other_lines()
     {
         var outcome = await _node.PostLinesAsync(
             $$"""
@@ -145,7 +139,7 @@ public sealed class BodyFormTests(SharedHost host)
     [Theory]
     [InlineData("\n")]
     [InlineData("")]
-    public async Task Nor_does_the_last_line(string end)
+    public async Task A_truncated_last_line_does_not_affect_earlier_lines(string end)
     {
         var outcome = await _node.PostLinesAsync($"{{\"topic\":\"{_topic}\",\"key\":\"a\"}}\n{{\"topic\":\"{_topic}\",\"key\":\"b\"{end}");
 
@@ -153,7 +147,7 @@ public sealed class BodyFormTests(SharedHost host)
     }
 
     [Fact]
-    public async Task What_came_before_the_end_of_an_array_that_is_cut_off_is_taken()
+    public async Task Complete_items_of_a_truncated_array_are_tracked()
     {
         var body = Utf8($"[{{\"topic\":\"{_topic}\",\"key\":\"a\"}},{{\"topic\":\"{_topic}\"");
 
@@ -166,17 +160,17 @@ public sealed class BodyFormTests(SharedHost host)
         Assert.Equal(["a"], _node.Tracker.List(_topic).Keys);
     }
 
-    /// <summary>Files that were packed one by one and put together say only how long the last of them is.</summary>
+    /// <summary>The trailer of concatenated gzip files gives only the size of the last one, so it cannot be trusted.</summary>
     [Theory]
     [InlineData(70_000_000, 0)]
     [InlineData(35_000_000, 35_000_000)]
-    public async Task A_body_that_unpacks_to_more_than_it_may_is_refused_before_anything_of_it_is_taken(int spaces, int spacesOfSecond)
+    public async Task A_body_that_is_too_large_after_decompression_tracks_nothing(int spaces, int spacesOfSecond)
     {
         var many = string.Concat(Enumerable.Range(0, 2_000).Select(n => $"{{\"topic\":\"{_topic}\",\"key\":\"{n}\"}}\n"));
         var problem = await Problem.OfAsync(
             await _node.Http.PostAsync(
                 "/api/presences",
-                new ByteArrayContent([.. Packed(Utf8(many + new string(' ', spaces))), .. Packed(Utf8(new string(' ', spacesOfSecond)))])
+                new ByteArrayContent([.. Gzip(Utf8(many + new string(' ', spaces))), .. Gzip(Utf8(new string(' ', spacesOfSecond)))])
             ),
             HttpStatusCode.RequestEntityTooLarge
         );
@@ -186,31 +180,31 @@ public sealed class BodyFormTests(SharedHost host)
     }
 
     [Fact]
-    public async Task A_message_may_be_packed_too()
+    public async Task A_message_can_be_compressed_with_gzip()
     {
         using var response = await _node.Http.PostAsync(
             $"/api/topics/{_topic}/messages",
-            new ByteArrayContent(Packed(Utf8("""{"text":"hi"}""")))
+            new ByteArrayContent(Gzip(Utf8("""{"text":"hi"}""")))
         );
 
         Assert.Equal(HttpStatusCode.NoContent, response.StatusCode);
     }
 
     [Fact]
-    public async Task What_a_header_says_of_the_encoding_counts_only_for_a_body_that_is_packed()
+    public async Task Content_Encoding_is_ignored_for_an_uncompressed_body()
     {
         var plain = new ByteArrayContent(InTopic(Utf8(Lines))) { Headers = { ContentEncoding = { "utf-8" } } };
         Assert.Equal(HttpStatusCode.OK, (await _node.Http.PostAsync("/api/presences", plain)).StatusCode);
 
-        var unpacked = new ByteArrayContent(InTopic(Utf8(Lines))) { Headers = { ContentEncoding = { "br" } } };
-        Assert.Equal(HttpStatusCode.OK, (await _node.Http.PostAsync("/api/presences", unpacked)).StatusCode);
+        var uncompressed = new ByteArrayContent(InTopic(Utf8(Lines))) { Headers = { ContentEncoding = { "br" } } };
+        Assert.Equal(HttpStatusCode.OK, (await _node.Http.PostAsync("/api/presences", uncompressed)).StatusCode);
     }
 
     [Theory]
     [InlineData("br")]
     [InlineData("deflate")]
     [InlineData("zstd")]
-    public async Task A_body_that_is_packed_otherwise_is_refused_with_what_is_taken(string encoding)
+    public async Task An_unsupported_compression_is_rejected_with_the_supported_one(string encoding)
     {
         var body = new ByteArrayContent([0x28, 0xB5, 0x2F, 0xFD, 0x24]) { Headers = { ContentEncoding = { encoding } } };
 
@@ -221,26 +215,26 @@ public sealed class BodyFormTests(SharedHost host)
 
     private static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
-    private static byte[] Packed(byte[] bytes)
+    private static byte[] Gzip(byte[] bytes)
     {
-        using var packed = new MemoryStream();
-        using (var gzip = new GZipStream(packed, CompressionMode.Compress))
+        using var compressed = new MemoryStream();
+        using (var gzip = new GZipStream(compressed, CompressionMode.Compress))
         {
             gzip.Write(bytes);
         }
 
-        return packed.ToArray();
+        return compressed.ToArray();
     }
 
-    /// <summary>As long as the placeholder, in whatever encoding; packed anew.</summary>
+    /// <summary>Replaces the placeholder ROOM with this test's topic, keeping the body's encoding and compression.</summary>
     private byte[] InTopic(byte[] body)
     {
         if (body is [0x1F, 0x8B, ..])
         {
-            using var unpacked = new MemoryStream();
+            using var uncompressed = new MemoryStream();
             using var gzip = new GZipStream(new MemoryStream(body), CompressionMode.Decompress);
-            gzip.CopyTo(unpacked);
-            return Packed(InTopic(unpacked.ToArray()));
+            gzip.CopyTo(uncompressed);
+            return Gzip(InTopic(uncompressed.ToArray()));
         }
 
         foreach (var encoding in new[] { Encoding.UTF32, Utf16, Utf16BigEndian, Encoding.UTF8 })

@@ -3,13 +3,13 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Limits of bodies in an application whose server has none, or whose middleware has begun to read.</summary>
+/// <summary>Body limits in an application whose server has no limit feature, or whose middleware has made it read-only.</summary>
 public sealed class BodyLimitTests
 {
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task They_hold_where_the_server_has_none(bool isReadOnly)
+    public async Task Body_limits_apply_without_help_from_the_server(bool isReadOnly)
     {
         await using var app = await HubApp.StartAsync(map: app =>
             app.Use(
@@ -22,7 +22,7 @@ public sealed class BodyLimitTests
             )
         );
 
-        // With more time than that of the application: it sends much.
+        // A separate client with a longer timeout, because the test uploads 64 MiB.
         using var http = new HttpClient { BaseAddress = app.Url };
         using var small = await http.PutAsync(HostNode.PathOf("room:1", "alice", ""), new StringContent("{}"));
         Assert.Equal(HttpStatusCode.OK, small.StatusCode);

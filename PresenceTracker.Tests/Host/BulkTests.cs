@@ -7,7 +7,7 @@ public sealed class BulkTests(SharedHost host)
     private readonly string _topic = host.NewTopic();
 
     [Fact]
-    public async Task Lines_are_tracked_updated_and_renewed_and_counted_so()
+    public async Task The_response_counts_tracked_updated_and_unchanged_lines()
     {
         var first = await _node.PostLinesAsync(Line("alice", """{"n":1}""") + "\n" + Line("bob", "{}") + "\r\n\n");
         var second = await _node.PostLinesAsync(Line("alice", """{"n":2}""") + "\n" + Line("bob", "{}") + "\n" + Line("carol", null));
@@ -19,9 +19,9 @@ public sealed class BulkTests(SharedHost host)
     }
 
     [Fact]
-    public async Task A_faulty_line_is_reported_and_the_others_are_taken()
+    public async Task Invalid_lines_are_reported_and_valid_lines_are_tracked()
     {
-        string[] faulty =
+        string[] invalid =
         [
             "hello",
             "[]",
@@ -41,9 +41,9 @@ public sealed class BulkTests(SharedHost host)
             """{"topic":"t","topic":"t","key":"k"}""",
         ];
 
-        var outcome = await _node.PostLinesAsync(string.Join('\n', [Line("first", null), .. faulty, Line("last", null)]));
+        var outcome = await _node.PostLinesAsync(string.Join('\n', [Line("first", null), .. invalid, Line("last", null)]));
 
-        Assert.Equal((2, faulty.Length), ((int)outcome["tracked"]!, (int)outcome["failed"]!));
+        Assert.Equal((2, invalid.Length), ((int)outcome["tracked"]!, (int)outcome["failed"]!));
         var errors = outcome["errors"]!.AsArray();
         Assert.Equal(Enumerable.Range(2, 10), errors.Select(error => (int)error!["line"]!));
         Assert.All(errors, error => Assert.False(string.IsNullOrEmpty((string?)error!["error"])));
@@ -62,11 +62,11 @@ public sealed class BulkTests(SharedHost host)
     }
 
     [Fact]
-    public async Task An_empty_body_is_nothing() =>
+    public async Task An_empty_body_succeeds_and_tracks_nothing() =>
         Assert.Equal("""{"tracked":0,"updated":0,"unchanged":0,"failed":0,"errors":[]}""", (await _node.PostLinesAsync("")).ToJsonString());
 
     [Fact]
-    public async Task What_is_refused_after_a_part_was_taken_says_how_much_that_was()
+    public async Task A_request_that_fails_partway_reports_how_many_presences_were_tracked()
     {
         const int Batch = 1_000;
         var lines = string.Join('\n', Enumerable.Range(0, Batch).Select(i => Line($"user{i}", null))) + "\n";
@@ -87,7 +87,7 @@ public sealed class BulkTests(SharedHost host)
 
         async Task<string> NextAsync()
         {
-            await Expect.UntilAsync(() => _node.Tracker.Count(_topic).Keys == Batch, "the first part is taken");
+            await Expect.UntilAsync(() => _node.Tracker.Count(_topic).Keys == Batch, "the first batch to be tracked");
             return "no length\r\n";
         }
     }

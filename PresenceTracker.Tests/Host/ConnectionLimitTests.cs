@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Host;
 public sealed class ConnectionLimitTests
 {
     [Fact]
-    public async Task A_user_with_one_tab_is_let_in_by_another_Host_as_soon_as_the_first_is_killed()
+    public async Task A_user_at_the_connection_limit_can_join_another_Host_as_soon_as_the_first_is_killed()
     {
         const string Room = "room:1";
         await using var cluster = await HostCluster.StartAsync(2, "--hub-connections-per-key-max", "1");
@@ -16,7 +16,7 @@ public sealed class ConnectionLimitTests
 
         await a.KillAsync();
 
-        // Long before anybody holds the Host for dead.
+        // This is long before failure detection marks the killed Host as down.
         await using var next = await HubTab.OpenAsync(b.Url, Room, "ann");
         Assert.Equal(["ann"], (await b.ListAsync(Room)).Keys);
     }

@@ -3,7 +3,7 @@ using PresenceTracker.Host;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>What pages of other sites can do to a node by way of a browser that reaches it.</summary>
+/// <summary>Protection against cross-origin requests and DNS rebinding.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class CrossSiteTests(SharedHost shared)
 {
@@ -12,7 +12,7 @@ public sealed class CrossSiteTests(SharedHost shared)
     private readonly HostNode _node = shared.Node;
 
     [Fact]
-    public async Task A_page_of_another_site_can_neither_write_nor_connect()
+    public async Task Another_origin_can_neither_write_nor_connect()
     {
         foreach (
             var origin in (string[])
@@ -40,7 +40,7 @@ public sealed class CrossSiteTests(SharedHost shared)
     }
 
     [Fact]
-    public async Task The_node_s_own_page_and_programs_without_a_page_can()
+    public async Task The_same_origin_and_clients_without_an_origin_can_write_and_connect()
     {
         foreach (var origin in (string?[])[null, $"http://{_node.Url.Authority}"])
         {
@@ -49,7 +49,7 @@ public sealed class CrossSiteTests(SharedHost shared)
     }
 
     [Fact]
-    public async Task A_page_of_a_site_that_is_allowed_can_and_may_read_the_answer()
+    public async Task An_allowed_origin_can_write_connect_and_read_responses()
     {
         const string Allowed = "https://chat.example";
         await using var node = await HostNode.StartAsync("--allowed-origins", $"{Allowed}/, http://other.example:81");
@@ -63,13 +63,13 @@ public sealed class CrossSiteTests(SharedHost shared)
         using var preflight = new HttpRequestMessage(HttpMethod.Options, "/api/topics/cross-site/presences/alice");
         preflight.Headers.Add("Origin", Allowed);
         preflight.Headers.Add("Access-Control-Request-Method", "PUT");
-        using var agreed = await node.Http.SendAsync(preflight);
-        Assert.Equal([Allowed], agreed.Headers.GetValues("Access-Control-Allow-Origin"));
-        Assert.Equal(["PUT"], agreed.Headers.GetValues("Access-Control-Allow-Methods"));
+        using var preflightResponse = await node.Http.SendAsync(preflight);
+        Assert.Equal([Allowed], preflightResponse.Headers.GetValues("Access-Control-Allow-Origin"));
+        Assert.Equal(["PUT"], preflightResponse.Headers.GetValues("Access-Control-Allow-Methods"));
     }
 
     [Fact]
-    public async Task A_foreign_name_that_leads_to_this_machine_is_refused()
+    public async Task A_loopback_node_rejects_a_request_for_another_host_name()
     {
         Assert.Equal(HttpStatusCode.BadRequest, await StatusForHostAsync(_node, "evil.example"));
         foreach (var name in (string[])["localhost", "127.0.0.1", "[::1]"])
@@ -84,7 +84,7 @@ public sealed class CrossSiteTests(SharedHost shared)
     [InlineData("localhost;127.0.0.1;[::1]", "http://[::1]:1", "http://unix:/run/presence.sock")]
     [InlineData(null, "http://127.0.0.1:1", "http://0.0.0.0:1")]
     [InlineData(null, "http://unix:/run/presence.sock")]
-    public void Only_a_node_that_is_reached_from_its_machine_alone_knows_its_names(string? expected, params string[] urls) =>
+    public void Host_names_are_restricted_by_default_only_if_all_URLs_are_loopback(string? expected, params string[] urls) =>
         Assert.Equal(expected, LoopbackHosts.AllowedHosts(urls));
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class CrossSiteTests(SharedHost shared)
 
     private static async Task<HttpResponseMessage> SendAsync(HostNode node, string method, string path, string? origin)
     {
-        // As a page sends it without being asked whether it may: a string's content type is text/plain.
+        // StringContent is text/plain, which a browser sends without a preflight.
         using var request = new HttpRequestMessage(new HttpMethod(method), path);
         if (method == "POST")
         {

@@ -4,29 +4,30 @@ using System.Threading.Channels;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>The script <c>./demo</c> as somebody at a terminal sees it.</summary>
+/// <summary>Runs the <c>./demo</c> script as a user would in a terminal.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class DemoTests
 {
     private const int Nodes = 3;
 
-    // It builds the program first.
+    // The script builds the Host first.
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(2);
 
     [Fact]
-    public async Task It_starts_three_nodes_says_what_to_open_and_leaves_nothing_behind_on_Ctrl_C()
+    public async Task The_demo_starts_three_nodes_prints_working_URLs_and_stops_them_all_on_Ctrl_C()
     {
         var (http, node) = (FreePorts.TakeRow(Nodes), FreePorts.TakeRow(Nodes));
         await using var demo = Start($"{http}", $"{node}");
         await demo.PrintsAsync("^Three nodes are ready", BuildTimeout);
-        var said = new List<string>();
+        var lines = new List<string>();
         do
         {
-            said.Add(await demo.NextLineAsync());
-        } while (!said[^1].Contains("Ctrl+C", StringComparison.Ordinal));
+            lines.Add(await demo.NextLineAsync());
+        } while (!lines[^1].Contains("Ctrl+C", StringComparison.Ordinal));
 
-        var pages = said.Select(line => Regex.Match(line, @"^ +(http://\S+room=lobby)$"))
+        var pages = lines
+            .Select(line => Regex.Match(line, @"^ +(http://\S+room=lobby)$"))
             .Where(match => match.Success)
             .Select(match => match.Groups[1].Value)
             .ToList();
@@ -38,10 +39,10 @@ public sealed class DemoTests
             Assert.Contains("ready", await client.GetStringAsync(new Uri(new Uri(page), "health/ready")), StringComparison.Ordinal);
         }
 
-        await TypeAsync(
+        await AssertSucceedsAsync(
             client,
             HttpMethod.Put,
-            Single(said, @"curl -X PUT -d '\{""device"":""phone""\}' '(\S+)'"),
+            Single(lines, @"curl -X PUT -d '\{""device"":""phone""\}' '(\S+)'"),
             """{"device":"phone"}"""
         );
         await Eventually.HoldsAsync("each lists alice and three nodes that are up", TimeSpan.FromSeconds(30), async () =>
@@ -61,8 +62,8 @@ public sealed class DemoTests
 
             return null;
         });
-        await TypeAsync(client, HttpMethod.Get, Single(said, "curl -N (\\S+)"));
-        await TypeAsync(client, HttpMethod.Get, Single(said, "curl (http\\S+)"));
+        await AssertSucceedsAsync(client, HttpMethod.Get, Single(lines, "curl -N (\\S+)"));
+        await AssertSucceedsAsync(client, HttpMethod.Get, Single(lines, "curl (http\\S+)"));
 
         demo.InterruptGroup();
         await demo.EndsWellAsync();
@@ -70,7 +71,7 @@ public sealed class DemoTests
     }
 
     [Fact]
-    public async Task Its_chat_goes_on_when_the_second_server_is_killed_and_says_who_went()
+    public async Task The_chat_demo_keeps_working_and_reports_the_leave_when_a_server_is_killed()
     {
         var http = FreePorts.TakeRow(2);
         await using var demo = Start("chat", $"{http}", $"{FreePorts.TakeRow(2)}");
@@ -78,36 +79,36 @@ public sealed class DemoTests
         var second = int.Parse((await demo.PrintsAsync(@"^ +kill -9 (\d+)$")).Groups[1].Value, CultureInfo.InvariantCulture);
         await using var ann = new HubConnectionBuilder().WithUrl($"http://127.0.0.1:{http}/chat").Build();
         await using var bob = new HubConnectionBuilder().WithUrl($"http://127.0.0.1:{http + 1}/chat").Build();
-        var (heard, gone) = (Channel.CreateUnbounded<string>(), new TaskCompletionSource());
-        ann.On<string, string>("said", (name, text) => heard.Writer.TryWrite($"{name}: {text}"));
-        var came = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var (messages, bobLeft) = (Channel.CreateUnbounded<string>(), new TaskCompletionSource());
+        ann.On<string, string>("said", (name, text) => messages.Writer.TryWrite($"{name}: {text}"));
+        var bobJoined = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         ann.On<string, JsonElement>("presence_state", (_, state) =>
         {
             if (state.TryGetProperty("bob", out JsonElement _))
-                came.TrySetResult();
+                bobJoined.TrySetResult();
         });
         ann.On<string, JsonElement>("presence_diff", (_, diff) =>
         {
             if (diff.GetProperty("joins").TryGetProperty("bob", out JsonElement _))
-                came.TrySetResult();
+                bobJoined.TrySetResult();
             if (diff.GetProperty("leaves").TryGetProperty("bob", out JsonElement _))
-                gone.TrySetResult();
+                bobLeft.TrySetResult();
         });
         await ann.StartAsync();
         await ann.InvokeAsync("Enter", "lobby", "ann", "phone");
         await bob.StartAsync();
         await bob.InvokeAsync("Enter", "lobby", "bob", "phone");
         await bob.InvokeAsync("Say", "hello");
-        Assert.Equal("bob: hello", await heard.Reader.ReadAsync().AsTask().InTime());
+        Assert.Equal("bob: hello", await messages.Reader.ReadAsync().AsTask().InTime());
 
         // A message can overtake the sender's presence, and a join that was never replicated has no leave.
-        await came.Task.InTime();
+        await bobJoined.Task.InTime();
         using (var process = Process.GetProcessById(second))
             process.Kill();
         await ann.InvokeAsync("Say", "still here").InTime();
 
-        Assert.Equal("ann: still here", await heard.Reader.ReadAsync().AsTask().InTime());
-        await gone.Task.InTime();
+        Assert.Equal("ann: still here", await messages.Reader.ReadAsync().AsTask().InTime());
+        await bobLeft.Task.InTime();
         demo.InterruptGroup();
         await demo.EndsWellAsync();
     }
@@ -115,10 +116,10 @@ public sealed class DemoTests
     // The script leads its own process group, as it does in a terminal.
     private static ConsoleProcess Start(params string[] arguments) => new("setsid", [Path.Combine(Repository.Root, "demo"), .. arguments]);
 
-    private static string Single(IEnumerable<string> said, string pattern) =>
-        said.Select(line => Regex.Match(line, pattern)).Single(match => match.Success).Groups[1].Value;
+    private static string Single(IEnumerable<string> lines, string pattern) =>
+        lines.Select(line => Regex.Match(line, pattern)).Single(match => match.Success).Groups[1].Value;
 
-    private static async Task TypeAsync(HttpClient client, HttpMethod method, string url, string? body = null)
+    private static async Task AssertSucceedsAsync(HttpClient client, HttpMethod method, string url, string? body = null)
     {
         using var request = new HttpRequestMessage(method, url) { Content = body is null ? null : new StringContent(body) };
         using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);

@@ -7,7 +7,7 @@ public sealed class EndpointTests(SharedHost host)
     private readonly string _topic = host.NewTopic();
 
     [Fact]
-    public async Task Who_is_put_is_listed_counted_and_found_until_deleted()
+    public async Task A_tracked_presence_is_listed_counted_and_found_until_it_is_deleted()
     {
         var first = await _node.PutAsync(_topic, "alice", """{"device":"phone"}""");
         await _node.PutAsync(_topic, "alice", """{ "device" : "laptop" }""", "?lease=1h&owner=desk");
@@ -60,7 +60,7 @@ public sealed class EndpointTests(SharedHost host)
     }
 
     [Fact]
-    public async Task A_repeated_put_renews_and_only_another_meta_gives_another_ref()
+    public async Task A_repeated_put_changes_the_ref_only_if_the_meta_changes()
     {
         var first = await _node.PutAsync(_topic, "alice", """{"n":1}""");
 
@@ -81,7 +81,7 @@ public sealed class EndpointTests(SharedHost host)
     }
 
     [Fact]
-    public async Task Metas_name_their_node_when_asked_to()
+    public async Task The_nodes_parameter_adds_the_node_to_each_meta()
     {
         await _node.PutAsync(_topic, "alice", """{"phx_node":"mine"}""");
 
@@ -93,7 +93,7 @@ public sealed class EndpointTests(SharedHost host)
     }
 
     [Fact]
-    public async Task The_nodes_are_listed_itself_first()
+    public async Task The_node_list_describes_the_local_node()
     {
         await _node.PutAsync(_topic, "alice");
 
@@ -115,18 +115,18 @@ public sealed class EndpointTests(SharedHost host)
     [Theory]
     [InlineData("/health/live", "live")]
     [InlineData("/health/ready", "ready")]
-    public async Task Health_is_told(string path, string status)
+    public async Task Health_checks_respond_to_GET_and_HEAD(string path, string status)
     {
         Assert.Equal(status, (string)(await _node.GetAsync(path))["status"]!);
 
-        // As load balancers ask, and curl -I.
+        // Some load balancers probe with HEAD.
         using var request = new HttpRequestMessage(HttpMethod.Head, path);
         using var answer = await _node.Http.SendAsync(request);
         Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
     }
 
     [Fact]
-    public async Task Metrics_are_told_for_Prometheus()
+    public async Task Metrics_are_served_in_the_Prometheus_format()
     {
         await _node.PutAsync(_topic, "alice");
 
@@ -137,7 +137,7 @@ public sealed class EndpointTests(SharedHost host)
     }
 
     [Fact]
-    public async Task A_game_joins_by_MessagePack_and_with_stateful_reconnect()
+    public async Task A_client_can_join_with_MessagePack_and_stateful_reconnect()
     {
         await using var game = new HubConnectionBuilder().WithUrl(_node.Hub).AddMessagePackProtocol().WithStatefulReconnect().Build();
         await game.StartAsync().InTime();
@@ -148,7 +148,7 @@ public sealed class EndpointTests(SharedHost host)
     }
 
     [Fact]
-    public async Task The_api_describes_itself()
+    public async Task The_OpenAPI_document_has_a_summary_for_every_route()
     {
         var paths = (await _node.GetAsync("/openapi/v1.json"))["paths"]!.AsObject();
 

@@ -29,34 +29,34 @@ public sealed class EventFramesTests : HubTest
     }
 
     [Fact]
-    public async Task An_open_stream_keeps_nothing_of_the_state_that_it_began_with()
+    public async Task An_open_stream_does_not_retain_its_initial_state()
     {
         const int Versions = 5;
         var streams = new List<EventStream>();
-        var begun = new List<(WeakReference View, WeakReference Frame)>();
+        var initialStates = new List<(WeakReference View, WeakReference Frame)>();
         for (var version = 0; version < Versions; version++)
         {
             await App.Tracker.TrackAsync(Room, $"user {version}", Owner.Lease(TimeSpan.FromHours(1)));
             streams.Add(await EventStream.OpenAsync(App.Url, Room));
-            begun.Add(StateOf(Frames, App.Tracker.List(Room)));
+            initialStates.Add(StateOf(Frames, App.Tracker.List(Room)));
         }
 
-        // Then every stream has seen more than it began with.
+        // One more change moves every stream past its initial state.
         await App.Tracker.TrackAsync(Room, "last", Owner.Lease(TimeSpan.FromHours(1)));
         await Task.WhenAll(streams.Select(stream => stream.JoinedAsync("last")));
 
         await Expect.UntilAsync(
-            () => IsCollected(begun),
+            () => IsCollected(initialStates),
             "the states are collected",
             () =>
-                $"kept are {begun.Count(state => state.View.IsAlive)} views and {begun.Count(state => state.Frame.IsAlive)} frames "
+                $"kept are {initialStates.Count(state => state.View.IsAlive)} views and {initialStates.Count(state => state.Frame.IsAlive)} frames "
                 + $"of {Versions}"
         );
         await Task.WhenAll(streams.Select(stream => stream.DisposeAsync().AsTask()));
     }
 
     [Fact]
-    public async Task A_state_is_not_kept_encoded_for_as_long_as_it_is_that_of_its_topic()
+    public async Task The_encoding_of_a_state_can_be_collected_while_the_state_is_still_current()
     {
         await App.Tracker.TrackAsync(Room, "alice", Owner.Lease(TimeSpan.FromHours(1)));
 
@@ -66,7 +66,7 @@ public sealed class EventFramesTests : HubTest
         Assert.True(state.View.IsAlive, "the node lists another state meanwhile");
     }
 
-    // Not inlined, so that nothing on the stack of the test keeps them.
+    // Not inlined, so that no local of the test keeps the objects alive.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static (WeakReference View, WeakReference Frame) StateOf(EventFrames frames, TopicView view)
     {

@@ -9,7 +9,7 @@ public sealed class EventStreamTests(SharedHost shared)
     private readonly string _topic = shared.NewTopic();
 
     [Fact]
-    public async Task The_state_and_every_diff_after_it_fold_to_the_list()
+    public async Task Applying_every_diff_to_the_initial_state_yields_the_current_list()
     {
         await _node.PutAsync(_topic, "alice", """{"n":0}""");
         await using var events = await _node.WatchAsync(_topic);
@@ -30,7 +30,7 @@ public sealed class EventStreamTests(SharedHost shared)
     }
 
     [Fact]
-    public async Task An_update_is_one_diff_that_names_the_ref_before()
+    public async Task An_update_is_one_diff_with_the_previous_ref()
     {
         var first = await _node.PutAsync(_topic, "alice", """{"n":0}""");
         await using var events = await _node.WatchAsync(_topic);
@@ -45,7 +45,7 @@ public sealed class EventStreamTests(SharedHost shared)
     }
 
     [Fact]
-    public async Task A_shard_that_stays_down_ends_the_streams_of_its_topics_as_a_stop_does()
+    public async Task Streams_end_cleanly_when_the_shard_of_their_topic_stays_down()
     {
         await using var node = await HostNode.StartAsync();
         await using var events = await node.WatchAsync(Topic);
@@ -60,7 +60,7 @@ public sealed class EventStreamTests(SharedHost shared)
     }
 
     [Fact]
-    public async Task Who_comes_back_gets_the_state()
+    public async Task A_client_that_reconnects_receives_the_full_state()
     {
         await _node.PutAsync(_topic, "alice");
 
@@ -71,25 +71,25 @@ public sealed class EventStreamTests(SharedHost shared)
     }
 
     [Fact]
-    public async Task More_streams_than_may_be_are_told_to_come_back()
+    public async Task A_stream_over_the_limit_ends_with_a_retry_delay()
     {
         await using var node = await HostNode.StartAsync("--event-streams-max", "1");
         await using (var events = await node.WatchAsync(Topic))
         {
             await events.NextAsync("presence_state");
 
-            // Upon any other status an EventSource of a browser gives up.
-            using var later = await node.Http.GetAsync(HostNode.PathOf(Topic, "events"));
+            // The status must be 200, or a browser's EventSource stops retrying.
+            using var overLimit = await node.Http.GetAsync(HostNode.PathOf(Topic, "events"));
             Assert.Equal(
                 (HttpStatusCode.OK, "text/event-stream; charset=utf-8"),
-                (later.StatusCode, later.Content.Headers.ContentType?.ToString())
+                (overLimit.StatusCode, overLimit.Content.Headers.ContentType?.ToString())
             );
             Assert.Matches(
                 "^: Overloaded: Too many event streams. Allowed: at most 1 .*\nretry: [0-9]{4}\n\n$",
-                await later.Content.ReadAsStringAsync()
+                await overLimit.Content.ReadAsStringAsync()
             );
 
-            // What is refused takes no place.
+            // A rejected request must not use up a stream slot.
             await Problem.OfAsync(await node.Http.GetAsync(HostNode.PathOf(Topic, "events?nodes=perhaps")), HttpStatusCode.BadRequest);
         }
 

@@ -52,7 +52,7 @@ public sealed class HostArgumentsTests
     [InlineData("--webhook-secret or PRESENCE_WEBHOOK_SECRET: expected 24 to 64 bytes in base64", "--webhook-url", "http://127.0.0.1:5001")]
     [InlineData("--webhook-secret or PRESENCE_WEBHOOK_SECRET: expected 24 to 64 bytes in base64", "--webhook-secret", "our little secret")]
     [InlineData("KeysPerTopicMax must be at least 1, but is 0", "--hub-keys-per-topic-max", "0")]
-    public void What_cannot_be_used_is_named(string message, params string[] arguments) =>
+    public void An_invalid_argument_is_reported_with_its_name_and_the_cause(string message, params string[] arguments) =>
         Assert.StartsWith(
             message,
             Assert.Throws<HostStartException>(() => HostApplication.Build(arguments)).Message,
@@ -67,14 +67,14 @@ public sealed class HostArgumentsTests
     [InlineData(false, "http://127.0.0.1:4053", "node1", 4053)]
     [InlineData(false, "http://127.0.0.1:4053", "127.0.0.1", 4054)]
     [InlineData(false, "http://127.0.0.1:0", "127.0.0.1", 0)]
-    public void One_port_is_refused_for_two_uses_only_where_both_have_the_same_address(bool isRefused, string url, string host, int port) =>
-        Assert.Equal(isRefused, LoopbackHosts.Takes(url, host, port));
+    public void Equal_HTTP_and_node_ports_conflict_only_if_their_addresses_overlap(bool conflicts, string url, string host, int port) =>
+        Assert.Equal(conflicts, LoopbackHosts.ConflictsWith(url, host, port));
 
     [Theory]
     [InlineData("--tokn", "hunter22")]
     [InlineData("--api-key", "my", "hunter22")]
     [InlineData("--webhook-url", "\"https://hook:hunter22@backend.example/\"")]
-    public void What_may_be_a_secret_is_not_repeated(params string[] arguments) =>
+    public void An_error_does_not_show_a_value_that_may_be_a_secret(params string[] arguments) =>
         Assert.DoesNotContain(
             "hunter22",
             Assert.Throws<HostStartException>(() => HostApplication.Build(arguments)).Message,
@@ -82,7 +82,7 @@ public sealed class HostArgumentsTests
         );
 
     [Fact]
-    public void All_that_cannot_be_used_is_named_at_once_arguments_and_settings_alike()
+    public void All_invalid_arguments_and_settings_are_reported_together()
     {
         using var folder = new TestFolder();
         var file = folder.Write(
@@ -95,7 +95,7 @@ public sealed class HostArgumentsTests
             }
             """
         );
-        var refused = Assert
+        var message = Assert
             .Throws<HostStartException>(() =>
                 HostApplication.Build([
                     "--nonsense",
@@ -147,11 +147,11 @@ public sealed class HostArgumentsTests
             $"{file}, line 4: presence.tls.authority = /no/such/ca.crt (Could not find a part of the path '/no/such/ca.crt'.): "
                 + $"expected a readable file",
         ];
-        Assert.Equal(string.Join("; ", expected), refused);
+        Assert.Equal(string.Join("; ", expected), message);
     }
 
     [Fact]
-    public void Without_any_it_is_a_node_of_its_own_on_this_machine()
+    public void Without_arguments_the_Host_listens_on_loopback()
     {
         var settings = Read([]);
 
@@ -163,32 +163,30 @@ public sealed class HostArgumentsTests
     [InlineData("http://127.0.0.1:5001,http://127.0.0.1:5002")]
     [InlineData("http://127.0.0.1:5001, http://127.0.0.1:5002")]
     [InlineData("http://127.0.0.1:5001 ; http://127.0.0.1:5002;")]
-    public void URLs_have_semicolons_between_them_or_commas(string urls) =>
+    public void URLs_can_be_separated_by_semicolons_or_commas(string urls) =>
         Assert.Equal("http://127.0.0.1:5001;http://127.0.0.1:5002", Read(["--urls", urls]).Urls);
 
-    /// <summary>
-    /// ASP.NET Core would take the port that a base image names instead, on every interface, and nobody would ask for a key.
-    /// </summary>
+    /// <summary>ASP.NET Core would otherwise serve the base image's port on all interfaces, bypassing the API key check.</summary>
     [Theory]
     [InlineData("")]
     [InlineData(" ; ")]
-    public void An_empty_variable_of_ASPNET_Core_leaves_the_URL_that_is_the_default(string urls)
+    public void An_empty_ASPNETCORE_URLS_variable_keeps_the_default_URL(string urls)
     {
-        List<string> faults = [];
+        List<string> errors = [];
 
         Assert.Equal(
             HostOption.DefaultUrls,
-            HostSettings.From(new ConfigurationBuilder().AddInMemoryCollection([new("urls", urls)]).Build(), faults).Urls
+            HostSettings.From(new ConfigurationBuilder().AddInMemoryCollection([new("urls", urls)]).Build(), errors).Urls
         );
-        Assert.Equal([], faults);
+        Assert.Equal([], errors);
     }
 
     [Fact]
-    public void The_key_is_not_in_what_the_settings_say_of_themselves() =>
+    public void The_string_form_of_the_settings_does_not_contain_the_API_key() =>
         Assert.DoesNotContain("secret", Read(["--api-key", "secret"]).ToString(), StringComparison.Ordinal);
 
     [Fact]
-    public void A_variable_that_looks_like_an_option_and_is_none_is_told_but_those_of_Kubernetes()
+    public void Unknown_variables_are_reported_except_for_Kubernetes_service_variables()
     {
         Dictionary<string, string?> variables = new()
         {
@@ -209,28 +207,28 @@ public sealed class HostArgumentsTests
             ["PRESENCE_NODE_PORT_4053_TCP"] = "tcp://10.96.0.12:4053",
             ["PRESENCE_NODE_PUBLIC_PORT"] = "udp://10.96.0.13:4053",
         };
-        List<string> faults = [];
+        List<string> errors = [];
 
         Assert.Equal(["PRESENCE_IMAGE_TAG"], HostArguments.Unknown(variables));
-        Assert.Equal([HostOption.ApiKey.Key], HostArguments.FromEnvironment(variables, faults).Keys);
-        Assert.Equal([], faults);
+        Assert.Equal([HostOption.ApiKey.Key], HostArguments.FromEnvironment(variables, errors).Keys);
+        Assert.Equal([], errors);
     }
 
     [Fact]
-    public void What_was_meant_for_the_program_and_reaches_it_otherwise_is_told()
+    public void An_ignored_settings_file_and_quoted_variables_are_detected()
     {
         using var folder = new TestFolder();
         var file = folder.Write("appsettings.json", """{ "presence": { "NodePort": 4055 } }""");
 
-        Assert.Equal(file, SettingsFile.Unread(Path.GetDirectoryName(file)!));
-        Assert.Null(SettingsFile.Unread(Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)));
+        Assert.Equal(file, SettingsFile.FindIgnoredFile(Path.GetDirectoryName(file)!));
+        Assert.Null(SettingsFile.FindIgnoredFile(Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)));
         Assert.Equal(
             ["PRESENCE_API_KEY"],
             HostArguments.Quoted([new("PRESENCE_API_KEY", "\"secret\""), new("PRESENCE_CLUSTER_NAME", "blue"), new("PRESENCE_TOKEN", "\"")])
         );
     }
 
-    /// <summary>As a file of variables has them that several programs share.</summary>
+    /// <summary>Such variables occur in an environment file that several programs share.</summary>
     [Theory]
     [InlineData("PRESENCE_ENABLED", "true")]
     [InlineData("PRESENCE_LOG", "debug")]
@@ -239,17 +237,17 @@ public sealed class HostArgumentsTests
     [InlineData("PRESENCE_CLUSTER_URL", "http://10.0.0.4")]
     [InlineData("PRESENCE_PORT", "")]
     [InlineData("PRESENCE_TOKN", " ")]
-    public void A_variable_that_is_like_no_option_or_empty_stops_no_start(string variable, string value)
+    public void An_unrelated_or_empty_variable_does_not_prevent_startup(string variable, string value)
     {
-        List<string> faults = [];
+        List<string> errors = [];
 
-        Assert.Empty(HostArguments.FromEnvironment([KeyValuePair.Create(variable, (string?)value)], faults));
-        Assert.Equal([], faults);
+        Assert.Empty(HostArguments.FromEnvironment([KeyValuePair.Create(variable, (string?)value)], errors));
+        Assert.Equal([], errors);
         Assert.Equal([variable], HostArguments.Unknown([KeyValuePair.Create(variable, (string?)value)]));
     }
 
     [Fact]
-    public void Each_reaches_the_node()
+    public void Arguments_are_applied_to_the_tracker_options()
     {
         var options = new PresenceTrackerOptions();
 
@@ -287,7 +285,7 @@ public sealed class HostArgumentsTests
     [InlineData("node.conf")]
     [InlineData("demo.conf")]
     [InlineData("large-cluster.conf")]
-    public void Arguments_rule_over_the_files_that_come_with_it(string file)
+    public void Arguments_override_the_bundled_configuration_files(string file)
     {
         var path = Path.Combine(Repository.Root, "config", file);
         var options = new PresenceTrackerOptions();
@@ -298,7 +296,7 @@ public sealed class HostArgumentsTests
     }
 
     [Fact]
-    public void The_default_node_is_the_default()
+    public void The_bundled_node_configuration_has_the_default_values()
     {
         var options = new PresenceTrackerOptions();
         Read(["--config", Path.Combine(Repository.Root, "config", "node.conf")]).ApplyTo(options);
@@ -324,9 +322,9 @@ public sealed class HostArgumentsTests
         }
     }
 
-    /// <summary>After a change of an option, put the lines that are named here into the table of the manual.</summary>
+    /// <summary>After you change an option, copy the table from the failure message into the manual.</summary>
     [Fact]
-    public void The_table_in_the_manual_and_the_help_are_made_of_the_options()
+    public void The_manual_and_the_help_list_every_option()
     {
         var rows = HostOption
             .All.Select(option => $"| `{string.Join(' ', option.Argument, option.Value).Trim()}` | {option.Default} | {option.Text} |")
@@ -344,52 +342,52 @@ public sealed class HostArgumentsTests
     }
 
     [Fact]
-    public void Every_option_can_be_given_by_the_environment_and_by_a_file_that_a_variable_names()
+    public void Options_can_be_set_by_variables_and_secrets_by_file_variables()
     {
         using var folder = new TestFolder();
         var file = folder.Write("token", "from a file\n");
-        List<string> faults = [];
+        List<string> errors = [];
         var variables = HostOption.All.Select(option => KeyValuePair.Create(option.Variable, (string?)"1")).ToList();
-        Assert.Equal(HostOption.All.Select(option => option.Key), HostArguments.FromEnvironment(variables, faults).Keys);
+        Assert.Equal(HostOption.All.Select(option => option.Key), HostArguments.FromEnvironment(variables, errors).Keys);
         Assert.Equal(
             "from a file\n",
-            HostArguments.FromEnvironment([new("PRESENCE_TOKEN_FILE", file)], faults)[HostOption.Find("token")!.Key]
+            HostArguments.FromEnvironment([new("PRESENCE_TOKEN_FILE", file)], errors)[HostOption.Find("token")!.Key]
         );
-        Assert.Equal([], faults);
-        HostArguments.FromEnvironment([new("PRESENCE_API_KEY_FILE", "/no/such/file")], faults);
-        Assert.StartsWith("PRESENCE_API_KEY_FILE /no/such/file: ", Assert.Single(faults), StringComparison.Ordinal);
-        HostArguments.FromEnvironment([new("PRESENCE_TOKEN_FILE", "the-secret-itself")], faults);
-        Assert.DoesNotContain(faults, fault => fault.Contains("secret", StringComparison.Ordinal));
+        Assert.Equal([], errors);
+        HostArguments.FromEnvironment([new("PRESENCE_API_KEY_FILE", "/no/such/file")], errors);
+        Assert.StartsWith("PRESENCE_API_KEY_FILE /no/such/file: ", Assert.Single(errors), StringComparison.Ordinal);
+        HostArguments.FromEnvironment([new("PRESENCE_TOKEN_FILE", "the-secret-itself")], errors);
+        Assert.DoesNotContain(errors, fault => fault.Contains("secret", StringComparison.Ordinal));
     }
 
-    /// <summary>As a file for Docker Compose has them that offers both.</summary>
+    /// <summary>A Compose file that supports both forms passes the unused one as empty.</summary>
     [Fact]
-    public void Of_two_variables_for_one_secret_the_empty_one_says_nothing()
+    public void An_empty_secret_variable_is_ignored_if_the_other_form_is_set()
     {
         using var folder = new TestFolder();
         var file = folder.Write("token", "from a file");
-        List<string> faults = [];
+        List<string> errors = [];
 
         Assert.Equal("from a file", TokenOf(new("PRESENCE_TOKEN", ""), new("PRESENCE_TOKEN_FILE", file)));
         Assert.Equal("given", TokenOf(new("PRESENCE_TOKEN_FILE", " "), new("PRESENCE_TOKEN", "given")));
-        Assert.Equal([], faults);
+        Assert.Equal([], errors);
 
         string? TokenOf(params KeyValuePair<string, string?>[] variables) =>
-            HostArguments.FromEnvironment(variables, faults)[HostOption.Find("token")!.Key];
+            HostArguments.FromEnvironment(variables, errors)[HostOption.Find("token")!.Key];
     }
 
     [Fact]
-    public void Every_property_of_the_hub_is_an_option() =>
+    public void Every_hub_property_has_an_option() =>
         Assert.All(typeof(PresenceHubOptions).GetProperties(), property =>
             Assert.NotNull(HostOption.Find(HostOption.HubPrefix + property.Name))
         );
 
     private static HostSettings Read(string[] arguments)
     {
-        List<string> faults = [];
-        var given = HostArguments.Parse(arguments, faults);
-        var settings = HostSettings.From(new ConfigurationBuilder().AddInMemoryCollection(given).Build(), faults);
-        Assert.Empty(faults);
+        List<string> errors = [];
+        var given = HostArguments.Parse(arguments, errors);
+        var settings = HostSettings.From(new ConfigurationBuilder().AddInMemoryCollection(given).Build(), errors);
+        Assert.Empty(errors);
         return settings;
     }
 }

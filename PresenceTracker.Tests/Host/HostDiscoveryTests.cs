@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Hosts that are started at the same moment find each other in each of the ways there are, and share a token.</summary>
+/// <summary>Hosts that start at the same time, with a shared cluster token, find each other with each discovery method.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class HostDiscoveryTests(ITestOutputHelper output)
@@ -9,45 +9,45 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
 
     private static readonly int HostsAtOnce = LongTests.AreOn ? 10 : 2;
     private static readonly int Rounds = LongTests.AreOn ? 20 : 1;
-    private static readonly TimeSpan Bar = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
 
-    public static TheoryData<string> Spellings => LongTests.AreOn ? ["seeds", "dns", "file", "multicast"] : ["multicast"];
+    public static TheoryData<string> Methods => LongTests.AreOn ? ["seeds", "dns", "file", "multicast"] : ["multicast"];
 
     [Theory]
-    [MemberData(nameof(Spellings))]
-    public async Task They_are_one_cluster_in_10_s(string way)
+    [MemberData(nameof(Methods))]
+    public async Task Hosts_that_start_together_form_one_cluster_within_10_s(string method)
     {
         var took = new List<TimeSpan>();
         while (took.Count < Rounds)
-            took.Add(await MeetAsync(way));
+            took.Add(await FormClusterAsync(method));
 
         Figures.Print(
             output,
-            $"discovery by {way}: {HostsAtOnce} Hosts started at once were one cluster {took.Count(time => time <= Bar)} times "
+            $"discovery by {method}: {HostsAtOnce} Hosts started at once were one cluster {took.Count(time => time <= Deadline)} times "
                 + $"of {Rounds}, "
                 + $"{took.Order().ElementAt(Rounds / 2).TotalSeconds:F2} s after the last one listened at the median and "
                 + $"{took.Max().TotalSeconds:F2} s at worst"
         );
     }
 
-    /// <returns>How long after the last one listened all knew each other.</returns>
-    private static async Task<TimeSpan> MeetAsync(string way)
+    /// <returns>The time from when the last Host was listening until all Hosts knew each other.</returns>
+    private static async Task<TimeSpan> FormClusterAsync(string method)
     {
         using var folder = new TestFolder();
         var hosts = new List<HostProcess>();
         try
         {
             var ports = Enumerable.Range(0, HostsAtOnce).Select(_ => FreePorts.Take()).ToArray();
-            var arguments = ArgumentsOf(way, ports, folder);
+            var arguments = ArgumentsOf(method, ports, folder);
             hosts.AddRange(
                 ports.Select(port =>
                     HostProcess.Launch(new HostProcessOptions(FreePorts.Take(), port, [], [.. arguments, "--token", Token]))
                 )
             );
-            await Task.WhenAll(hosts.Select(ListensAsync));
+            await Task.WhenAll(hosts.Select(WaitUntilListeningAsync));
 
             var listening = Stopwatch.GetTimestamp();
-            await HostCluster.UpAsync(hosts, Bar);
+            await HostCluster.UpAsync(hosts, Deadline);
             var took = Stopwatch.GetElapsedTime(listening);
             await Task.WhenAll(hosts.Select(host => host.ReadyAsync()));
             Assert.All(hosts, host => Assert.DoesNotContain("secret", host.Log, StringComparison.Ordinal));
@@ -59,11 +59,11 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Those by which Hosts at these ports find each other, the same for all.</summary>
-    private static string[] ArgumentsOf(string way, int[] ports, TestFolder folder)
+    /// <summary>The discovery arguments, which are the same for all Hosts.</summary>
+    private static string[] ArgumentsOf(string method, int[] ports, TestFolder folder)
     {
         var nodes = ports.Select(port => $"127.0.0.1:{port}").ToArray();
-        return way switch
+        return method switch
         {
             "seeds" => ["--seeds", string.Join(',', nodes)],
             "dns" => ["--discovery-dns", string.Join(',', ports.Select(port => $"localhost:{port}"))],
@@ -77,8 +77,9 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
         };
     }
 
-    // The node does so before the Host serves.
-    private static Task ListensAsync(HostProcess host) => Eventually.HoldsAsync($"{host.Name} serves", 3 * Expect.WaitTimeout, async () =>
+    // The node port opens before the HTTP port, so a live Host is listening on both.
+    private static Task WaitUntilListeningAsync(HostProcess host) =>
+        Eventually.HoldsAsync($"{host.Name} serves", 3 * Expect.WaitTimeout, async () =>
         {
             try
             {

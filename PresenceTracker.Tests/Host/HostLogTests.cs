@@ -3,14 +3,14 @@ using PresenceTracker.Host;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>What callers do wrong is told to them, and does not fill the log.</summary>
+/// <summary>Client errors are returned to the client, and do not fill the log.</summary>
 public sealed class HostLogTests : EdgeTest
 {
     private readonly RecordingLoggerProvider _log = new(category: "");
     private HostNode _node = null!;
 
-    /// <summary>Whatever an operator would have to look into.</summary>
-    private IEnumerable<string> Faults =>
+    /// <summary>Log entries that an operator would have to investigate.</summary>
+    private IEnumerable<string> WarningsAndErrors =>
         _log
             .Entries.Where(entry => entry.Exception is not null || entry.Level >= LogLevel.Warning)
             .Select(entry => $"{entry.Level} {entry.Category}: {entry.Text}\n{entry.Exception}");
@@ -19,13 +19,13 @@ public sealed class HostLogTests : EdgeTest
 
     public override async Task InitializeAsync()
     {
-        // Of a cluster of its own: the log tells of trackers beside it that do not know it, as other tests start them.
+        // A separate cluster name avoids the warning about unconnected trackers in the same process, which other tests start.
         _node = Ending(await HostNode.StartAsync("--cluster-name", "quiet"));
         Loggers.AddProvider(_log);
     }
 
     [Fact]
-    public async Task A_refused_call_of_the_hub_is_no_error()
+    public async Task A_rejected_hub_call_is_not_logged()
     {
         await using var hub = new HubConnectionBuilder().WithUrl(_node.Hub).Build();
         await hub.StartAsync().InTime();
@@ -47,12 +47,12 @@ public sealed class HostLogTests : EdgeTest
             await Assert.ThrowsAsync<HubException>(() => hub.InvokeCoreAsync<object>(method, arguments).InTime());
         }
 
-        Assert.Equal([], Faults);
+        Assert.Equal([], WarningsAndErrors);
     }
 
-    /// <summary>The browser does not tell the page why.</summary>
+    /// <summary>The log is the only clue, because the browser hides the response from the page.</summary>
     [Fact]
-    public async Task A_page_of_another_site_is_logged_once_with_what_lets_it_in()
+    public async Task A_rejected_origin_is_logged_once_with_the_option_that_allows_it()
     {
         const string Site = "http://localhost:5173";
         for (var attempts = 0; attempts < 2; attempts++)
@@ -67,9 +67,9 @@ public sealed class HostLogTests : EdgeTest
     }
 
     [Fact]
-    public async Task A_fault_in_a_call_of_the_hub_is_logged_once()
+    public async Task An_unexpected_exception_in_a_hub_method_is_logged_once()
     {
-        var filter = new HubFaultLog(Loggers.CreateLogger<HubFaultLog>());
+        var filter = new HubErrorLog(Loggers.CreateLogger<HubErrorLog>());
         var call = new HubInvocationContext(
             context: null!,
             serviceProvider: null!,
@@ -77,16 +77,16 @@ public sealed class HostLogTests : EdgeTest
             typeof(PresenceTracker.SignalR.Hubs.PresenceHub).GetMethod("List")!,
             []
         );
-        var fault = new InvalidOperationException("broken");
+        var error = new InvalidOperationException("broken");
 
         Assert.Same(
-            fault,
-            await Assert.ThrowsAsync<InvalidOperationException>(() => filter.InvokeMethodAsync(call, _ => throw fault).AsTask())
+            error,
+            await Assert.ThrowsAsync<InvalidOperationException>(() => filter.InvokeMethodAsync(call, _ => throw error).AsTask())
         );
         await Assert.ThrowsAsync<HubException>(() => filter.InvokeMethodAsync(call, _ => throw new HubException("refused")).AsTask());
 
         var entry = Assert.Single(_log.Entries, entry => entry.Level >= LogLevel.Warning);
-        Assert.Equal((LogLevel.Error, "The hub method List failed", (Exception)fault), (entry.Level, entry.Text, entry.Exception));
+        Assert.Equal((LogLevel.Error, "The hub method List failed", (Exception)error), (entry.Level, entry.Text, entry.Exception));
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class HostLogTests : EdgeTest
         ];
         foreach (var (method, target, body) in requests)
         {
-            // Only the lines of a bulk request are answered one by one.
+            // A bulk request can return 200 with an error for each line.
             var answer = await RawHttp.SendAsync(_node.Url, method, target, body);
             Assert.Matches("^HTTP/1.1 (4|200 OK)", answer);
         }
@@ -131,6 +131,6 @@ public sealed class HostLogTests : EdgeTest
         );
         await RawHttp.SendAsync(_node.Url, "PUT", Presence, "nonsense\r\n", "Transfer-Encoding: chunked");
         Assert.Equal(HttpStatusCode.OK, (await _node.Http.GetAsync("/health/ready")).StatusCode);
-        Assert.Equal([], Faults);
+        Assert.Equal([], WarningsAndErrors);
     }
 }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>The program as somebody who types a command sees it.</summary>
+/// <summary>The Host's console output, exit codes and signal handling.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class HostProcessTests
@@ -11,7 +11,7 @@ public sealed class HostProcessTests
     private static readonly string Program = typeof(global::PresenceTracker.Host.HostProgram).Assembly.Location;
 
     [Fact]
-    public async Task It_says_in_one_line_what_has_started_and_ends_when_asked()
+    public async Task The_Host_logs_one_line_at_startup_and_exits_cleanly_on_SIGTERM()
     {
         var (http, port) = (FreePorts.Take(), FreePorts.Take());
         await using var host = new ConsoleProcess(
@@ -33,14 +33,14 @@ public sealed class HostProcessTests
     }
 
     [Fact]
-    public async Task A_taken_port_is_one_line_and_an_exit_code()
+    public async Task A_port_in_use_fails_startup_with_one_line()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         var port = ((IPEndPoint)taken.LocalEndpoint).Port;
 
-        await RefusesAsync($"127.0.0.1:{port}", "--urls", $"http://127.0.0.1:{port}", "--node-port", "0");
-        await RefusesAsync(
+        await AssertStartFailsAsync($"127.0.0.1:{port}", "--urls", $"http://127.0.0.1:{port}", "--node-port", "0");
+        await AssertStartFailsAsync(
             $"127.0.0.1:{port} (options: --node-host or PRESENCE_NODE_HOST, --node-port or PRESENCE_NODE_PORT)",
             "--urls",
             "http://127.0.0.1:0",
@@ -50,10 +50,10 @@ public sealed class HostProcessTests
     }
 
     [Fact]
-    public async Task What_cannot_be_used_is_one_line_and_an_exit_code()
+    public async Task An_invalid_argument_fails_startup_with_one_line()
     {
-        await RefusesAsync("--nonsense", "--nonsense");
-        await RefusesAsync(
+        await AssertStartFailsAsync("--nonsense", "--nonsense");
+        await AssertStartFailsAsync(
             "--node-public-host or PRESENCE_NODE_PUBLIC_HOST",
             "--urls",
             "http://127.0.0.1:0",
@@ -65,16 +65,16 @@ public sealed class HostProcessTests
     }
 
     [Fact]
-    public async Task A_key_that_is_given_and_empty_is_refused() =>
-        await RefusesAsync(
+    public async Task An_empty_API_key_fails_startup() =>
+        await AssertStartFailsAsync(
             "PRESENCE_API_KEY is empty",
             "env",
             ["PRESENCE_API_KEY=", "dotnet", Program, "--urls", "http://127.0.0.1:0", "--node-port", "0"]
         );
 
-    /// <summary>As Docker Compose hands variables on when nobody has set them, and users mount a file of settings.</summary>
+    /// <summary>Docker Compose passes unset variables as empty, and users mount their own settings file.</summary>
     [Fact]
-    public async Task A_container_says_where_it_listens_and_empty_variables_of_ASPNET_Core_say_nothing()
+    public async Task Container_settings_override_appsettings_and_empty_framework_variables_are_ignored()
     {
         using var image = new HostFolder("""{ "Presence": { "Urls": "http://127.0.0.1:0", "NodePort": 0 } }""", "container.json");
         await File.WriteAllTextAsync(
@@ -84,7 +84,7 @@ public sealed class HostProcessTests
         string[] variables = ["Logging__LogLevel__Akka=", "Logging__LogLevel__Microsoft=", "Kestrel__Certificates__Default__Path="];
         await using var host = new ConsoleProcess("env", [.. variables, "dotnet", image.Program]);
 
-        // ASP.NET Core would speak first if the level of the file did not hold.
+        // If an empty variable had cleared the log level, the first line would come from ASP.NET Core.
         Assert.Matches("serves http://127.0.0.1:[0-9]+; it is node 127.0.0.1:[0-9]+ of cluster mine", await host.NextLineAsync());
     }
 
@@ -98,15 +98,15 @@ public sealed class HostProcessTests
         """{ "Kestrel": { "Certificates": { "Default": { "Path": "missing.pfx" } } } }"""
     )]
     [InlineData("Kestrel:Certificates", "https", """{ "Kestrel": { "Certificates": { "Default": { "Path": "appsettings.json" } } } }""")]
-    public async Task A_setting_that_cannot_be_used_is_one_line_and_an_exit_code(string names, string scheme, string settings)
+    public async Task An_invalid_setting_fails_startup_with_one_line(string expected, string scheme, string settings)
     {
         using var folder = new HostFolder(settings);
 
-        await RefusesAsync(names, folder.Program, ["--urls", $"{scheme}://127.0.0.1:0", "--node-port", "0"]);
+        await AssertStartFailsAsync(expected, folder.Program, ["--urls", $"{scheme}://127.0.0.1:0", "--node-port", "0"]);
     }
 
     [Fact]
-    public async Task A_node_that_a_proxy_on_its_machine_opens_to_everybody_says_so()
+    public async Task A_public_host_name_without_an_API_key_logs_a_warning()
     {
         using var folder = new HostFolder("""{ "AllowedHosts": "presence.example;localhost" }""");
 
@@ -116,7 +116,7 @@ public sealed class HostProcessTests
     }
 
     [Fact]
-    public async Task The_options_of_the_hub_are_those_of_the_file()
+    public async Task Hub_options_are_read_from_the_settings_file()
     {
         using var folder = new HostFolder("""{ "Presence": { "hub": { "TopicsMax": 1 } } }""");
         var http = FreePorts.Take();
@@ -132,19 +132,19 @@ public sealed class HostProcessTests
     }
 
     [Fact]
-    public async Task A_file_of_settings_that_cannot_be_read_is_one_line_and_an_exit_code()
+    public async Task A_malformed_settings_file_fails_startup_with_one_line()
     {
         using var folder = new HostFolder("""{ "Presence": """, "appsettings.json");
 
-        await RefusesAsync(folder.PathOf("appsettings.json"), folder.Program, ["--node-port", "0"]);
+        await AssertStartFailsAsync(folder.PathOf("appsettings.json"), folder.Program, ["--node-port", "0"]);
 
-        using var cut = new HostFolder("{\n  \"Presence\": {\n    \"shards\": }\n}", "appsettings.json");
-        await RefusesAsync("Line 3: ", cut.Program, ["--node-port", "0"]);
+        using var malformed = new HostFolder("{\n  \"Presence\": {\n    \"shards\": }\n}", "appsettings.json");
+        await AssertStartFailsAsync("Line 3: ", malformed.Program, ["--node-port", "0"]);
     }
 
-    /// <summary>The start waits for its file of settings, which is a pipe.</summary>
+    /// <summary>The settings file is a named pipe, so startup blocks until the test writes to it.</summary>
     [Fact]
-    public async Task A_stop_that_is_asked_for_during_the_start_is_no_fault()
+    public async Task SIGTERM_during_startup_exits_cleanly()
     {
         using var folder = new HostFolder("{}");
         var pipe = folder.PathOf("node.conf");
@@ -160,9 +160,9 @@ public sealed class HostProcessTests
         Assert.DoesNotContain("xception", await host.RestAsync(), StringComparison.Ordinal);
     }
 
-    /// <summary>By whoever presses Ctrl-C until the prompt is back.</summary>
+    /// <summary>Users press Ctrl+C until the prompt returns.</summary>
     [Fact]
-    public async Task To_be_asked_to_end_again_and_again_is_no_fault()
+    public async Task Repeated_SIGINT_exits_cleanly()
     {
         await using var host = await HostProcess.StartAsync();
         using var presses = new PeriodicTimer(TimeSpan.FromMilliseconds(1));
@@ -176,7 +176,7 @@ public sealed class HostProcessTests
             }
             catch (InvalidOperationException)
             {
-                // It has just ended.
+                // The process has just exited.
                 break;
             }
         }
@@ -184,17 +184,18 @@ public sealed class HostProcessTests
         await ended;
     }
 
-    private static Task RefusesAsync(string names, params string[] arguments) => RefusesAsync(names, Program, arguments);
+    private static Task AssertStartFailsAsync(string expected, params string[] arguments) =>
+        AssertStartFailsAsync(expected, Program, arguments);
 
-    private static async Task RefusesAsync(string names, string program, string[] arguments)
+    private static async Task AssertStartFailsAsync(string expected, string program, string[] arguments)
     {
         await using var host = new ConsoleProcess(program, arguments);
 
         Assert.Equal(1, await host.ExitedAsync());
-        var said = await host.RestAsync();
-        Assert.StartsWith("PresenceTracker cannot start: ", said, StringComparison.Ordinal);
-        Assert.Contains(names, said, StringComparison.Ordinal);
-        Assert.Single(said.TrimEnd().Split('\n'));
+        var printed = await host.RestAsync();
+        Assert.StartsWith("PresenceTracker cannot start: ", printed, StringComparison.Ordinal);
+        Assert.Contains(expected, printed, StringComparison.Ordinal);
+        Assert.Single(printed.TrimEnd().Split('\n'));
     }
 
     [DllImport(

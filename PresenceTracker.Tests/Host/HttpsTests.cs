@@ -5,7 +5,7 @@ using PresenceTracker.Host;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>The certificate that browsers see.</summary>
+/// <summary>Reloading of the HTTPS certificate.</summary>
 public sealed class HttpsTests
 {
     [Fact]
@@ -21,17 +21,17 @@ public sealed class HttpsTests
         var port = FreePorts.Take();
         await using var host = new ConsoleProcess(folder.Program, ["--urls", $"https://127.0.0.1:{port}", "--node-port", "0"]);
         await host.PrintsAsync("serves https");
-        Assert.Equal(first.Date, await EndAsync(port));
+        Assert.Equal(first.Date, await ExpiryDateAsync(port));
 
         authority.Write("site", next);
 
         await Eventually.HoldsAsync("the new certificate is served", Expect.WaitTimeout, async () =>
-            await EndAsync(port) is var end && end == next.Date ? null : $"{end}"
+            await ExpiryDateAsync(port) is var expiry && expiry == next.Date ? null : $"{expiry}"
         );
     }
 
     [Fact]
-    public void That_a_renewed_certificate_cannot_be_used_is_logged_once_and_not_with_each_look()
+    public void An_invalid_renewed_certificate_is_logged_only_once()
     {
         using var authority = new TestAuthority();
         var (certificate, key) = authority.Write("site", DateTimeOffset.UtcNow.AddDays(2));
@@ -40,7 +40,7 @@ public sealed class HttpsTests
         var certificates = new RenewedCertificate(certificate, key, password: null, log.CreateLogger("https"), clock);
         File.WriteAllText(certificate, "none");
 
-        for (var looks = 0; looks < 3; looks++)
+        for (var checks = 0; checks < 3; checks++)
         {
             clock.Advance(TimeSpan.FromSeconds(1));
             Assert.Null(certificates.Renewed());
@@ -53,8 +53,8 @@ public sealed class HttpsTests
         );
     }
 
-    /// <returns>The day on which what is served ends.</returns>
-    private static async Task<DateTime> EndAsync(int port)
+    /// <returns>The expiry date of the certificate that the port serves.</returns>
+    private static async Task<DateTime> ExpiryDateAsync(int port)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, port);

@@ -7,9 +7,9 @@ namespace PresenceTracker.Tests.Host;
 public sealed class JoinsAroundStopTests(ITestOutputHelper output)
 {
     private const int Clients = 100;
-    private const int RoomsOfEach = 10;
+    private const int RoomsPerClient = 10;
 
-    private static readonly TimeSpan Listed = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ListedTimeout = TimeSpan.FromSeconds(15);
 
     [Fact]
     public async Task A_thousand_joins_in_the_second_around_a_SIGTERM_are_all_listed_on_the_other_Hosts()
@@ -19,7 +19,7 @@ public sealed class JoinsAroundStopTests(ITestOutputHelper output)
         var joins = new List<Task>();
         var clients = new List<PresenceHubClient>();
 
-        // Half of them are connected before, and the others come in that second.
+        // Half of the clients connect in advance, and the others right after the SIGTERM.
         for (var n = 0; n < Clients / 2; n++)
             await ConnectAsync();
         var began = Stopwatch.GetTimestamp();
@@ -31,24 +31,26 @@ public sealed class JoinsAroundStopTests(ITestOutputHelper output)
             if (n == clients.Count)
                 clients.Add(DotnetCrowd.ConnectTo(balancer.Url));
             joins.AddRange(
-                Enumerable.Range(0, RoomsOfEach).Select(room => new PresenceRoom(clients[n], $"room:{room}").JoinAsync($"user {n}"))
+                Enumerable.Range(0, RoomsPerClient).Select(room => new PresenceRoom(clients[n], $"room:{room}").JoinAsync($"user {n}"))
             );
             await pace.WaitForNextTickAsync();
         }
 
-        var asked = Stopwatch.GetElapsedTime(began);
-        var listed = await Eventually.HoldsAsync($"{Clients} keys in each room", Listed, async () =>
+        var joinPeriod = Stopwatch.GetElapsedTime(began);
+        var listed = await Eventually.HoldsAsync($"{Clients} keys in each room", ListedTimeout, async () =>
         {
             var counts = await Task.WhenAll(
-                cluster.Hosts.Skip(1).SelectMany(host => Enumerable.Range(0, RoomsOfEach).Select(room => host.CountAsync($"room:{room}")))
+                cluster
+                    .Hosts.Skip(1)
+                    .SelectMany(host => Enumerable.Range(0, RoomsPerClient).Select(room => host.CountAsync($"room:{room}")))
             );
             return counts.All(count => count.Keys == Clients) ? null : string.Join(", ", counts);
         });
 
-        await Task.WhenAll(joins).WaitAsync(Listed);
+        await Task.WhenAll(joins).WaitAsync(ListedTimeout);
         Figures.Print(
             output,
-            $"{joins.Count} joins in the {asked.TotalSeconds:F1} s around a SIGTERM: all were listed on the other Hosts "
+            $"{joins.Count} joins in the {joinPeriod.TotalSeconds:F1} s around a SIGTERM: all were listed on the other Hosts "
                 + $"{listed.TotalSeconds:F1} s later"
         );
         await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));

@@ -2,7 +2,7 @@ using System.Net.NetworkInformation;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>More Hosts than speak to all: each has a few neighbours, and what happens to one still comes to all.</summary>
+/// <summary>A cluster above the full-mesh limit, in which each Host connects to only a few overlay neighbors.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class LargeClusterTests(ITestOutputHelper output)
@@ -13,12 +13,12 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
 
     private static readonly TimeSpan WorstChangeMax = TimeSpan.FromMilliseconds(500);
 
-    // More at once would wait for each other's compilers, for longer than a Host may take to be ready.
+    // Starting more at once would starve them of CPU for JIT compilation, and exceed the readiness timeout.
     private static readonly int StartedAtOnce = Environment.ProcessorCount;
 
     private static readonly (int Hosts, int Limit, int Changes, int Kills) Size = LongTests.AreOn ? (20, 8, 200, 5) : (6, 3, 10, 2);
 
-    // The long form has the periods that the bar is for.
+    // The long test uses the default failure detection periods, to which the 15 s target applies.
     private static readonly string Periods = LongTests.AreOn ? "" : "membership { protocol-period = 300 ms, probe-timeout = 150 ms }";
     private static readonly string Cluster = $"{Size.Hosts} Hosts, full mesh up to {Size.Limit}";
 
@@ -34,17 +34,17 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
             "--config",
             folder.Write("node.conf", $"presence {{ overlay.full-mesh-limit = {Size.Limit}, {Periods} }}")
         );
-        await FillAsync(cluster);
+        await GrowClusterAsync(cluster);
         var streams = await Task.WhenAll(cluster.Hosts.Select(host => EventStream.OpenAsync(host.Url, Room)));
         for (var host = 0; host < Size.Hosts; host++)
         {
-            await TimeAsync(cluster, streams, cluster.Hosts[host].NodeAddress, host);
+            await MeasureJoinAsync(cluster, streams, cluster.Hosts[host].NodeAddress, host);
         }
 
         var times = new List<TimeSpan>();
         for (var change = 0; change < Size.Changes; change++)
         {
-            times.Add(await TimeAsync(cluster, streams, $"user {change}", writer: change % (Size.Hosts - Size.Kills)));
+            times.Add(await MeasureJoinAsync(cluster, streams, $"user {change}", writer: change % (Size.Hosts - Size.Kills)));
         }
 
         times.Sort();
@@ -64,8 +64,8 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
         Assert.True(took <= TimeSpan.FromSeconds(15), $"it took {took}");
     }
 
-    /// <summary>Starts the rest, and waits until each speaks to its neighbours alone.</summary>
-    private static async Task FillAsync(HostCluster cluster)
+    /// <summary>Starts the remaining Hosts, and waits until each has switched to the overlay.</summary>
+    private static async Task GrowClusterAsync(HostCluster cluster)
     {
         while (cluster.Hosts.Count < Size.Hosts)
         {
@@ -84,8 +84,8 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
         });
     }
 
-    /// <returns>From the request to one Host until a stream of the last was told.</returns>
-    private static async Task<TimeSpan> TimeAsync(HostCluster cluster, EventStream[] streams, string key, int writer)
+    /// <returns>The time from the request until every Host's stream has received the join.</returns>
+    private static async Task<TimeSpan> MeasureJoinAsync(HostCluster cluster, EventStream[] streams, string key, int writer)
     {
         var began = Stopwatch.GetTimestamp();
         await cluster.Hosts[writer].PutAsync(Room, key, Lease);
@@ -93,7 +93,7 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
         return Stopwatch.GetElapsedTime(began, seen.Max());
     }
 
-    /// <returns>From the kill of several until streams of all others have told that all of their presences are gone.</returns>
+    /// <returns>The time from killing several Hosts until all other streams have received the leaves of their presences.</returns>
     private async Task<TimeSpan> KillAsync(HostCluster cluster, EventStream[] streams)
     {
         var killed = cluster.Hosts.TakeLast(Size.Kills).ToArray();
@@ -116,16 +116,16 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
     private static async Task<double> SumAsync(HostCluster cluster, string metric) =>
         (await Task.WhenAll(cluster.Hosts.Select(host => host.MetricAsync(metric)))).Sum();
 
-    /// <summary>Each connection to the port of a node is an association of two of them.</summary>
+    /// <summary>The mean number of Akka.Remote associations per node. Each accepted connection counts for both of its ends.</summary>
     private static double Associations(HostCluster cluster)
     {
         var nodes = cluster.Hosts.Select(host => IPEndPoint.Parse(host.NodeAddress)).ToHashSet();
         var accepted = IPGlobalProperties
             .GetIPGlobalProperties()
             .GetActiveTcpConnections()
-            .Count(connection => connection.State == TcpState.Established && nodes.Contains(Plain(connection.LocalEndPoint)));
+            .Count(connection => connection.State == TcpState.Established && nodes.Contains(ToIpv4(connection.LocalEndPoint)));
         return 2.0 * accepted / cluster.Hosts.Count;
     }
 
-    private static IPEndPoint Plain(IPEndPoint point) => new(point.Address.MapToIPv4(), point.Port);
+    private static IPEndPoint ToIpv4(IPEndPoint point) => new(point.Address.MapToIPv4(), point.Port);
 }

@@ -14,21 +14,21 @@ public sealed class LoadTests(ITestOutputHelper output)
     private const int Burst = 25;
     private const int Megabyte = 1024 * 1024;
 
-    // A change is some 6 KB for each stream. Two streams that do not read fill the buffers of their sockets and then their queues; without
-    // a bound the rest of the flood would be kept for them, some 10 KB a change.
+    // A change takes about 6 KB per stream. The two stalled streams fill their socket buffers and then their queues. Unbounded queues would
+    // retain about 10 KB for each further change.
     private const int FloodStreams = 5;
     private const int FloodChanges = 12_000;
     private const int QueueDiffsMax = 1_024;
     private const int ShortQueueDiffsMax = 64;
     private const int GrownMegabytesMax = 60;
 
-    // What waits for a stream with a short queue is half a megabyte. What the process holds depends on when it last collected garbage.
+    // A full short queue holds half a megabyte. The live heap is measured, because the working set depends on GC timing.
     private const int UsedMegabytesMax = 4;
 
-    private static readonly TimeSpan Prompt = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MedianLatencyMax = TimeSpan.FromMilliseconds(100);
 
     [Fact]
-    public async Task A_newcomer_is_not_ready_before_it_has_a_hundred_thousand_presences_that_were_posted()
+    public async Task A_joining_Host_is_ready_only_after_it_has_all_100000_presences()
     {
         await using var cluster = await HostCluster.StartAsync(3);
         var lines = new StringBuilder();
@@ -67,56 +67,56 @@ public sealed class LoadTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Of two streams in the room that read nothing, one reads on after the flood and is resynchronised. When the other is dropped, which
-    /// takes half a minute, <see cref="UnreadEventStreamTests"/> tells.
+    /// One of the two stalled streams resumes after the flood, and catches up. <see cref="UnreadEventStreamTests"/> covers dropping a
+    /// stream that stays stalled.
     /// </summary>
     [Fact]
-    public async Task Streams_that_nobody_reads_cost_others_no_time_and_the_Host_no_memory_however_much_happens()
+    public async Task Stalled_streams_neither_delay_others_nor_grow_memory_during_a_flood()
     {
         await using var host = await HostProcess.StartAsync();
-        using var deaf = await UnreadEventStream.OpenAsync(host.Url, Room);
-        using var silent = await UnreadEventStream.OpenAsync(host.Url, Room);
+        using var stalled = await UnreadEventStream.OpenAsync(host.Url, Room);
+        using var alsoStalled = await UnreadEventStream.OpenAsync(host.Url, Room);
         List<TimeSpan> during;
         long grown;
-        await using (var few = await EventStreams.OpenAsync(host.Url, Room, FloodStreams))
+        await using (var readers = await EventStreams.OpenAsync(host.Url, Room, FloodStreams))
         {
-            await FloodAsync(host, few, 0, FloodChanges / 10);
+            await FloodAsync(host, readers, 0, FloodChanges / 10);
             var before = host.WorkingSetBytes();
-            during = await FloodAsync(host, few, FloodChanges / 10, FloodChanges);
+            during = await FloodAsync(host, readers, FloodChanges / 10, FloodChanges);
             grown = (host.WorkingSetBytes() - before) / Megabyte;
         }
 
         Assert.Equal(2, await host.MetricAsync("presence_subscriptions_lagged_total"));
         Assert.Equal(QueueDiffsMax, await host.MetricAsync("presence_subscriptions_queued_max"));
-        var diffs = await ResynchronisedAsync(host, deaf);
+        var diffs = await CatchUpAsync(host, stalled);
         Assert.InRange(diffs, QueueDiffsMax, FloodChanges / 2);
         Figures.Print(
             output,
-            $"the slowest of {FloodStreams} streams, beside two that do not read, saw a change after {Spread(during)} in a flood "
+            $"the slowest of {FloodStreams} streams, beside two that do not read, saw a change after {Summarize(during)} in a flood "
                 + $"of {FloodChanges}, and {grown} MB more"
         );
-        Assert.True(Median(during) <= Prompt, $"in the flood the median is {Median(during)}");
+        Assert.True(Median(during) <= MedianLatencyMax, $"in the flood the median is {Median(during)}");
         Assert.True(grown <= GrownMegabytesMax, $"{grown} MB more");
     }
 
-    /// <summary>With a short queue, so that a few changes to a thousand streams fill it.</summary>
+    /// <summary>Uses a short queue, so that it fills after only a few changes.</summary>
     [Fact]
-    public async Task A_stream_that_nobody_reads_keeps_none_of_a_thousand_others_in_its_room_waiting()
+    public async Task A_stalled_stream_does_not_delay_a_thousand_other_streams()
     {
         using var folder = new TestFolder();
         await using var host = await HostProcess.StartAsync(
             "--config",
             folder.Write("node.conf", $"presence.subscriber-queue = {ShortQueueDiffsMax}")
         );
-        using var deaf = await UnreadEventStream.OpenAsync(host.Url, Room);
+        using var stalled = await UnreadEventStream.OpenAsync(host.Url, Room);
         await using var streams = await EventStreams.OpenAsync(host.Url, Room, Streams);
         await FloodAsync(host, streams, 0, Burst);
-        var calm = await SeenByAllAsync(host, streams, "before");
+        var baseline = await SeenByAllAsync(host, streams, "before");
         var before = await host.HeapAsync();
         var changes = Burst;
         while (await host.MetricAsync("presence_subscriptions_lagged_total") == 0)
         {
-            Assert.True(changes < FloodChanges, $"after {changes} changes nobody lags");
+            Assert.True(changes < FloodChanges, $"after {changes} changes no queue has overflowed");
             await FloodAsync(host, streams, changes, Burst);
             changes += Burst;
         }
@@ -126,31 +126,32 @@ public sealed class LoadTests(ITestOutputHelper output)
         Figures.Print(
             output,
             $"beside a stream that lags for ever, since {changes} changes, the slowest of {Streams} saw a change after "
-                + $"{Spread(after)}, and before after {Spread(calm)}, with {grown:F1} MB more in use"
+                + $"{Summarize(after)}, and before after {Summarize(baseline)}, with {grown:F1} MB more in use"
         );
         Assert.Equal(1, await host.MetricAsync("presence_subscriptions_lagged_total"));
         Assert.Equal(ShortQueueDiffsMax, await host.MetricAsync("presence_subscriptions_queued_max"));
-        Assert.True(Median(after) <= 2 * Median(calm), $"a median of {Median(after)}, and before of {Median(calm)}");
+        Assert.True(Median(after) <= 2 * Median(baseline), $"a median of {Median(after)}, and before of {Median(baseline)}");
         Assert.True(grown <= UsedMegabytesMax, $"{grown} MB more");
 
-        // Each burst ends with a change of its own. What happened while it lagged came in one diff.
-        var published = changes + (changes / Burst) + calm.Count + after.Count;
-        Assert.InRange(await ResynchronisedAsync(host, deaf), ShortQueueDiffsMax, published - 1);
+        // Each burst ends with one extra change. The changes after the queue overflowed are merged into one diff.
+        var published = changes + (changes / Burst) + baseline.Count + after.Count;
+        Assert.InRange(await CatchUpAsync(host, stalled), ShortQueueDiffsMax, published - 1);
     }
 
-    /// <returns>By how many diffs.</returns>
-    private static async Task<int> ResynchronisedAsync(HostProcess host, UnreadEventStream deaf)
+    /// <summary>Resumes reading, and waits until the stream has caught up.</summary>
+    /// <returns>The number of diffs that it received.</returns>
+    private static async Task<int> CatchUpAsync(HostProcess host, UnreadEventStream stalled)
     {
-        await using var again = deaf.Read();
+        await using var resumed = stalled.Read();
         var list = Text(await host.ListAsync(Room));
-        await Eventually.HoldsAsync("who reads again lists what the Host does", TimeSpan.FromSeconds(20), () =>
-            Task.FromResult(Text(again.Refs) == list ? null : Text(again.Refs))
+        await Eventually.HoldsAsync("the resumed stream to match the Host's list", TimeSpan.FromSeconds(20), () =>
+            Task.FromResult(Text(resumed.Refs) == list ? null : Text(resumed.Refs))
         );
-        return again.TakeAll().Count;
+        return resumed.TakeAll().Count;
     }
 
-    /// <summary>Updates large metas, in bursts, each followed by a change that is waited for.</summary>
-    /// <returns>From the request of that change until the last stream was told of it.</returns>
+    /// <summary>Updates large metas in bursts. After each burst, tracks a marker key and waits for it.</summary>
+    /// <returns>For each marker, the time until every stream had received it.</returns>
     private static async Task<List<TimeSpan>> FloodAsync(HostProcess host, EventStreams streams, int from, int changes)
     {
         var filler = new string('x', 3_000);
@@ -167,7 +168,7 @@ public sealed class LoadTests(ITestOutputHelper output)
         return times;
     }
 
-    /// <summary>Makes changes one after the other, each when all streams have seen the one before.</summary>
+    /// <summary>Measures the latency of 20 joins, one at a time.</summary>
     private static async Task<List<TimeSpan>> SeenByAllAsync(HostProcess host, EventStreams streams, string name)
     {
         var times = new List<TimeSpan>();
@@ -181,7 +182,7 @@ public sealed class LoadTests(ITestOutputHelper output)
 
     private static TimeSpan Median(List<TimeSpan> times) => times.Order().ElementAt(times.Count / 2);
 
-    private static string Spread(List<TimeSpan> times) =>
+    private static string Summarize(List<TimeSpan> times) =>
         $"a median of {Median(times).TotalMilliseconds:F0} ms and at worst {times.Max().TotalMilliseconds:F0} ms";
 
     private static string Text(SortedDictionary<string, string[]> refs) =>

@@ -4,13 +4,13 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>What the documentation says about <c>/metrics</c> is what a Host tells Prometheus.</summary>
+/// <summary>Compares the metrics reference with a Host's <c>/metrics</c> endpoint.</summary>
 public sealed partial class MetricNamesTests
 {
     private static readonly string Page = Repository.Read("docs", "reference", "metrics.md");
 
     [Fact]
-    public async Task Every_documented_instrument_is_told_to_Prometheus_under_the_documented_name()
+    public async Task Every_documented_instrument_is_exported_under_its_documented_name()
     {
         await using var a = await HostNode.StartAsync();
         await using var backend = await WebhookBackend.StartAsync();
@@ -30,7 +30,7 @@ public sealed partial class MetricNamesTests
         using var backplane = ActivatorUtilities.CreateInstance<BackplaneBudget>(b.Services);
         using var probe = new MeterProbe(b.Tracker.Self.Address);
 
-        // The meter of the webhook sender has no node tag, so the probe does not see it. That of tokens needs a --jwt option.
+        // The webhook meter has no node tag, so the probe does not see it. The token counter exists only with a --jwt option.
         var counters = Rows()
             .Matches(Page)
             .Where(IsCounter)
@@ -44,9 +44,9 @@ public sealed partial class MetricNamesTests
         await Eventually.HoldsAsync("each documented instrument at /metrics, and no other", TimeSpan.FromSeconds(20), async () =>
         {
             var metrics = await b.Http.GetStringAsync("metrics");
-            var told = Types().Matches(metrics).Select(type => type.Groups[1].Value).ToHashSet();
+            var exported = Types().Matches(metrics).Select(type => type.Groups[1].Value).ToHashSet();
 
-            // By this the alerts say which node they speak of.
+            // Alerts identify the node by this label.
             Assert.Equal(
                 [],
                 metrics
@@ -56,20 +56,20 @@ public sealed partial class MetricNamesTests
                     )
             );
 
-            // A counter that has not counted yet is not told at all.
+            // A counter is not exported before its first increment.
             var missing = documented
                 .Where(instrument => !instrument.IsCounter)
                 .Select(instrument => instrument.Name)
                 .Concat(quoted)
-                .Except(told);
-            var undocumented = told.Except(documented.Select(instrument => instrument.Name));
+                .Except(exported);
+            var undocumented = exported.Except(documented.Select(instrument => instrument.Name));
             return missing.Any() || undocumented.Any()
                 ? $"missing: {string.Join(", ", missing)}; not documented: {string.Join(", ", undocumented)}"
                 : null;
         });
     }
 
-    // The rule as the page has it.
+    // Applies the naming rule that the metrics reference describes.
     private static string PrometheusName(string name, Match row)
     {
         var unit = row.Groups["unit"].Value switch
@@ -78,8 +78,8 @@ public sealed partial class MetricNamesTests
             "second" => "_seconds",
             _ => "",
         };
-        var told = name.Replace('.', '_');
-        return (told.EndsWith(unit, StringComparison.Ordinal) ? told : told + unit) + (IsCounter(row) ? "_total" : "");
+        var exported = name.Replace('.', '_');
+        return (exported.EndsWith(unit, StringComparison.Ordinal) ? exported : exported + unit) + (IsCounter(row) ? "_total" : "");
     }
 
     private static bool IsCounter(Match row) => row.Groups["kind"].Value == "counter";

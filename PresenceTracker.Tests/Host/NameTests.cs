@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Topics and keys that paths have a meaning for.</summary>
+/// <summary>Topics and keys with characters that are special in URLs.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class NameTests(SharedHost host)
 {
@@ -37,7 +37,7 @@ public sealed class NameTests(SharedHost host)
     [MemberData(nameof(Names))]
     public async Task Any_name_works_in_every_path(string name)
     {
-        // NUL cannot travel in a path: the server refuses it before us.
+        // Kestrel rejects NUL in a path, so such a name goes in the query.
         var hasNul = name.Contains('\0', StringComparison.Ordinal);
         var path = hasNul
             ? $"/api/topics/-/presences/-?topic={Uri.EscapeDataString(name)}&key={Uri.EscapeDataString(name)}"
@@ -60,7 +60,7 @@ public sealed class NameTests(SharedHost host)
     [Theory]
     [InlineData(".")]
     [InlineData("..")]
-    public async Task Dots_work_as_they_are_over_a_socket_and_by_the_query_for_clients_that_fold_them(string name)
+    public async Task Dot_segments_work_as_names_in_a_raw_path_and_in_the_query(string name)
     {
         var escaped = name.Replace(".", "%2E", StringComparison.Ordinal);
         Assert.StartsWith("HTTP/1.1 200", await SendAsync("PUT", $"/api/topics/{name}/presences/{name}"), StringComparison.Ordinal);
@@ -83,7 +83,7 @@ public sealed class NameTests(SharedHost host)
     [Theory]
     [InlineData(512, HttpStatusCode.OK)]
     [InlineData(513, HttpStatusCode.BadRequest)]
-    public async Task A_topic_has_at_most_512_bytes_wherever_it_is_named(int bytes, HttpStatusCode expected)
+    public async Task The_topic_limit_of_512_bytes_applies_on_every_endpoint(int bytes, HttpStatusCode expected)
     {
         var topic = new string('x', bytes);
 
@@ -108,14 +108,14 @@ public sealed class NameTests(SharedHost host)
     [InlineData("OPTIONS", "*")]
     [InlineData("OPTIONS", "http://127.0.0.1")]
     [InlineData("CONNECT", "127.0.0.1:80")]
-    public async Task A_target_without_a_path_is_no_fault_of_the_node(string method, string target) =>
+    public async Task A_request_target_without_a_path_causes_no_server_error(string method, string target) =>
         Assert.Matches("^HTTP/1.1 [24]", await SendAsync(method, target));
 
     [Theory]
     [InlineData("/Api/topics/")]
     [InlineData("/api/Topics/")]
     [InlineData("/API/TOPICS/")]
-    public async Task The_case_of_the_path_changes_no_name(string prefix)
+    public async Task Names_are_decoded_once_regardless_of_the_case_of_the_route(string prefix)
     {
         const string Name = "%41";
         var escaped = Uri.EscapeDataString(Name);
@@ -135,7 +135,7 @@ public sealed class NameTests(SharedHost host)
     [Theory]
     [InlineData("/%61pi/topics/%2541/presences/k")]
     [InlineData("/x/../api/topics/%2541/presences/k")]
-    public async Task A_path_that_only_becomes_ours_is_refused_rather_than_decoded_twice(string target)
+    public async Task A_path_that_matches_a_route_only_after_normalization_is_rejected(string target)
     {
         Assert.StartsWith("HTTP/1.1 400", await SendAsync("PUT", target), StringComparison.Ordinal);
 

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>What a node answers while it has not caught up with its seed, which is silent until then.</summary>
+/// <summary>How a node responds before it has synchronized with its seed. The seed is suspended until each test resumes it.</summary>
 public sealed class NotReadyTests : EdgeTest
 {
     private static readonly object Alice = new[] { "alice" };
@@ -19,7 +19,7 @@ public sealed class NotReadyTests : EdgeTest
     }
 
     [Fact]
-    public async Task Reads_are_refused_and_event_streams_wait_until_it_is_ready()
+    public async Task Reads_get_503_and_event_streams_wait_until_the_node_is_ready()
     {
         foreach (var path in (string[])[HostNode.PathOf(Room, "presences"), HostNode.PathOf(Room, "count"), "/api/keys/alice"])
         {
@@ -39,7 +39,7 @@ public sealed class NotReadyTests : EdgeTest
     }
 
     [Fact]
-    public async Task Who_joins_by_the_hub_is_listed_at_once_and_told_who_else_is_there_when_it_is_ready()
+    public async Task A_hub_join_is_tracked_at_once_and_hub_reads_wait_until_the_node_is_ready()
     {
         await using var bob = await ConnectAsync();
         await using var counting = await ConnectAsync();
@@ -64,9 +64,9 @@ public sealed class NotReadyTests : EdgeTest
         Assert.Equal("""["alice"]""", (await watching.NextAsync()).Data.GetRawText());
     }
 
-    /// <summary>Else others would see somebody go who comes back to a server that has just started.</summary>
+    /// <summary>Otherwise a user who reconnects to a server that has just started would appear to leave.</summary>
     [Fact]
-    public async Task Who_asks_for_friends_first_is_listed_at_once_too()
+    public async Task A_pending_friends_subscription_does_not_delay_a_join()
     {
         await using var bob = await ConnectAsync();
         await bob.CallAsync("SubscribeKeys", Alice);
@@ -75,8 +75,8 @@ public sealed class NotReadyTests : EdgeTest
 
         _supervisor.Resume(null);
 
-        HubEvent[] told = [await bob.NextAsync(), await bob.NextAsync()];
-        Assert.Contains(told, message => message.Name == HubEvent.KeysState && message.Data.GetRawText() == """["alice"]""");
+        HubEvent[] received = [await bob.NextAsync(), await bob.NextAsync()];
+        Assert.Contains(received, message => message.Name == HubEvent.KeysState && message.Data.GetRawText() == """["alice"]""");
     }
 
     private Task<SignalRClient> ConnectAsync() => SignalRClient.ConnectAsync(_joiner);

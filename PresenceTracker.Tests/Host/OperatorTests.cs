@@ -3,7 +3,7 @@ using System.Net.Http.Json;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Somebody is listed who is not there: the operator finds the presence through any node, and ends it.</summary>
+/// <summary>An operator finds and ends stale presences through any node.</summary>
 public sealed class OperatorTests : EdgeTest
 {
     private HostNode _a = null!;
@@ -17,7 +17,7 @@ public sealed class OperatorTests : EdgeTest
     }
 
     [Fact]
-    public async Task A_ghost_is_found_with_its_owner_and_node_and_ended()
+    public async Task A_stale_presence_is_found_with_its_owner_and_node_and_can_be_ended()
     {
         await _a.Tracker.TrackAsync(Room, "ghost", Owner.Connection("c1"), new { device = "phone" });
         await _a.Tracker.TrackAsync(Room, "ghost", Owner.Connection("c2"));
@@ -49,7 +49,7 @@ public sealed class OperatorTests : EdgeTest
     }
 
     [Fact]
-    public async Task Without_the_key_nobody_is_shown_owners_or_ends_anything()
+    public async Task Finding_and_ending_presences_requires_the_API_key()
     {
         await _a.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
 
@@ -61,10 +61,10 @@ public sealed class OperatorTests : EdgeTest
     }
 
     [Fact]
-    public async Task The_nodes_tell_each_other_their_memory() =>
+    public async Task Nodes_report_their_memory_use_to_each_other() =>
         await Expect.UntilAsync(
             () => _b.Tracker.Nodes is [{ MemoryBytes: > 1_000_000 }, { MemoryBytes: > 1_000_000 }],
-            "both to have told"
+            "the memory use of both nodes"
         );
 
     private async Task<int> EndAsync(string query)

@@ -5,7 +5,7 @@ using PresenceTracker.Tests.Docs;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>What the container image and the service name is there, in the repository and in the program.</summary>
+/// <summary>The files, arguments and variables that the deployment files refer to must exist.</summary>
 public sealed partial class PackagingTests
 {
     private const string ContainerSettings = "packaging/container.json";
@@ -23,7 +23,7 @@ public sealed partial class PackagingTests
         ];
 
     [Fact]
-    public void What_the_image_copies_and_publishes_exists()
+    public void Paths_in_the_Dockerfile_exist()
     {
         var copied = CopyFromContext().Matches(Image).Select(copy => copy.Groups["source"].Value).ToList();
         var published = Regex
@@ -37,7 +37,7 @@ public sealed partial class PackagingTests
     }
 
     [Fact]
-    public void Kubernetes_gets_the_image_of_this_release() =>
+    public void The_Kubernetes_manifest_uses_the_current_version() =>
         Assert.Equal(
             2,
             Regex.Count(Repository.Read("packaging", "kubernetes.yaml"), $"presence-tracker:{Regex.Escape(HostProgram.Version)}\\b")
@@ -51,12 +51,12 @@ public sealed partial class PackagingTests
         Assert.Equal(["dotnet", ProgramFile], entry);
     }
 
-    /// <summary>Docker Compose hands on a variable that nobody has set, and it is empty then.</summary>
+    /// <summary>Docker Compose passes an unset variable as empty.</summary>
     [Theory]
     [InlineData("PRESENCE_NODE_HOST", "", "0.0.0.0")]
     [InlineData("PRESENCE_NODE_HOST", "10.0.0.5", "10.0.0.5")]
     [InlineData("PRESENCE__NODE_HOST", "10.0.0.5", "10.0.0.5")]
-    public void A_variable_rules_over_what_the_image_sets_unless_it_is_empty(string name, string value, string host)
+    public void A_variable_overrides_the_image_settings_unless_it_is_empty(string name, string value, string host)
     {
         Dictionary<string, string?> variables = new()
         {
@@ -64,23 +64,23 @@ public sealed partial class PackagingTests
             ["PRESENCE_URLS"] = "",
             ["PRESENCE_API_KEY"] = "secret",
         };
-        List<string> faults = [];
+        List<string> errors = [];
         var configuration = new ConfigurationBuilder()
             .AddJsonFile(Path.Combine(Repository.Root, ContainerSettings))
             .AddInMemoryCollection(
                 variables.Select(set => KeyValuePair.Create(set.Key.Replace("__", ":", StringComparison.Ordinal), set.Value))
             )
-            .AddInMemoryCollection(HostArguments.FromEnvironment(variables, faults))
+            .AddInMemoryCollection(HostArguments.FromEnvironment(variables, errors))
             .Build();
 
-        var settings = HostSettings.From(configuration, faults);
+        var settings = HostSettings.From(configuration, errors);
 
-        Assert.Equal([], faults);
+        Assert.Equal([], errors);
         Assert.Equal(("http://0.0.0.0:5000", host), (settings.Urls, settings.NodeHost));
     }
 
     [Fact]
-    public void The_service_starts_the_program_with_arguments_that_it_takes()
+    public void The_systemd_unit_starts_the_Host_with_valid_arguments()
     {
         var start = Regex.Match(Service, "^ExecStart=(.+)$", RegexOptions.Multiline).Groups[1].Value.Split(' ');
 
@@ -90,18 +90,20 @@ public sealed partial class PackagingTests
 
     [Theory]
     [MemberData(nameof(FilesWithVariables))]
-    public void The_variables_that_are_named_are_options(string file)
+    public void Every_mentioned_variable_is_an_option(string file)
     {
         var named = Variable().Matches(Repository.Read(file)).Select(variable => variable.Value).Distinct();
 
-        // A secret may stand in a file that a variable names.
+        // Each secret also has a _FILE variable.
         var files = HostOption.All.Where(option => option.IsSecret).Select(option => $"{option.Variable}_FILE");
         Assert.Equal([], named.Except(HostOption.All.Select(option => option.Variable)).Except(files));
     }
 
-    /// <summary>An old library of .NET's settings, which Akka asks for, brings one for drawing and three more.</summary>
+    /// <summary>
+    /// Akka.NET references an old ConfigurationManager package, which would pull in System.Drawing and three more libraries.
+    /// </summary>
     [Fact]
-    public void The_program_comes_without_a_library_for_drawing() =>
+    public void The_Host_does_not_ship_System_Drawing() =>
         Assert.Empty(Directory.GetFiles(Path.GetDirectoryName(typeof(HostProgram).Assembly.Location)!, "System.Drawing*"));
 
     private static string ProgramFile => Path.GetFileName(typeof(HostProgram).Assembly.Location);
@@ -109,7 +111,7 @@ public sealed partial class PackagingTests
     [GeneratedRegex(@"^COPY (?!--from)(?<source>\S+) \S+$", RegexOptions.Multiline)]
     private static partial Regex CopyFromContext();
 
-    // Three dots stand for any option.
+    // Requires a letter after the prefix, to skip the placeholder PRESENCE_... in the manual.
     [GeneratedRegex(@"PRESENCE_[A-Z]\w*")]
     private static partial Regex Variable();
 }

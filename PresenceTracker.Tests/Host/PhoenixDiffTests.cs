@@ -2,7 +2,7 @@ using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Clients apply all joins of a diff and then all leaves; what happened within it must come out the same.</summary>
+/// <summary>Clients apply all joins of a diff and then all leaves. The result must equal that of applying the events in order.</summary>
 public sealed class PhoenixDiffTests
 {
     private static readonly Presence A1 = Of("a", "1");
@@ -10,15 +10,15 @@ public sealed class PhoenixDiffTests
     private static readonly Presence A3 = Of("a", "3");
 
     [Fact]
-    public void What_came_and_went_is_in_neither() =>
+    public void A_join_followed_by_a_leave_cancels_out() =>
         Assert.True(DiffOf(PresenceEvent.Joined(A1), PresenceEvent.Left(A1, LeaveReason.Untracked)).IsEmpty);
 
     [Fact]
-    public void What_went_and_came_back_was_never_gone() =>
+    public void A_leave_followed_by_a_rejoin_cancels_out() =>
         Assert.True(DiffOf(PresenceEvent.Left(A1, LeaveReason.NodeDown), PresenceEvent.Joined(A1)).IsEmpty);
 
     [Fact]
-    public void Updates_in_a_row_are_one_from_the_first_ref_to_the_last()
+    public void Consecutive_updates_merge_into_one()
     {
         var diff = DiffOf(PresenceEvent.Updated(A1, A2), PresenceEvent.Updated(A2, A3));
 
@@ -27,7 +27,7 @@ public sealed class PhoenixDiffTests
     }
 
     [Fact]
-    public void An_update_of_what_came_in_the_same_diff_is_a_join()
+    public void A_join_followed_by_an_update_is_one_join()
     {
         var diff = DiffOf(PresenceEvent.Joined(A1), PresenceEvent.Updated(A1, A2));
 
@@ -36,7 +36,7 @@ public sealed class PhoenixDiffTests
     }
 
     [Fact]
-    public void Presences_of_one_key_are_one_entry()
+    public void Presences_are_grouped_by_key()
     {
         var diff = DiffOf(PresenceEvent.Joined(A1), PresenceEvent.Joined(Of("b", "9")), PresenceEvent.Joined(A2));
 

@@ -7,8 +7,8 @@ using Xunit.Sdk;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>
-/// Five Hosts under load are killed, paused, restarted and cut off from each other as a seed says, and judged by what their HTTP API tells.
-/// The seed decides what is done and asked, and in which order; how that falls in with what the processes do is up to the machine.
+/// Kills, pauses, restarts and partitions five Hosts under load, and checks the history of their HTTP responses. The seed determines the
+/// faults and requests, but not their timing relative to the processes.
 /// </summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
@@ -18,30 +18,30 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     private const string SecondsVariable = "PRESENCE_HOST_SECONDS";
     private const int DefaultSeed = 1;
     private const int Hosts = 5;
-    private const int BreachesShown = 20;
+    private const int ViolationsShown = 20;
     private const int ShortSeconds = 6;
     private const int LongSeconds = 600;
 
-    // Each kind of fault comes some times.
-    private const int RepeatedSeconds = 300;
+    // A run of this length has each kind of fault several times.
+    private const int FullCoverageSeconds = 300;
 
-    private static readonly int Seconds = Number(SecondsVariable) ?? (LongTests.AreOn ? LongSeconds : ShortSeconds);
+    private static readonly int Seconds = ReadInteger(SecondsVariable) ?? (LongTests.AreOn ? LongSeconds : ShortSeconds);
 
-    // A short run has one round of faults, and two Hosts that are killed together excuse most of it.
-    private static readonly double ShareMin = Seconds >= RepeatedSeconds ? 0.6 : 0.05;
+    // The share of the run that must be checkable. A short run has one round of faults, and killing two Hosts exempts most of it.
+    private static readonly double CoverageMin = Seconds >= FullCoverageSeconds ? 0.6 : 0.05;
     private static readonly TimeSpan LongestFault = TimeSpan.FromSeconds(Seconds > ShortSeconds ? 12 : 3);
     private static readonly TimeSpan ConvergesWithin = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task Five_Hosts_lose_nothing_bring_nothing_back_and_agree_whatever_is_done_to_them()
+    public async Task Five_Hosts_under_random_faults_lose_no_presence_show_no_ghost_and_converge()
     {
-        var seed = Number(SeedVariable) ?? DefaultSeed;
+        var seed = ReadInteger(SeedVariable) ?? DefaultSeed;
         var replay = $"{SeedVariable}={seed} {SecondsVariable}={Seconds} dotnet test --filter {nameof(RandomFaultsTests)}";
         output.WriteLine(replay);
         var network = new CutNetwork();
         await using var cluster = await HostCluster.StartAsync(Hosts, network);
         var (history, clock) = (new History(), Stopwatch.StartNew());
-        List<string> breaches = [];
+        List<string> violations = [];
         TimeSpan? convergence = null;
         await using (var run = new FaultRun(cluster, network, history, clock, seed))
         {
@@ -50,36 +50,36 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
             {
                 convergence = await run.ConvergeAsync(ConvergesWithin);
             }
-            catch (XunitException different)
+            catch (XunitException mismatch)
             {
-                breaches.Add(different.Message);
+                violations.Add(mismatch.Message);
             }
         }
 
         var end = clock.Elapsed;
         var judgement = Judgement.Of(history, end);
-        breaches.AddRange(judgement.Breaches.Select(breach => $"{breach}"));
+        violations.AddRange(judgement.Breaches.Select(violation => $"{violation}"));
         var acknowledged = history.Writes.Count(write => write.IsAcknowledged);
-        breaches.AddRange(TooLittle(judgement, acknowledged / (double)Math.Max(1, history.Writes.Count)));
+        violations.AddRange(CoverageGaps(judgement, acknowledged / (double)Math.Max(1, history.Writes.Count)));
 
         Figures.Print(
             output,
             $"five Hosts, {Seconds} s of faults "
                 + $"({string.Join(", ", history.Disturbances.CountBy(one => one.Kind).Select(kind => $"{kind.Value} {kind.Key}"))}): "
                 + $"{acknowledged} of {history.Writes.Count} writes acknowledged, "
-                + $"{history.Sessions.Sum(session => session.Shown.Count)} joins and {history.Lists.Count} lists judged; "
-                + $"{judgement.Lost.Share:P0} of the time for which a Host had to list a key, "
-                + $"and {judgement.Ghosts.Share:P0} of that for which it must not list what was over; "
-                + $"{breaches.Count} breaches, all equal {convergence?.TotalSeconds:F1} s after the last fault (seed {seed})"
+                + $"{history.Sessions.Sum(session => session.Shown.Count)} joins and {history.Lists.Count} lists checked; "
+                + $"{judgement.Lost.Share:P0} of the time checked for lost presences, "
+                + $"and {judgement.Ghosts.Share:P0} for ghosts; "
+                + $"{violations.Count} violations, all equal {convergence?.TotalSeconds:F1} s after the last fault (seed {seed})"
         );
-        if (breaches.Count > 0)
+        if (violations.Count > 0)
         {
             var file = Path.Combine(Repository.Root, "artifacts", "random-faults", $"{seed}.txt");
             Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-            await File.WriteAllLinesAsync(file, [.. breaches, .. history.Describe(end), .. cluster.Logs]);
+            await File.WriteAllLinesAsync(file, [.. violations, .. history.Describe(end), .. cluster.Logs]);
             Assert.Fail(
-                $"{breaches.Count} breaches; all of them, and what happened, are in "
-                    + $"{file}:\n{string.Join('\n', breaches.Take(BreachesShown))}\nreplay: {replay}"
+                $"{violations.Count} violations; all of them, and what happened, are in "
+                    + $"{file}:\n{string.Join('\n', violations.Take(ViolationsShown))}\nreplay: {replay}"
             );
         }
 
@@ -87,19 +87,19 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     }
 
     /// <summary>Reports a run in which too little was checked to prove anything.</summary>
-    private static IEnumerable<string> TooLittle(Judgement judgement, double acknowledged)
+    private static IEnumerable<string> CoverageGaps(Judgement judgement, double acknowledged)
     {
         (string What, double Share)[] shares =
         [
-            ("of the time judged for which a Host had to list a key", judgement.Lost.Share),
-            ("of the time judged for which a Host must not list what was over", judgement.Ghosts.Share),
+            ("of the time checked for lost presences", judgement.Lost.Share),
+            ("of the time checked for ghosts", judgement.Ghosts.Share),
             ("of the writes acknowledged", acknowledged),
         ];
         return shares
-            .Where(share => share.Share < ShareMin)
-            .Select(share => $"expected: at least {ShareMin:P0} {share.What}; seen: {share.Share:P0}");
+            .Where(share => share.Share < CoverageMin)
+            .Select(share => $"expected: at least {CoverageMin:P0} {share.What}; seen: {share.Share:P0}");
     }
 
-    private static int? Number(string variable) =>
+    private static int? ReadInteger(string variable) =>
         Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 }

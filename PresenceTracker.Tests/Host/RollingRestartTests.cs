@@ -3,35 +3,36 @@ using PresenceTracker.Tests.Clients;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>
-/// Deployments as users see them: three Hosts behind a load balancer are restarted one after the other, and whoever is there is listed. One
-/// client at a time, for the processors have to start Hosts meanwhile.
+/// Restarts three Hosts behind a load balancer, one at a time. Each client library has its own test, to leave enough CPU for the starting
+/// Hosts.
 /// </summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>
 {
-    private const int People = 200;
+    private const int UserCount = 200;
 
     private static readonly int Rounds = LongTests.AreOn ? 10 : 1;
 
     [NodeFact]
-    public async Task Nobody_goes_by_our_client_in_JavaScript()
+    public async Task JavaScript_clients_stay_listed_during_a_rolling_restart()
     {
         await JavaScriptClient.BuiltAsync();
         await ForeignClients.InstalledAsync();
-        await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("ours", balancer, People));
+        await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("ours", balancer, UserCount));
     }
 
     [NodeFact]
-    public async Task Nobody_goes_by_phoenix_js()
+    public async Task Phoenix_clients_stay_listed_during_a_rolling_restart()
     {
         await JavaScriptClient.BuiltAsync();
         await ForeignClients.InstalledAsync();
-        await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("phoenix", balancer, People));
+        await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("phoenix", balancer, UserCount));
     }
 
     [Fact]
-    public Task Nobody_goes_by_our_client_for_NET() => RestartAsync(balancer => DotnetCrowd.OpenAsync(balancer, People));
+    public Task Dotnet_clients_stay_listed_during_a_rolling_restart() =>
+        RestartAsync(balancer => DotnetCrowd.OpenAsync(balancer, UserCount));
 
     private Task RestartAsync(Func<Uri, Task<StayingCrowd>> openAsync) =>
         MachineStalls.RetryAsync(output, StayingCrowd.DisturbingStall, () => RestartOnceAsync(openAsync));
@@ -43,12 +44,12 @@ public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper outp
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
         await using var crowd = await openAsync(balancer.Url);
         var began = RunningTime.Now;
-        for (var turn = 0; turn < Rounds * cluster.Hosts.Count; turn++)
+        for (var restart = 0; restart < Rounds * cluster.Hosts.Count; restart++)
         {
-            await cluster.ReplaceAsync(cluster.Hosts[turn % cluster.Hosts.Count]);
+            await cluster.ReplaceAsync(cluster.Hosts[restart % cluster.Hosts.Count]);
         }
 
-        await crowd.AssertAllStayedAsync(cluster.Hosts, People, began, $"{Rounds * cluster.Hosts.Count} restarts of 3 Hosts", output);
+        await crowd.AssertAllStayedAsync(cluster.Hosts, UserCount, began, $"{Rounds * cluster.Hosts.Count} restarts of 3 Hosts", output);
         Assert.All(cluster.Hosts, host => Assert.DoesNotContain("fail:", host.Log, StringComparison.Ordinal));
     }
 }

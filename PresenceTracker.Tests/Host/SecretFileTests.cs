@@ -17,11 +17,11 @@ public sealed class SecretFileTests : IDisposable
     public void A_null_secret_in_appsettings_is_rejected_like_an_empty_one(string name, string message)
     {
         var file = _folder.Write("appsettings.json", $$"""{ "Presence": { "{{name}}": null, "PreviousApiKey": null } }""");
-        List<string> faults = [];
+        List<string> errors = [];
 
-        HostSettings.From(new ConfigurationBuilder().AddJsonFile(file).Build(), faults);
+        HostSettings.From(new ConfigurationBuilder().AddJsonFile(file).Build(), errors);
 
-        Assert.StartsWith(message, Assert.Single(faults), StringComparison.Ordinal);
+        Assert.StartsWith(message, Assert.Single(errors), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -29,7 +29,7 @@ public sealed class SecretFileTests : IDisposable
     [InlineData("--previous-token", "hunter22-hunter22", "unless presence.token is set")]
     [InlineData("--previous-webhook-secret", "hunter22", "24 to 64 bytes in base64")]
     [InlineData("--webhook-url", "backend.example/hooks/hunter22", "a URL such as")]
-    public void An_unusable_secret_stops_the_start_and_is_not_shown(string option, string value, string expected)
+    public void An_invalid_secret_fails_startup_and_is_not_shown(string option, string value, string expected)
     {
         var message = Assert.Throws<HostStartException>(() => HostApplication.Build([option, value])).Message;
 
@@ -87,7 +87,7 @@ public sealed class SecretFileTests : IDisposable
     {
         var log = new RecordingLoggerProvider(typeof(EnricherCalls).FullName!);
         await using var app = await HubApp.StartAsync(add: services =>
-            services.AddLogging(logging => logging.AddProvider(log)).AddSingleton<IPresenceEnricher, Failing>()
+            services.AddLogging(logging => logging.AddProvider(log)).AddSingleton<IPresenceEnricher, FailingEnricher>()
         );
         await using var client = await SignalRClient.ConnectAsync(app);
 
@@ -96,7 +96,7 @@ public sealed class SecretFileTests : IDisposable
         Assert.Contains(@"room\u000d\u000afail: forged\u2028", (await log.NextAsync()).Item2, StringComparison.Ordinal);
     }
 
-    private sealed class Failing : IPresenceEnricher
+    private sealed class FailingEnricher : IPresenceEnricher
     {
         public ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(
             string topic,

@@ -26,7 +26,7 @@ public sealed class SecretRotationTests : IAsyncLifetime
     private int _webhooks;
     private int _badSignatures;
 
-    // What the backend uses now: its API key, and the secret that it checks webhooks with.
+    // Selects the API key and the webhook secret that the backend currently uses.
     private volatile string _generation = "old";
 
     public async Task InitializeAsync()

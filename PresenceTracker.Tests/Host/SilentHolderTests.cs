@@ -3,81 +3,81 @@ using Replay;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>What callers of one node are told while the node that holds their leases is up, but does not answer.</summary>
+/// <summary>Requests to one node for a lease whose holder, another node, is up but does not respond.</summary>
 public sealed class SilentHolderTests : EdgeTest
 {
     private const int OutstandingMax = 1_024;
 
     private HostNode _holder = null!;
-    private HostNode _asked = null!;
+    private HostNode _forwarder = null!;
     private IInternalActorRef _leases = null!;
 
     public override async Task InitializeAsync()
     {
         _holder = Ending(await HostNode.StartAsync());
-        _asked = Ending(await HostNode.StartAsync(EdgeServer.UseDefaultAnswerWait, ["--seeds", _holder.Tracker.Self.Address]));
+        _forwarder = Ending(await HostNode.StartAsync(EdgeServer.UseDefaultAnswerWait, ["--seeds", _holder.Tracker.Self.Address]));
         await _holder.PutAsync(Room, "alice");
-        await Expect.UntilAsync(() => _asked.Tracker.List(Room).Contains("alice"), "alice is seen on the other node");
+        await Expect.UntilAsync(() => _forwarder.Tracker.List(Room).Contains("alice"), "alice is seen on the other node");
         _leases = (IInternalActorRef)await _holder.Node.System.ActorSelection("/system/presence/leases").ResolveOne(Expect.WaitTimeout);
         _leases.Suspend();
     }
 
     [Fact]
-    public async Task An_end_that_is_not_answered_is_no_success()
+    public async Task A_delete_gets_503_if_the_holder_does_not_respond()
     {
         var problem = await Problem.OfAsync(
-            await _asked.Http.DeleteAsync(HostNode.PathOf(Room, "alice", "")),
+            await _forwarder.Http.DeleteAsync(HostNode.PathOf(Room, "alice", "")),
             HttpStatusCode.ServiceUnavailable
         );
 
         Assert.Contains("did not answer within 1 s", (string)problem["detail"]!, StringComparison.Ordinal);
-        Assert.Equal(["alice"], _asked.Tracker.List(Room).Keys);
+        Assert.Equal(["alice"], _forwarder.Tracker.List(Room).Keys);
 
         // The holder carries out the request late, so a retry finds nothing left to end.
         _leases.Resume();
-        await Expect.UntilAsync(() => !_asked.Tracker.List(Room).Contains("alice"), "alice has gone");
-        using var again = await _asked.Http.DeleteAsync(HostNode.PathOf(Room, "alice", ""));
+        await Expect.UntilAsync(() => !_forwarder.Tracker.List(Room).Contains("alice"), "alice has gone");
+        using var again = await _forwarder.Http.DeleteAsync(HostNode.PathOf(Room, "alice", ""));
         Assert.Equal(HttpStatusCode.NotFound, again.StatusCode);
     }
 
-    /// <summary>A node that says so is not taken for dead by the replay, which repeats itself.</summary>
+    /// <summary>The replay client must treat the 503 as temporary, and not as a dead node.</summary>
     [Fact]
-    public async Task An_end_that_is_not_answered_is_repeated_by_the_replay()
+    public async Task The_replay_client_retries_a_delete_that_the_holder_did_not_answer()
     {
         _leases.Resume();
         await _holder.PutAsync(Room, "alice", query: "?lease=1h&owner=replay");
-        await Expect.UntilAsync(() => _asked.Tracker.List(Room).MetaCount == 2, "the replay's presence is listed beside the other");
+        await Expect.UntilAsync(() => _forwarder.Tracker.List(Room).MetaCount == 2, "the replay's presence is listed beside the other");
         _leases.Suspend();
-        using var probe = new MeterProbe(_asked.Tracker.Self.Address);
-        using var asked = new Node(_asked.Url, apiKey: null);
+        using var probe = new MeterProbe(_forwarder.Tracker.Self.Address);
+        using var replayClient = new Node(_forwarder.Url, apiKey: null);
 
-        var ended = asked.UntrackAsync(new RoomUser(Room, "alice"));
-        await Expect.UntilAsync(() => probe.Read("presence.leases.forwarded") > 0, "an end is not answered");
+        var ended = replayClient.UntrackAsync(new RoomUser(Room, "alice"));
+        await Expect.UntilAsync(() => probe.Read("presence.leases.forwarded") > 0, "the delete to be forwarded");
         _leases.Resume();
 
         await ended.InTime();
-        Assert.False(asked.IsLost, "a node that answers is taken for lost");
-        await Expect.UntilAsync(() => _asked.Tracker.List(Room).MetaCount == 1, "the replay's presence has gone");
+        Assert.False(replayClient.IsLost, "The client marked a responsive node as lost.");
+        await Expect.UntilAsync(() => _forwarder.Tracker.List(Room).MetaCount == 1, "the replay's presence has gone");
     }
 
     [Fact]
-    public async Task Too_many_calls_at_a_time_are_no_fault_of_the_caller()
+    public async Task Too_many_pending_lease_requests_get_503_with_Retry_After()
     {
         var owner = Owner.Lease(TimeSpan.FromHours(1), "http");
         using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
         while (true)
         {
-            // They wait for a second, in which the request must arrive; on a busy machine it takes more than one try.
+            // The HTTP request must arrive during the second in which these calls are pending. A busy machine may need several attempts.
             timeout.Token.ThrowIfCancellationRequested();
-            var waiting = Enumerable.Range(0, OutstandingMax).Select(_ => _asked.Tracker.UntrackAsync(Room, "alice", owner)).ToList();
-            using var refused = await _asked.Http.DeleteAsync(HostNode.PathOf(Room, "alice", ""));
+            var waiting = Enumerable.Range(0, OutstandingMax).Select(_ => _forwarder.Tracker.UntrackAsync(Room, "alice", owner)).ToList();
+            using var refused = await _forwarder.Http.DeleteAsync(HostNode.PathOf(Room, "alice", ""));
             try
             {
                 await Task.WhenAll(waiting);
             }
             catch (LimitExceededException)
             {
-                // The request came before the last of them.
+                // The HTTP request took a slot before the last call did.
                 continue;
             }
 

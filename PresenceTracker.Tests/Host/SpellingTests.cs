@@ -6,13 +6,13 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>
-/// The same twelve settings in all the ways in which people write them, in each source: the same node, or a refusal that names the cause.
+/// Twelve settings in many spellings and from every source. Each spelling yields the same value, or an error that names the cause.
 /// </summary>
 public sealed class SpellingTests : IDisposable
 {
     private const string Token = "0123456789abcdef0123";
 
-    private static readonly Dictionary<string, string> Same = new()
+    private static readonly Dictionary<string, string> Expected = new()
     {
         ["cluster-name"] = "Räume 7",
         ["token"] = Convert.ToHexString([.. new Protocol.Membership.SharedToken(Token).Prove([1])]),
@@ -60,7 +60,8 @@ public sealed class SpellingTests : IDisposable
     [InlineData("shards", "--shards=16.0")]
     [InlineData("meta", "--limits-meta=2.048e+03")]
     [InlineData("leave-grace", "--leave-grace=30000 msec")]
-    public void An_argument(string setting, params string[] arguments) => Assert.Equal(Same[setting], Read(arguments: arguments)[setting]);
+    public void An_argument_is_accepted_in_every_spelling(string setting, params string[] arguments) =>
+        Assert.Equal(Expected[setting], Read(arguments: arguments)[setting]);
 
     [Theory]
     [InlineData("cluster-name", "PRESENCE_CLUSTER_NAME=Räume 7")]
@@ -84,7 +85,8 @@ public sealed class SpellingTests : IDisposable
     [InlineData("update-interval", "Presence__hub__UpdateInterval=00:00:00.250")]
     [InlineData("update-interval", "PRESENCE_HUB_UPDATE_INTERVAL=250ms")]
     [InlineData("streams", "PRESENCE_EVENT_STREAMS_MAX=1000")]
-    public void A_variable(string setting, params string[] variables) => Assert.Equal(Same[setting], Read(variables: variables)[setting]);
+    public void A_variable_is_accepted_in_every_spelling(string setting, params string[] variables) =>
+        Assert.Equal(Expected[setting], Read(variables: variables)[setting]);
 
     [Theory]
     [InlineData("cluster-name", """ "clusterName": "Räume 7" """)]
@@ -107,10 +109,13 @@ public sealed class SpellingTests : IDisposable
     [InlineData("update-interval", """ "hub": { "UpdateInterval": "250 ms" } """)]
     [InlineData("update-interval", """ "Hub": { "update-interval": "00:00:00.25" } """)]
     [InlineData("streams", """ "eventStreamsMax": 1000 """)]
-    public void A_member_of_the_file(string setting, string members)
+    public void A_JSON_setting_is_accepted_in_every_spelling(string setting, string members)
     {
-        Assert.Equal(Same[setting], Read(json: $$"""{ "Presence": { {{members}} } }""")[setting]);
-        Assert.Equal(Same[setting], Read(json: ("\uFEFF{\"presence\":{" + members.Trim() + "\n}\n}").ReplaceLineEndings("\r\n"))[setting]);
+        Assert.Equal(Expected[setting], Read(json: $$"""{ "Presence": { {{members}} } }""")[setting]);
+        Assert.Equal(
+            Expected[setting],
+            Read(json: ("\uFEFF{\"presence\":{" + members.Trim() + "\n}\n}").ReplaceLineEndings("\r\n"))[setting]
+        );
     }
 
     [Theory]
@@ -132,28 +137,28 @@ public sealed class SpellingTests : IDisposable
     [InlineData("meta", "limits.meta = 2 KiB")]
     [InlineData("meta", "limits.meta = 2 kib")]
     [InlineData("meta", "limits { meta = 4 KiB }, limits { meta = 2048 b }")]
-    public void A_setting_in_HOCON(string setting, string lines)
+    public void A_HOCON_setting_is_accepted_in_every_spelling(string setting, string lines)
     {
-        Assert.Equal(Same[setting], Read(hocon: $"presence {{\n{lines}\n}}")[setting]);
-        Assert.Equal(Same[setting], Read(hocon: $"\uFEFF{{ Presence : {{\n{lines}\n}} }}".ReplaceLineEndings("\r\n"))[setting]);
+        Assert.Equal(Expected[setting], Read(hocon: $"presence {{\n{lines}\n}}")[setting]);
+        Assert.Equal(Expected[setting], Read(hocon: $"\uFEFF{{ Presence : {{\n{lines}\n}} }}".ReplaceLineEndings("\r\n"))[setting]);
     }
 
     [Fact]
-    public void What_only_looks_like_a_mistake_is_taken()
+    public void Valid_settings_that_resemble_mistakes_are_accepted()
     {
-        Assert.Equal("", Refusal(json: """{ "PresenceBackendUrl": "http://10.0.0.4", "Login": { "Url": "http://10.0.0.5" } }"""));
-        Assert.Equal("", Refusal(hocon: "presence.token = \"x${9 and so on, 20 bytes\""));
+        Assert.Equal("", ErrorsOf(json: """{ "PresenceBackendUrl": "http://10.0.0.4", "Login": { "Url": "http://10.0.0.5" } }"""));
+        Assert.Equal("", ErrorsOf(hocon: "presence.token = \"x${9 and so on, 20 bytes\""));
     }
 
     [Fact]
-    public void A_word_of_several_can_be_in_any_case() =>
-        Assert.Equal("", Refusal(variables: ["PRESENCE_MEMBERSHIP_KIND=Own", "PRESENCE_MEMBERSHIP_PRESET=LAN"]));
+    public void Enumerated_values_ignore_case() =>
+        Assert.Equal("", ErrorsOf(variables: ["PRESENCE_MEMBERSHIP_KIND=Own", "PRESENCE_MEMBERSHIP_PRESET=LAN"]));
 
     [Theory]
     [InlineData("""["chat.example", "localhost"]""")]
     [InlineData("\"chat.example, localhost\"")]
     [InlineData("\"chat.example;localhost\"")]
-    public void The_hosts_under_which_it_may_be_asked(string hosts)
+    public void AllowedHosts_accepts_an_array_commas_or_semicolons(string hosts)
     {
         var configuration = new ConfigurationBuilder()
             .AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes($$"""{ "AllowedHosts": {{hosts}} }""")))
@@ -163,9 +168,9 @@ public sealed class SpellingTests : IDisposable
     }
 
     [Fact]
-    public void A_variable_that_a_script_leaves_empty_leaves_what_the_file_says() =>
+    public void An_empty_variable_keeps_the_value_from_the_file() =>
         Assert.Equal(
-            Same["seeds"],
+            Expected["seeds"],
             Read(variables: ["PRESENCE_SEEDS="], json: """{ "Presence": { "seeds": ["127.0.0.1:4053", "[::1]:4054"] } }""")["seeds"]
         );
 
@@ -173,23 +178,23 @@ public sealed class SpellingTests : IDisposable
     [InlineData("Presence__Seeds=")]
     [InlineData("Presence__Seeds=", "--seeds", "")]
     [InlineData("PRESENCE_SEEDS=127.0.0.1:4053,[::1]:4054", "--seeds= ")]
-    public void An_empty_value_leaves_what_a_source_below_it_says(string variable, params string[] arguments) =>
+    public void An_empty_value_keeps_the_value_from_a_source_with_lower_precedence(string variable, params string[] arguments) =>
         Assert.Equal(
-            Same["seeds"],
+            Expected["seeds"],
             Read(arguments, [variable], """{ "Presence": { "seeds": ["127.0.0.1:4053", "[::1]:4054"] } }""")["seeds"]
         );
 
-    /// <summary>The one below it may be that of a template, which others know.</summary>
+    /// <summary>Falling back could select a publicly known secret from a template.</summary>
     [Fact]
-    public void An_empty_secret_is_refused_whatever_a_source_below_it_says() =>
+    public void An_empty_secret_is_rejected_even_if_another_source_has_a_value() =>
         Assert.Contains(
             "--token or PRESENCE_TOKEN is empty",
-            Refusal(["--token", ""], json: $$"""{ "Presence": { "token": "{{Token}}" } }"""),
+            ErrorsOf(["--token", ""], json: $$"""{ "Presence": { "token": "{{Token}}" } }"""),
             StringComparison.Ordinal
         );
 
     [Fact]
-    public void A_token_that_did_not_arrive_is_refused_in_code_too()
+    public void An_empty_cluster_token_is_rejected_in_code_and_in_HOCON()
     {
         Environment.SetEnvironmentVariable("A_SECRET_THAT_DID_NOT_ARRIVE", "");
 
@@ -199,7 +204,7 @@ public sealed class SpellingTests : IDisposable
         );
         Assert.Contains(
             "line 1: presence.token = ${A_SECRET_THAT_DID_NOT_ARRIVE}, which is empty",
-            Refusal(hocon: "presence.token = ${?A_SECRET_THAT_DID_NOT_ARRIVE}"),
+            ErrorsOf(hocon: "presence.token = ${?A_SECRET_THAT_DID_NOT_ARRIVE}"),
             StringComparison.Ordinal
         );
     }
@@ -210,7 +215,7 @@ public sealed class SpellingTests : IDisposable
     [InlineData("node-port", """ "NodePort": 4055 """)]
     [InlineData("leave-grace", """ "LeaveGrace": "30 s" """)]
     [InlineData("interval", """ "Gossip": { "Interval": "500 ms" } """)]
-    public void A_member_of_the_section_of_another_application(string setting, string members)
+    public void An_application_can_read_the_settings_from_its_own_section(string setting, string members)
     {
         var options = new PresenceTrackerOptions();
         var section = new ConfigurationBuilder()
@@ -220,14 +225,14 @@ public sealed class SpellingTests : IDisposable
 
         NodeSection.Read(section, options);
 
-        Assert.Equal(Same[setting], Told(options)[setting]);
+        Assert.Equal(Expected[setting], ValuesOf(options)[setting]);
     }
 
-    /// <summary>.NET has an empty list as an empty text, beside the members that another source gives it.</summary>
+    /// <summary>.NET represents an empty array as an empty string, which coexists with the items from another source.</summary>
     [Theory]
     [InlineData("[]", "Chat:Seeds:0=127.0.0.1:4053", "Chat:Seeds:1=[::1]:4054")]
     [InlineData("""["127.0.0.1:4053", "[::1]:4054"]""", "Chat:Seeds=")]
-    public void An_empty_list_of_another_application_can_be_filled_elsewhere(string list, params string[] variables)
+    public void An_empty_list_in_an_application_section_does_not_hide_items_from_another_source(string list, params string[] variables)
     {
         var options = new PresenceTrackerOptions();
         var configuration = new ConfigurationBuilder()
@@ -239,7 +244,7 @@ public sealed class SpellingTests : IDisposable
         NodeSection.Read(configuration.Build().GetSection("Chat"), options);
 
         Assert.Empty(options.Faults());
-        Assert.Equal(Same["seeds"], Told(options)["seeds"]);
+        Assert.Equal(Expected["seeds"], ValuesOf(options)["seeds"]);
     }
 
     [Theory]
@@ -260,8 +265,8 @@ public sealed class SpellingTests : IDisposable
     [InlineData("presence.leave-grace = 100: expected a duration from 0 ms to 1 d, such as 500 ms", "--leave-grace", "100")]
     [InlineData("presence.seeds = nowhere: expected a list of at most 1000 addresses", "--seeds", "nowhere")]
     [InlineData("presence.seeds = 2001:db8::5:6: expected a list of at most 1000 addresses", "--seeds", "2001:db8::5:6")]
-    public void A_refused_argument(string cause, params string[] arguments) =>
-        Assert.Contains(cause, Refusal(arguments: arguments), StringComparison.Ordinal);
+    public void An_invalid_argument_is_rejected_with_the_cause(string cause, params string[] arguments) =>
+        Assert.Contains(cause, ErrorsOf(arguments: arguments), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("unknown environment variable PRESENCE_TOKN; did you mean PRESENCE_TOKEN?", "PRESENCE_TOKN=" + Token)]
@@ -311,8 +316,8 @@ public sealed class SpellingTests : IDisposable
         "Presence:hubb:TopicsMax = (hidden): expected a known option; did you mean Presence:hub.topics-max?",
         "Presence__hubb__TopicsMax=1"
     )]
-    public void A_refused_variable(string cause, params string[] variables) =>
-        Assert.Contains(cause, Refusal(variables: variables), StringComparison.Ordinal);
+    public void An_invalid_variable_is_rejected_with_the_cause(string cause, params string[] variables) =>
+        Assert.Contains(cause, ErrorsOf(variables: variables), StringComparison.Ordinal);
 
     [Theory]
     [InlineData(
@@ -343,7 +348,8 @@ public sealed class SpellingTests : IDisposable
         "Presence:hub:UpdateInterval 100: expected a duration, such as 500 ms, 30 s, 5 m or 00:00:30",
         """{ "Presence": { "hub": { "UpdateInterval": 100 } } }"""
     )]
-    public void A_refused_file(string cause, string json) => Assert.Contains(cause, Refusal(json: json), StringComparison.Ordinal);
+    public void An_invalid_JSON_file_is_rejected_with_the_cause(string cause, string json) =>
+        Assert.Contains(cause, ErrorsOf(json: json), StringComparison.Ordinal);
 
     [Theory]
     [InlineData(
@@ -389,24 +395,25 @@ public sealed class SpellingTests : IDisposable
         "line 1: presence.tls.key = \\k: expected \\\\ for a backslash, or / in file paths",
         "presence.tls.key = \"C:\\keys\\node.key\""
     )]
-    public void A_refused_HOCON(string cause, string hocon) => Assert.Contains(cause, Refusal(hocon: hocon), StringComparison.Ordinal);
+    public void An_invalid_HOCON_file_is_rejected_with_the_cause(string cause, string hocon) =>
+        Assert.Contains(cause, ErrorsOf(hocon: hocon), StringComparison.Ordinal);
 
-    /// <summary>Ten times the longest list of seeds costs ten times as much, and is one fault.</summary>
+    /// <summary>A seed list of ten times the limit allocates about ten times as much, and yields a single error.</summary>
     [Fact]
-    public void What_a_long_file_costs_is_in_proportion_to_its_length()
+    public void Allocations_for_reading_a_file_grow_linearly_with_its_length()
     {
-        Assert.InRange(Cost(10_000, ForJson), 1, 15 * Cost(1_000, ForJson));
-        Assert.InRange(Cost(10_000, ForHocon), 1, 15 * Cost(1_000, ForHocon));
+        Assert.InRange(AllocatedBytes(10_000, ForJson), 1, 15 * AllocatedBytes(1_000, ForJson));
+        Assert.InRange(AllocatedBytes(10_000, ForHocon), 1, 15 * AllocatedBytes(1_000, ForHocon));
 
-        string ForJson(string seeds) => Refusal(json: $$"""{ "Presence": { "seeds": [{{seeds}}] } }""");
-        string ForHocon(string seeds) => Refusal(hocon: $"presence.seeds = [{seeds}]");
-        static long Cost(int count, Func<string, string> read)
+        string ForJson(string seeds) => ErrorsOf(json: $$"""{ "Presence": { "seeds": [{{seeds}}] } }""");
+        string ForHocon(string seeds) => ErrorsOf(hocon: $"presence.seeds = [{seeds}]");
+        static long AllocatedBytes(int count, Func<string, string> read)
         {
             var seeds = string.Join(", ", Enumerable.Range(1, count).Select(port => $"\"127.0.0.1:{port}\""));
             var before = GC.GetAllocatedBytesForCurrentThread();
-            var refusal = read(seeds);
+            var errorText = read(seeds);
             var cost = GC.GetAllocatedBytesForCurrentThread() - before;
-            Assert.Equal(count > 1_000 ? 1 : 0, refusal.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+            Assert.Equal(count > 1_000 ? 1 : 0, errorText.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
             return cost;
         }
     }
@@ -418,21 +425,21 @@ public sealed class SpellingTests : IDisposable
         string? hocon = null
     )
     {
-        List<string> faults = [];
-        var told = Read(arguments, variables, json, hocon, faults);
-        Assert.Equal([], faults);
-        return told;
+        List<string> errors = [];
+        var values = Read(arguments, variables, json, hocon, errors);
+        Assert.Equal([], errors);
+        return values;
     }
 
-    private string Refusal(string[]? arguments = null, string[]? variables = null, string? json = null, string? hocon = null)
+    private string ErrorsOf(string[]? arguments = null, string[]? variables = null, string? json = null, string? hocon = null)
     {
-        List<string> faults = [];
-        Read(arguments, variables, json, hocon, faults);
-        return string.Join('\n', faults);
+        List<string> errors = [];
+        Read(arguments, variables, json, hocon, errors);
+        return string.Join('\n', errors);
     }
 
-    // As the program does, without its start.
-    private Dictionary<string, string> Read(string[]? arguments, string[]? variables, string? json, string? hocon, List<string> faults)
+    // Reads the settings as the Host does, without starting it.
+    private Dictionary<string, string> Read(string[]? arguments, string[]? variables, string? json, string? hocon, List<string> errors)
     {
         var builder = new ConfigurationBuilder();
         if (json is not null)
@@ -444,31 +451,31 @@ public sealed class SpellingTests : IDisposable
         builder.AddInMemoryCollection(
             set.Select(variable => KeyValuePair.Create(variable.Key.Replace("__", ":", StringComparison.Ordinal), variable.Value))
         );
-        builder.AddInMemoryCollection(HostArguments.FromEnvironment(set, faults));
+        builder.AddInMemoryCollection(HostArguments.FromEnvironment(set, errors));
         builder.AddInMemoryCollection(
             HostArguments.Parse(
                 [.. arguments ?? [], .. hocon is null ? (string[])[] : ["--config", _folder.Write("node.conf", hocon)]],
-                faults
+                errors
             )
         );
-        var settings = HostSettings.From(builder.Build(), faults);
+        var settings = HostSettings.From(builder.Build(), errors);
         var (options, hub) = (new PresenceTrackerOptions(), new PresenceHubOptions());
         settings.ApplyTo(options);
         settings.ApplyTo(hub);
         if (options.Faults() is { IsEmpty: false } found)
         {
-            faults.AddRange(found.Select(StartFaults.Of));
+            errors.AddRange(found.Select(StartupErrors.Of));
             return new();
         }
 
-        var told = Told(options);
-        told["api-key"] = settings.ApiKey ?? "";
-        told["update-interval"] = $"{hub.UpdateInterval}";
-        told["streams"] = settings.EventStreamsMax.ToString(CultureInfo.InvariantCulture);
-        return told;
+        var values = ValuesOf(options);
+        values["api-key"] = settings.ApiKey ?? "";
+        values["update-interval"] = $"{hub.UpdateInterval}";
+        values["streams"] = settings.EventStreamsMax.ToString(CultureInfo.InvariantCulture);
+        return values;
     }
 
-    private static Dictionary<string, string> Told(PresenceTrackerOptions options)
+    private static Dictionary<string, string> ValuesOf(PresenceTrackerOptions options)
     {
         var settings = options.Read().Settings;
         return new()

@@ -2,20 +2,20 @@ using PresenceTracker.Actors;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>Three Hosts as an operator runs them, seen through their HTTP API alone.</summary>
+/// <summary>Three Host processes with default settings, tested through their public endpoints.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>
 {
     private const int Changes = 50;
 
-    // The first requests to a process compile the code they run; what is measured is a running node.
+    // The first requests are not measured, because they include JIT compilation.
     private const int WarmUp = 20;
 
     private readonly string _room = hosts.NewRoom();
 
     [Fact]
-    public async Task A_change_through_one_Host_is_soon_seen_at_another_and_once()
+    public async Task A_change_on_one_Host_reaches_another_quickly_and_exactly_once()
     {
         var (a, _, c) = await hosts.ReadyAsync();
         await using var events = await EventStream.OpenAsync(c.Url, _room);
@@ -36,13 +36,13 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         );
         Assert.True(counted[Changes / 2] <= TimeSpan.FromMilliseconds(50), $"the median is {counted[Changes / 2]}");
 
-        // The fold refuses a join of what is present; what is left over would be a second one.
+        // Any remaining diff would be a duplicate.
         Assert.Empty(events.TakeAll());
         Assert.Equal((WarmUp + Changes, WarmUp + Changes), await c.CountAsync(_room));
     }
 
     [Fact]
-    public async Task What_a_killed_Host_held_is_gone_within_15_s_and_its_next_life_brings_nothing_back()
+    public async Task Presences_of_a_killed_Host_disappear_within_15_s_and_do_not_return_after_its_restart()
     {
         var (a, b, c) = await hosts.ReadyAsync();
         await a.PutAsync(_room, "alice", lease: "10m");
@@ -67,7 +67,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
     }
 
     [Fact]
-    public async Task A_Host_that_is_asked_to_end_takes_its_leases_along_within_a_second_though_a_stream_and_a_hub_connection_are_open()
+    public async Task SIGTERM_ends_the_leases_of_a_Host_within_a_second_despite_open_connections()
     {
         var (a, b, c) = await hosts.ReadyAsync();
         var hubRoom = hosts.NewRoom();
@@ -97,11 +97,11 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         await onB.Ended.WaitAsync(TimeSpan.FromSeconds(10));
         await hubOfB.ClosedAsync();
 
-        // Those of connections are held for their leave grace first.
+        // The presences of connections stay for the leave grace.
         await HostCluster.ListAsync([a, c], hubRoom);
     }
 
-    /// <summary>2 s of silence is no reason to leave; 8 s may be; after 30 s all is back without a loss.</summary>
+    /// <summary>A pause of 2 s causes no leave. Longer pauses may, but all presences return afterwards.</summary>
     [Fact]
     public async Task A_Host_that_is_paused_loses_nothing()
     {
@@ -121,7 +121,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
                 (await c.ListAsync(_room)).ContainsKey($"bob {seconds}") ? null : "not listed"
             );
 
-            // It is the time itself that is tested.
+            // The length of the pause is the input of this test.
             if (TimeSpan.FromSeconds(seconds) - paused.Elapsed is var left && left > TimeSpan.FromMilliseconds(1))
             {
                 using var until = new PeriodicTimer(left);
@@ -136,7 +136,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
             Figures.Print(
                 output,
                 $"SIGSTOP of a Host for {seconds} s: {leaves} leaves seen, equal again "
-                    + $"{(paused.Elapsed - TimeSpan.FromSeconds(seconds)).TotalSeconds:F2} s after it went on"
+                    + $"{(paused.Elapsed - TimeSpan.FromSeconds(seconds)).TotalSeconds:F2} s after it resumed"
             );
             if (seconds == 2)
             {
@@ -153,13 +153,13 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         string reference;
         List<string> renewed;
         long began;
-        var turns = 0;
+        var attempts = 0;
         do
         {
             reference = await a.PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}""");
             await HostCluster.ListAsync(hosts.Cluster.Hosts, _room, "alice");
             await ListsAgreeAsync(hosts.Cluster.Hosts);
-            if (turns == 0)
+            if (attempts == 0)
                 await events.JoinedAsync("alice");
             events.TakeAll();
             (began, renewed) = (RunningTime.Now, []);
@@ -167,12 +167,12 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
             for (var renewal = 0; renewal < 12; renewal++)
             {
                 await renewing.WaitForNextTickAsync();
-                var through = renewal % 2 == 0 ? b : c;
-                renewed.Add(await through.PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}"""));
+                var target = renewal % 2 == 0 ? b : c;
+                renewed.Add(await target.PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}"""));
             }
         }
-        // While the machine stands still the holder is silent, and whoever was asked takes the lease over.
-        while (RunningTime.LongestStandstill(began) >= LeaseActor.Options.AnswerWait / 2 && ++turns < 5);
+        // Retry after a machine stall, during which the holder seems unresponsive and another node takes over the lease.
+        while (RunningTime.LongestStandstill(began) >= LeaseActor.Options.AnswerWait / 2 && ++attempts < 5);
 
         Assert.Equal([reference], renewed.Distinct());
         Assert.Empty(events.TakeAll());

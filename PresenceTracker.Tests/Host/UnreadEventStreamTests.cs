@@ -8,34 +8,34 @@ public sealed class UnreadEventStreamTests
     private const string Room = "room:1";
     private const int QueueDiffsMax = 8;
     private const int ChangesMax = 20_000;
-    private const int LooksAtFull = 30;
+    private const int FullSamplesRequired = 30;
     private static readonly TimeSpan DroppedAfter = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task A_stream_that_takes_nothing_for_30_s_is_dropped()
+    public async Task A_stream_that_is_not_read_for_30_s_is_dropped()
     {
         var time = new FakeTimeProvider();
         await using var app = await HubApp.StartAsync($"presence.subscriber-queue = {QueueDiffsMax}", add: services =>
             services.AddSingleton<TimeProvider>(time)
         );
         using var probe = new MeterProbe(app.Tracker.Self.Address);
-        await Expect.UntilAsync(() => Open() == 1, "the node to follow the bans");
+        await Expect.UntilAsync(() => OpenSubscriptions() == 1, "the node to subscribe to bans");
         using var unread = await UnreadEventStream.OpenAsync(app.Url, Room);
         await FillAsync(app, probe);
 
-        // The clock stands still until the stream has been seen to wait for its reader.
+        // The fake clock has not advanced so far, so the stall began at time zero.
         time.Advance(DroppedAfter - TimeSpan.FromSeconds(1));
-        Assert.Equal(2, Open());
+        Assert.Equal(2, OpenSubscriptions());
 
-        // On a busy machine a buffer can have taken something only now, and then the time begins anew.
-        await Expect.UntilAsync(GoOn, "the stream is dropped", () => $"{Open()} subscriptions");
+        // On a busy machine a socket buffer may just have accepted more data, which restarts the timeout.
+        await Expect.UntilAsync(AdvanceAndCheckDropped, "the stream is dropped", () => $"{OpenSubscriptions()} subscriptions");
 
-        double Open() => probe.Read("presence.subscriptions");
+        double OpenSubscriptions() => probe.Read("presence.subscriptions");
 
-        bool GoOn()
+        bool AdvanceAndCheckDropped()
         {
             time.Advance(TimeSpan.FromSeconds(0.2));
-            return Open() == 1;
+            return OpenSubscriptions() == 1;
         }
     }
 
@@ -47,7 +47,7 @@ public sealed class UnreadEventStreamTests
         var changes = 0;
         async Task ChangeAsync(int count)
         {
-            // Each of its own key, so that one diff has them all and a few fill the buffers, however busy the machine is.
+            // Distinct keys make one large diff, so a few diffs fill the buffers even on a busy machine.
             changes += count;
             var meta = Metas.From(new { changes, filler });
             await app
@@ -57,16 +57,16 @@ public sealed class UnreadEventStreamTests
                 .InTime();
         }
 
-        // A stream that is only late, and not stuck, has room in its queue again by one of the next looks.
-        for (var looksAtFull = 0; looksAtFull < LooksAtFull; )
+        // Require many consecutive full samples, because a stream that is only slow would drain its queue.
+        for (var fullSamples = 0; fullSamples < FullSamplesRequired; )
         {
             Assert.True(
                 changes < ChangesMax,
-                $"after {changes} changes the queue was seen full in {looksAtFull} looks in a row, not in {LooksAtFull}; it holds "
+                $"after {changes} changes the queue was seen full in {fullSamples} samples in a row, not {FullSamplesRequired}; it holds "
                     + $"{Queued()} of {QueueDiffsMax}"
             );
             await ChangeAsync(100);
-            looksAtFull = Queued() == QueueDiffsMax ? looksAtFull + 1 : 0;
+            fullSamples = Queued() == QueueDiffsMax ? fullSamples + 1 : 0;
         }
 
         double Queued() => probe.Read("presence.subscriptions.queued.max");

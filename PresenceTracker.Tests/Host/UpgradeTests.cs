@@ -41,7 +41,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
         await using var crowd = await DotnetCrowd.OpenAsync(balancer.Url, People);
         var began = RunningTime.Now;
-        foreach (var (release, program) in new[] { ("present", HostProcessOptions.PresentProgram), ("former", former.Program) })
+        foreach (var (release, program) in new[] { ("present", HostProcessOptions.CurrentProgram), ("former", former.Program) })
         {
             for (var replaced = 0; replaced < cluster.Hosts.Count; replaced++)
             {

@@ -274,7 +274,7 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
     [InlineData("need a key", "--jwt-topics", "room:*")]
     [InlineData("Invalid pattern '*:room'", "--jwt-secret", TestJwts.Secret, "--jwt-topics", "*:room")]
     [InlineData("--insecure cannot", "--jwt-secret", TestJwts.Secret, "--insecure")]
-    public void Bad_settings_stop_the_start(string expected, params string[] arguments)
+    public void Invalid_token_options_fail_startup(string expected, params string[] arguments)
     {
         var message = Assert.Throws<HostStartException>(() => HostApplication.ReadSettings(arguments)).Message;
 

@@ -128,7 +128,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
 
         foreach (var host in cluster.Hosts.ToList())
         {
-            await crowd.MoveDuringAsync(cluster.ReplaceAsync(host, HostProcessOptions.PresentProgram));
+            await crowd.MoveDuringAsync(cluster.ReplaceAsync(host, HostProcessOptions.CurrentProgram));
             await crowd.MoveAsync(TimeSpan.FromSeconds(1));
             await ConvergesAsync($"upgrade of {host.Name}");
 

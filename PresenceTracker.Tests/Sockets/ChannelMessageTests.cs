@@ -1,13 +1,13 @@
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>What clients of Phoenix say to all in a topic.</summary>
+/// <summary>Messages that Phoenix clients send to a topic.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class ChannelMessageTests(SharedHost shared) : SocketTest(shared)
 {
     private const string Ann = """{"ann":{"metas":[{"phx_ref":"*"}]}}""";
 
     [Fact]
-    public async Task An_event_goes_to_all_who_have_joined_the_sender_too_and_is_answered()
+    public async Task A_message_is_acknowledged_and_reaches_every_member_including_the_sender()
     {
         using var ann = await ConnectAsync();
         using var watcher = await ConnectAsync();
@@ -28,19 +28,19 @@ public sealed class ChannelMessageTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task Who_is_not_present_says_nothing_unless_the_authorizer_lets_them()
+    public async Task By_default_a_client_without_a_presence_cannot_send()
     {
         using var watcher = await ConnectAsync();
         await watcher.AskAsync(Frame("1", "1", "phx_join", "{}"), Ok("1", "1"), Frame("1", null, "presence_state", "{}"));
         await watcher.AskAsync(Frame("1", "2", "new_msg", "{}"), Error("1", "2", "Join the topic before you send messages to it."));
     }
 
-    /// <summary>Else anybody could close the channels of others, tell them who is there, or answer what they push.</summary>
+    /// <summary>Otherwise a client could close other clients' channels, or forge presences and replies.</summary>
     [Theory]
     [InlineData("phx_close")]
     [InlineData("presence_state")]
     [InlineData("chan_reply_3")]
-    public async Task Nobody_speaks_in_the_name_of_the_protocol(string name)
+    public async Task Messages_with_reserved_event_names_are_not_delivered(string name)
     {
         using var ann = await ConnectAsync();
         await JoinAsync(ann, "1", "ann", "{}", Ann);

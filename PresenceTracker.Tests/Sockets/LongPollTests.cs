@@ -1,28 +1,28 @@
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>Phoenix's transport by polling, request by request.</summary>
+/// <summary>The long-polling transport of Phoenix.</summary>
 public sealed class LongPollTests
 {
     private const string Path = "/socket/longpoll?vsn=2.0.0";
     private const string Join = """["1","1","room:1","phx_join",{"key":"ann"}]""";
 
     [Fact]
-    public async Task What_is_posted_is_answered_by_the_next_polls_and_who_breaks_one_off_has_gone()
+    public async Task Polls_return_the_replies_to_posted_frames_and_an_aborted_poll_ends_the_session()
     {
         await using var app = await HubApp.StartAsync("presence.leave-grace = 0 s");
         var token = await OpenAsync(app.Http);
 
         Assert.Equal("""{"status":200}""", await PostAsync(app.Http, token, Join + "\n" + """[null,"2","phoenix","heartbeat",{}]"""));
-        var told = new List<string>();
-        while (told.Count < 3)
+        var received = new List<string>();
+        while (received.Count < 3)
         {
             var polled = await PollAsync(app.Http, token);
             Assert.Equal((200, token), ((int)polled["status"]!, (string)polled["token"]!));
-            told.AddRange(polled["messages"]!.AsArray().Select(frame => (string)frame!));
+            received.AddRange(polled["messages"]!.AsArray().Select(frame => (string)frame!));
         }
 
-        Assert.Equal("""["1","1","room:1","phx_reply",{"status":"ok","response":{}}]""", told[0]);
-        Assert.Contains("""[null,"2","phoenix","phx_reply",{"status":"ok","response":{}}]""", told);
+        Assert.Equal("""["1","1","room:1","phx_reply",{"status":"ok","response":{}}]""", received[0]);
+        Assert.Contains("""[null,"2","phoenix","phx_reply",{"status":"ok","response":{}}]""", received);
         Assert.Equal(["ann"], app.Tracker.List("room:1").Keys);
 
         using (var leaving = new CancellationTokenSource())
@@ -32,42 +32,44 @@ public sealed class LongPollTests
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => poll);
         }
 
-        await Expect.UntilAsync(() => !app.Tracker.List("room:1").Contains("ann"), "who has gone is listed no more");
-        AssertRefused(410, "NotFound", await PostAsync(app.Http, token, Join));
+        await Expect.UntilAsync(() => !app.Tracker.List("room:1").Contains("ann"), "the client to leave");
+        AssertRejected(410, "NotFound", await PostAsync(app.Http, token, Join));
     }
 
-    /// <summary>With Phoenix's answer, 410 and a new token, phoenix.js before 1.8 goes on as if it were still in its topics.</summary>
+    /// <summary>
+    /// Phoenix returns 410 with a new token, after which phoenix.js before 1.8 does not rejoin. A 500 makes it reconnect.
+    /// </summary>
     [Fact]
-    public async Task A_client_whose_connection_is_over_begins_anew()
+    public async Task An_unknown_session_or_invalid_request_gets_an_error_without_a_new_token()
     {
         await using var app = await HubApp.StartAsync();
 
-        AssertRefused(500, "NotFound", await app.Http.GetStringAsync(Path + "&token=of-another-node"));
-        AssertRefused(403, "InvalidRequest", await app.Http.GetStringAsync("/socket/longpoll?vsn=3.0.0"));
-        AssertRefused(410, "InvalidRequest", await PostAsync(app.Http, await OpenAsync(app.Http), "neither JSON nor Base64!"));
+        AssertRejected(500, "NotFound", await app.Http.GetStringAsync(Path + "&token=of-another-node"));
+        AssertRejected(403, "InvalidRequest", await app.Http.GetStringAsync("/socket/longpoll?vsn=3.0.0"));
+        AssertRejected(410, "InvalidRequest", await PostAsync(app.Http, await OpenAsync(app.Http), "neither JSON nor Base64!"));
     }
 
     [Fact]
-    public async Task A_node_with_a_key_takes_it_in_the_header_of_phoenix_and_refuses_in_its_words()
+    public async Task The_API_key_is_required_and_is_accepted_in_the_Phoenix_header()
     {
         await using var node = await HostNode.StartAsync("--api-key", "secret");
-        AssertRefused(403, "Unauthenticated", await node.Http.GetStringAsync(Path));
+        AssertRejected(403, "Unauthenticated", await node.Http.GetStringAsync(Path));
 
         node.Http.DefaultRequestHeaders.Add("X-Phoenix-AuthToken", "secret");
         var token = await OpenAsync(node.Http);
 
-        // phoenix.js sends the header with the requests that wait, and never with what it posts.
+        // phoenix.js sends the header with polls, but not with posts.
         node.Http.DefaultRequestHeaders.Clear();
         Assert.Equal("""{"status":200}""", await PostAsync(node.Http, token, Join));
-        AssertRefused(403, "Unauthenticated", await PostAsync(node.Http, "guessed", Join));
+        AssertRejected(403, "Unauthenticated", await PostAsync(node.Http, "guessed", Join));
     }
 
     [Fact]
-    public async Task A_node_that_stops_lets_its_clients_go()
+    public async Task Shutdown_completes_pending_polls_with_an_error()
     {
         await using var node = await HostNode.StartAsync();
         var token = await OpenAsync(node.Http);
-        var polled = new Polled();
+        var polled = new RequestObserver();
         using var requests = node.Services.GetRequiredService<DiagnosticListener>().Subscribe(polled);
         var poll = PollAsync(node.Http, token);
         await polled.Task.InTime();
@@ -96,8 +98,8 @@ public sealed class LongPollTests
         return await answer.Content.ReadAsStringAsync();
     }
 
-    /// <summary>Is told by ASP.NET Core when a request has come.</summary>
-    private sealed class Polled : TaskCompletionSource, IObserver<KeyValuePair<string, object?>>
+    /// <summary>Completes when ASP.NET Core starts to handle a request.</summary>
+    private sealed class RequestObserver : TaskCompletionSource, IObserver<KeyValuePair<string, object?>>
     {
         public void OnNext(KeyValuePair<string, object?> value)
         {
@@ -110,7 +112,7 @@ public sealed class LongPollTests
         public void OnCompleted() { }
     }
 
-    private static void AssertRefused(int status, string code, string answer)
+    private static void AssertRejected(int status, string code, string answer)
     {
         var json = JsonNode.Parse(answer)!;
         Assert.Equal((status, code), ((int)json["status"]!, (string?)json["code"]));

@@ -7,20 +7,20 @@ using PresenceTracker.SignalR.Socket;
 namespace PresenceTracker.Tests.Sockets;
 
 /// <summary>
-/// A WebSocket without a network, which shows from which buffers the server sends. Disposing it closes it, as a client does.
+/// An in-memory WebSocket that exposes the buffers from which the server sends. Disposing it closes it from the client's side.
 /// </summary>
 internal sealed class MemoryWebSocket : WebSocket, IAsyncDisposable
 {
     private readonly Channel<byte[]> _received = Channel.CreateUnbounded<byte[]>();
     private readonly Channel<(string Text, byte[] Buffer)> _sent = Channel.CreateUnbounded<(string, byte[])>();
     private readonly CancellationTokenSource _aborted = new();
-    private readonly StringBuilder _begun = new();
+    private readonly StringBuilder _partialFrame = new();
     private TaskCompletionSource _sending = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private SocketSession? _session;
 
     public bool IsVersion1 { get; private init; }
 
-    /// <summary>What is sent waits for it, until the server gives up.</summary>
+    /// <summary>Sends block until this task completes or the server aborts them.</summary>
     public Task Gate
     {
         get;
@@ -31,10 +31,10 @@ internal sealed class MemoryWebSocket : WebSocket, IAsyncDisposable
         }
     } = Task.CompletedTask;
 
-    /// <summary>Completes when something is being sent, since the gate was set.</summary>
+    /// <summary>Completes when the first send begins after <see cref="Gate"/> was set.</summary>
     public Task Sending => _sending.Task;
 
-    /// <summary>Completes when the server has done with it.</summary>
+    /// <summary>Completes when the server's session has ended.</summary>
     public Task Ended { get; private set; } = Task.CompletedTask;
 
     public override WebSocketCloseStatus? CloseStatus => null;
@@ -52,13 +52,13 @@ internal sealed class MemoryWebSocket : WebSocket, IAsyncDisposable
         return socket;
     }
 
-    /// <summary>The server stops.</summary>
+    /// <summary>Simulates a server shutdown.</summary>
     public void StopServer() => _session!.Stop();
 
-    /// <summary>Somebody puts the client out.</summary>
-    public void Remove() => _session!.Session.Close(PresenceTracker.SignalR.Sessions.SessionRegistry.Kicked("spam"));
+    /// <summary>Kicks the client.</summary>
+    public void Kick() => _session!.Session.Close(PresenceTracker.SignalR.Sessions.SessionRegistry.Kicked("spam"));
 
-    /// <summary>The server reads it next.</summary>
+    /// <summary>Queues a frame for the server to receive.</summary>
     public void Receive(string frame) => Assert.True(_received.Writer.TryWrite(Encoding.UTF8.GetBytes(frame)));
 
     /// <summary>The next frame that the server has sent, and the buffer that the last part of it came from.</summary>
@@ -93,11 +93,11 @@ internal sealed class MemoryWebSocket : WebSocket, IAsyncDisposable
         _sending.TrySetResult();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _aborted.Token);
         await Gate.WaitAsync(end.Token);
-        _begun.Append(Encoding.UTF8.GetString(buffer.Span));
+        _partialFrame.Append(Encoding.UTF8.GetString(buffer.Span));
         if (endOfMessage)
         {
-            Assert.True(_sent.Writer.TryWrite((_begun.ToString(), segment.Array!)));
-            _begun.Clear();
+            Assert.True(_sent.Writer.TryWrite((_partialFrame.ToString(), segment.Array!)));
+            _partialFrame.Clear();
         }
     }
 

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>Phoenix Channels as its clients speak it, frame by frame.</summary>
+/// <summary>The Phoenix Channels protocol, tested frame by frame.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
 {
@@ -22,7 +22,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_join_is_answered_then_the_state_comes_with_the_client_in_it_then_each_diff()
+    public async Task A_join_gets_a_reply_then_a_state_that_includes_the_client_then_diffs()
     {
         using var ann = await ConnectAsync();
         using var bob = await ConnectAsync();
@@ -41,7 +41,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
         );
         await ann.ExpectAsync(Diff(Updated, Joined));
 
-        // The same again changes nothing: the next that comes is the leave.
+        // An identical update causes no diff, so the next one is the leave.
         await bob.AskAsync(Frame("7", "9", "presence_update", """{"meta":{"away":true}}"""), Ok("7", "9", "\"ref\":\"*\""));
         var left = """{"bob":{"metas":[{"away":true,"phx_ref":"*"}]}}""";
         await bob.AskInAnyOrderAsync(Frame("7", "10", "presence_leave", "{}"), Ok("7", "10", "\"ref\":\"*\""), Diff("{}", left, "7"));
@@ -53,7 +53,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task Who_joins_without_a_key_only_watches()
+    public async Task A_join_without_a_key_only_watches()
     {
         using var watcher = await ConnectAsync();
         await watcher.AskAsync(Frame("1", "1", "phx_join", "{}"), Ok("1", "1"), Frame("1", null, "presence_state", "{}"));
@@ -66,7 +66,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_leave_is_answered_and_closed_and_ends_the_presence_at_once()
+    public async Task A_leave_closes_the_channel_and_ends_the_presence_at_once()
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, "1", "ann", "{}", """{"ann":{"metas":[{"phx_ref":"*"}]}}""");
@@ -77,7 +77,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_second_join_takes_the_place_of_the_first_which_is_closed_and_its_presence_goes_on()
+    public async Task A_second_join_closes_the_first_and_keeps_the_presence()
     {
         using var watcher = await ConnectAsync();
         await watcher.AskAsync(Frame("1", "1", "phx_join", "{}"), Ok("1", "1"), Frame("1", null, "presence_state", "{}"));
@@ -92,14 +92,14 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
             Frame("2", null, "presence_state", """{"ann":{"metas":[{"phx_ref":"*"}]}}""")
         );
 
-        // Of the join that is over, nothing is taken.
+        // A frame for the closed join is ignored.
         await client.SendAsync(Frame("1", "3", "presence_leave", "{}"));
         const string Eve = """{"eve":{"metas":[{"phx_ref":"*"}]}}""";
         await client.SendAsync(Frame("3", "4", "phx_join", """{"key":"eve","meta":{}}"""));
         var first = await client.ReadAsync();
         if (first == Diff(Eve, "{}", "2"))
         {
-            // The join before hears what changes until it is closed, and that may be who takes its place.
+            // The previous join receives diffs until it is closed, which can include the join that replaces it.
             first = await client.ReadAsync();
         }
 
@@ -113,9 +113,9 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
         }
     }
 
-    /// <summary>Without the ref, phoenix.js takes a diff that was sent before it left and joined again for news of its new join.</summary>
+    /// <summary>Without the join ref, phoenix.js would apply a diff from before a rejoin to the new join.</summary>
     [Fact]
-    public async Task A_diff_names_the_join_that_it_is_for()
+    public async Task A_diff_carries_the_join_ref()
     {
         using var watcher = await ConnectAsync();
         await watcher.AskAsync(Frame("1", "1", "phx_join", "{}"), Ok("1", "1"), Frame("1", null, "presence_state", "{}"));
@@ -132,7 +132,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
         await watcher.ExpectAsync(Diff("""{"bob":{"metas":[{"phx_ref":"*"}]}}""", "{}", "3"));
     }
 
-    /// <summary>As a server of Phoenix does: it ends the channel before it asks whether the next may be.</summary>
+    /// <summary>A Phoenix server also closes the existing channel before it authorizes the new join.</summary>
     [Fact]
     public async Task A_second_join_that_is_refused_ends_the_first()
     {
@@ -158,7 +158,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task An_update_beyond_the_limit_is_refused_and_changes_nothing()
+    public async Task An_oversized_update_is_rejected_and_changes_nothing()
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, "1", "ann", "{}", """{"ann":{"metas":[{"phx_ref":"*"}]}}""");
@@ -173,7 +173,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_broken_connection_is_held_for_its_grace_and_a_new_one_takes_its_place()
+    public async Task A_reconnect_within_the_leave_grace_replaces_the_old_presence()
     {
         using var watcher = await ConnectAsync();
         await watcher.AskAsync(Frame("1", "1", "phx_join", "{}"), Ok("1", "1"), Frame("1", null, "presence_state", "{}"));
@@ -201,7 +201,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     [InlineData("""{"key":"__proto__"}""", "Invalid key: __proto__. Expected any other name (option: key).")]
     [InlineData("""{"key":7}""", "The key must be a string.")]
     [InlineData("""{"key":"\ud800"}""", "A string contains an unpaired surrogate.")]
-    public async Task A_join_that_is_refused_says_why_and_changes_nothing(string parameters, string reason)
+    public async Task A_join_with_an_invalid_key_is_rejected_with_the_cause(string parameters, string reason)
     {
         using var client = await ConnectAsync();
         await client.AskAsync(Frame("1", "1", "phx_join", parameters), Error("1", "1", reason, "InvalidRequest"));
@@ -213,7 +213,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     [InlineData("""{"key":"k","meta":[]}""")]
     [InlineData("""{"key":"k","meta":{"phx_ref":"mine","a":1,"a":2}}""")]
     [InlineData("""{"key":"k","meta":{"long":"LONG"}}""")]
-    public async Task A_join_beyond_a_limit_is_refused_and_others_are_unaffected(string parameters)
+    public async Task A_join_with_an_invalid_meta_or_empty_key_is_rejected_and_the_connection_stays_usable(string parameters)
     {
         using var client = await ConnectAsync();
         await client.SendAsync(Frame("1", "1", "phx_join", parameters.Replace("LONG", new string('x', 5_000), StringComparison.Ordinal)));
@@ -228,7 +228,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_connection_joins_as_manyTopics_as_a_socket_of_phoenix()
+    public async Task A_connection_can_join_at_most_100_topics()
     {
         using var client = await ConnectAsync();
         for (var i = 0; i < 100; i++)
@@ -241,12 +241,9 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
         await client.AskAsync(Frame("x", "x", "phx_join", "{}"), Error("x", "x", "too many channels joined", "LimitExceeded"));
     }
 
-    /// <summary>
-    /// As browsers connect to a server that has a certificate: the first request was for a page, and the WebSocket is another one beside
-    /// it.
-    /// </summary>
+    /// <summary>Over HTTPS, browsers open the WebSocket on the HTTP/2 connection that loaded the page.</summary>
     [Fact]
-    public async Task A_client_connects_by_HTTP_2()
+    public async Task A_client_can_connect_over_HTTP_2()
     {
         await using var app = await HubApp.StartAsync(add: services =>
             services.Configure<KestrelServerOptions>(options =>
@@ -258,7 +255,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task Another_version_is_refused_and_the_subprotocol_is_answered()
+    public async Task The_handshake_rejects_an_unknown_version_and_selects_the_phoenix_subprotocol()
     {
         var refused = await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(Node.Url, "?vsn=3.0.0"));
         Assert.Contains("403", refused.Message, StringComparison.Ordinal);
@@ -269,7 +266,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_node_that_stops_says_that_its_clients_are_to_come_back()
+    public async Task Shutdown_closes_sockets_with_the_service_restart_code()
     {
         await using var node = await HostNode.StartAsync();
         using var client = await SocketClient.ConnectAsync(node.Url);
@@ -287,7 +284,7 @@ public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_node_with_a_key_takes_it_in_the_query_or_as_the_token_of_phoenix()
+    public async Task The_API_key_is_accepted_in_the_query_or_as_the_Phoenix_auth_token()
     {
         await using var node = await HostNode.StartAsync("--api-key", "secret??>");
         await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(node.Url));

@@ -2,14 +2,14 @@ using System.Net.WebSockets;
 
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>The dialect of Supabase, as its server speaks it.</summary>
+/// <summary>The Supabase Realtime protocol, tested frame by frame.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, "realtime:")
 {
     private const string Track = """{"type":"presence","event":"track","payload":{}}""";
 
     [Fact]
-    public async Task Who_was_ended_by_an_operator_is_there_again_by_the_next_track()
+    public async Task A_client_can_track_again_after_an_operator_ended_its_presence()
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, """{"config":{"presence":{"key":"carol"}}}""", "{}");
@@ -24,11 +24,11 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
         Assert.Equal(["carol"], Node.Tracker.List(Topic).Keys);
     }
 
-    /// <summary>It was listed beside itself after each reload of its page.</summary>
+    /// <summary>A generated key never returns, so a leave grace would list the user twice after each page reload.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_client_without_a_key_is_gone_when_its_connection_breaks(bool enabled)
+    public async Task A_client_without_a_key_leaves_without_a_grace_period(bool enabled)
     {
         await using var app = await HubApp.StartAsync("presence.leave-grace = 1 h");
         using (var client = await SocketClient.ConnectAsync(app.Url))
@@ -48,7 +48,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     [Theory]
     [InlineData("""{"config":{"presence":{"key":42}}}""", "42")]
     [InlineData("""{"config":{"presence":{"key":"ann"}}}""", "ann")]
-    public async Task A_key_is_a_text_or_a_number(string parameters, string key)
+    public async Task A_key_can_be_a_string_or_a_number(string parameters, string key)
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, parameters, "{}");
@@ -59,7 +59,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task What_the_server_does_not_know_is_left_without_an_answer_and_events_are_known_in_any_case()
+    public async Task Unknown_events_are_ignored_and_event_names_are_case_insensitive()
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, """{"config":{"presence":{"key":"ann","enabled":true},"private":false},"access_token":"t"}""", "{}");
@@ -79,7 +79,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task A_join_that_configures_nothing_may_track()
+    public async Task A_client_that_joins_without_a_config_can_track()
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, "{}", "{}");
@@ -90,7 +90,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task A_client_of_Phoenix_in_the_room_is_listed_and_each_hears_the_other_in_its_own_dialect()
+    public async Task Phoenix_and_Supabase_clients_share_a_room_in_their_own_formats()
     {
         using var carol = await ConnectAsync();
         using var bob = await ConnectAsync();
@@ -104,11 +104,11 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
         await bob.ExpectAsync(Pushed("cursor", """{"x":1}"""));
     }
 
-    /// <summary>As the clients for Dart and C# write it.</summary>
+    /// <summary>The Dart and C# clients put their fields next to the event name instead of in a payload.</summary>
     [Theory]
     [InlineData("""{"x":1,"type":"broadcast","event":"cursor"}""")]
     [InlineData("""{"x":1,"event":"cursor","payload":null}""")]
-    public async Task What_stands_beside_the_name_of_a_broadcast_is_handed_on_as_it_is(string said)
+    public async Task A_broadcast_with_top_level_fields_is_forwarded_unchanged(string broadcast)
     {
         using var ann = await ConnectAsync();
         using var bob = await ConnectAsync();
@@ -121,13 +121,13 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
             Ok("1", "1", "\"postgres_changes\":[]")
         );
 
-        await ann.SendAsync(Frame("1", "2", "broadcast", said));
+        await ann.SendAsync(Frame("1", "2", "broadcast", broadcast));
 
-        await bob.ExpectAsync(Pushed("broadcast", $"{said[..^1]},\"sender\":\"ann\"}}"));
+        await bob.ExpectAsync(Pushed("broadcast", $"{broadcast[..^1]},\"sender\":\"ann\"}}"));
     }
 
     [Fact]
-    public async Task A_payload_that_repeats_the_name_of_its_event_is_a_payload_all_the_same()
+    public async Task A_payload_with_its_own_event_field_is_still_nested()
     {
         using var ann = await ConnectAsync();
         await ann.AskAsync(
@@ -141,7 +141,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task Who_joins_without_a_join_ref_and_names_one_later_is_heard()
+    public async Task A_join_without_a_join_ref_accepts_later_frames_with_any_join_ref()
     {
         using var client = await ConnectAsync();
         await client.SendAsync(Frame(null, "1", "phx_join", """{"config":{"presence":{"key":"ann"}}}"""));
@@ -162,7 +162,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task Who_does_not_want_presences_is_told_of_none_until_it_tracks()
+    public async Task A_client_with_presence_disabled_receives_no_presences_until_it_tracks()
     {
         using var client = await ConnectAsync();
         await client.AskAsync(
@@ -212,7 +212,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task Who_wants_changes_of_a_database_is_told_that_there_is_none()
+    public async Task A_join_with_postgres_changes_is_rejected()
     {
         using var client = await ConnectAsync();
         await client.SendAsync(Frame("1", "1", "phx_join", """{"config":{"postgres_changes":[{"event":"*","schema":"public"}]}}"""));
@@ -225,7 +225,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task A_private_channel_is_another_room_than_the_public_one_of_its_name()
+    public async Task Private_and_public_channels_with_the_same_name_are_separate_topics()
     {
         var @private = Topic.Replace("realtime:", "realtime-private:", StringComparison.Ordinal);
         using var ann = await ConnectAsync();
@@ -244,7 +244,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
         Assert.Equal(["ann"], Node.Tracker.List(@private).Keys);
         Assert.Equal(["bob"], Node.Tracker.List(Topic).Keys);
 
-        // Joined again as the public one, the channel has left the private one.
+        // Rejoining as a public channel leaves the private topic.
         await ann.AskAsync(
             Frame("1", "1", "phx_join", """{"config":{"presence":{"key":"ann"}}}"""),
             Ok("1", "1", "\"postgres_changes\":[]"),
@@ -274,7 +274,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
         "private: true must be inside config. Join realtime:vault with config: {private: true}.",
         "InvalidRequest"
     )]
-    public async Task Who_does_not_ask_for_a_private_channel_in_the_config_is_told_to_and_is_not_in_the_public_one(
+    public async Task A_private_join_without_private_in_its_config_is_rejected_with_a_hint(
         string topic,
         string parameters,
         string reason,
@@ -290,7 +290,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     }
 
     [Fact]
-    public async Task The_authorizer_is_told_whether_a_channel_is_private()
+    public async Task The_authorizer_sees_a_distinct_topic_for_a_private_channel()
     {
         await using var app = await HubApp.StartAsync(authorizer: new KeepOutAuthorizer());
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -310,7 +310,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, true)]
-    public async Task A_broadcast_goes_to_the_others_and_is_answered_if_that_was_wanted(bool ack, bool isBinary)
+    public async Task A_broadcast_reaches_other_clients_and_is_acknowledged_only_with_ack(bool ack, bool isBinary)
     {
         using var ann = await ConnectAsync();
         using var bob = await ConnectAsync();
@@ -341,10 +341,10 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
 
         await bob.SendAsync(Frame("1", "3", "BROADCAST", """{"type":"broadcast","event":"cursor","payload":{"x":2}}"""));
 
-        // As lists name this key.
-        const string OfBob = "{\"type\":\"broadcast\",\"event\":\"cursor\",\"payload\":{\"x\":2},\"sender\":\"constructor\u200B\"}";
-        await bob.ExpectAsync(Pushed("broadcast", OfBob));
-        await ann.ExpectAsync(Pushed("broadcast", OfBob));
+        // The key has the same zero-width suffix as in presence lists.
+        const string FromBob = "{\"type\":\"broadcast\",\"event\":\"cursor\",\"payload\":{\"x\":2},\"sender\":\"constructor\u200B\"}";
+        await bob.ExpectAsync(Pushed("broadcast", FromBob));
+        await ann.ExpectAsync(Pushed("broadcast", FromBob));
 
         await Node.Tracker.PublishAsync(Topic, "bell", 1);
         await ann.ExpectAsync(Pushed("broadcast", """{"type":"broadcast","event":"bell","payload":1}"""));
@@ -353,7 +353,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_broadcast_that_is_too_long_is_refused_if_an_answer_was_wanted(bool isBinary)
+    public async Task An_oversized_broadcast_gets_an_error_only_with_ack(bool isBinary)
     {
         using var ann = await ConnectAsync();
         using var bob = await ConnectAsync();
@@ -376,9 +376,9 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
         await bob.HeartbeatAsync();
     }
 
-    /// <summary>There are clients that leave the channel upon an error.</summary>
+    /// <summary>Some clients leave the channel when they receive an error.</summary>
     [Fact]
-    public async Task A_broadcast_that_is_refused_has_no_answer_and_reaches_nobody()
+    public async Task An_unauthorized_broadcast_is_dropped_without_a_reply()
     {
         await using var app = await HubApp.StartAsync(authorizer: new OnlyAnnAuthorizer());
         using var bob = await SocketClient.ConnectAsync(app.Url);

@@ -3,11 +3,11 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>Where something lies between HTTP and the TCP connection, messages go through it.</summary>
+/// <summary>With TLS, the server must not write frames directly to the TCP socket.</summary>
 public sealed class SecureSocketTests
 {
     [Fact]
-    public async Task What_the_server_sends_over_TLS_is_encrypted()
+    public async Task A_socket_works_over_TLS()
     {
         using var authority = new TestAuthority();
         using var certificate = authority.Sign(DateTimeOffset.UtcNow.AddDays(1));

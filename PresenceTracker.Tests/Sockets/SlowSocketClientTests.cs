@@ -7,26 +7,26 @@ public sealed class SlowSocketClientTests
     private const string Room = "room:1";
 
     [Fact]
-    public async Task A_client_that_does_not_read_holds_up_nobody_and_is_led_to_the_present_state()
+    public async Task A_stalled_client_delays_no_other_client_and_catches_up_when_it_resumes()
     {
         await using var node = await HostNode.StartAsync();
-        using var swift = await SocketClient.ConnectAsync(node.Url);
+        using var fast = await SocketClient.ConnectAsync(node.Url);
         using var slow = await SocketClient.ConnectSlowAsync(node.Url);
         await slow.SendAsync($$"""["1","1","{{Room}}","phx_join",{}]""");
-        await swift.JoinAsync(Room, "{}", "{}");
+        await fast.JoinAsync(Room, "{}", "{}");
 
-        // More than fits into every buffer on the way: the swift client takes each change before the next is made.
+        // Send enough to fill all of the slow client's buffers. The fast client reads each change before the next.
         var owner = Owner.Lease(TimeSpan.FromHours(1));
         var filler = new string('x', 3_900);
         var updates = 0;
         for (var bytes = 0L; bytes < 24_000_000; updates++)
         {
             await node.Tracker.TrackOrUpdateAsync(Room, "bob", owner, new { updates, filler });
-            bytes += (await swift.ReadAsync())!.Length;
+            bytes += (await fast.ReadAsync())!.Length;
         }
 
         await node.Tracker.TrackAsync(Room, "last", owner);
-        Assert.Contains("last", await swift.ReadAsync(), StringComparison.Ordinal);
+        Assert.Contains("last", await fast.ReadAsync(), StringComparison.Ordinal);
         Assert.Contains("phx_reply", await slow.ReadAsync(), StringComparison.Ordinal);
         var fold = PresenceFold.Of(JsonNode.Parse((await slow.ReadRawAsync())!)![4]!.AsObject());
         while (!fold.Lists("last"))
@@ -40,34 +40,34 @@ public sealed class SlowSocketClientTests
     }
 
     [Fact]
-    public async Task A_client_that_takes_nothing_for_30_s_is_dropped_and_leaves()
+    public async Task A_client_that_reads_nothing_for_30_s_is_dropped_and_leaves()
     {
         var time = new FakeTimeProvider();
         await using var app = await HubApp.StartAsync("presence.leave-grace = 0 s", add: services =>
             services.AddSingleton<TimeProvider>(time)
         );
-        using var swift = await SocketClient.ConnectAsync(app.Url);
+        using var fast = await SocketClient.ConnectAsync(app.Url);
         using var slow = await SocketClient.ConnectSlowAsync(app.Url);
         await slow.SendAsync($$"""["1","1","{{Room}}","phx_join",{"key":"slow"}]""");
         await Expect.UntilAsync(() => app.Tracker.List(Room).Contains("slow"), "the slow client is listed");
-        await swift.JoinAsync(Room);
+        await fast.JoinAsync(Room);
 
-        // More than fits into every buffer on the way, so that the server has begun to wait while the clock stood still.
+        // Fill all buffers, so that a send is blocked before the fake clock advances.
         var owner = Owner.Lease(TimeSpan.FromHours(1));
         var filler = new string('x', 3_900);
         for (var bytes = 0L; bytes < 24_000_000; )
         {
             await app.Tracker.TrackOrUpdateAsync(Room, "bob", owner, new { bytes, filler });
-            bytes += (await swift.ReadAsync())!.Length;
+            bytes += (await fast.ReadAsync())!.Length;
         }
 
         time.Advance(TimeSpan.FromSeconds(29));
         await app.Tracker.TrackAsync(Room, "eve", owner);
-        Assert.Contains("\"eve\"", await swift.ReadAsync(), StringComparison.Ordinal);
+        Assert.Contains("\"eve\"", await fast.ReadAsync(), StringComparison.Ordinal);
         Assert.Contains("slow", app.Tracker.List(Room).Keys);
         time.Advance(TimeSpan.FromSeconds(1));
 
-        await swift.ExpectAsync(
+        await fast.ExpectAsync(
             $$$$$"""["1",null,"{{{{{Room}}}}}","presence_diff",{"joins":{},"leaves":{"slow":{"metas":[{"phx_ref":"*"}]}}}]"""
         );
     }
@@ -75,7 +75,7 @@ public sealed class SlowSocketClientTests
     [Theory]
     [InlineData("phx_leave", "{}")]
     [InlineData("phx_join", """{"key":"__proto__"}""")]
-    public async Task Who_leaves_is_gone_although_a_message_is_still_being_sent_to_them(string name, string parameters)
+    public async Task A_leave_takes_effect_while_a_send_to_the_client_is_blocked(string name, string parameters)
     {
         var gate = new TaskCompletionSource();
         await using var app = await HubApp.StartAsync();
@@ -94,7 +94,7 @@ public sealed class SlowSocketClientTests
     }
 
     [Fact]
-    public async Task A_client_that_says_nothing_for_60_s_is_dropped()
+    public async Task A_client_that_sends_nothing_for_60_s_is_dropped()
     {
         var time = new FakeTimeProvider();
         await using var app = await HubApp.StartAsync();

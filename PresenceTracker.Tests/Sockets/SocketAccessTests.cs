@@ -6,11 +6,11 @@ using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>What clients of the socket may do, and how often: as those of the hub. Whoever is refused keeps the connection.</summary>
+/// <summary>Sockets have the same authorization and rate limits as the hub. A rejected call does not close the connection.</summary>
 public sealed class SocketAccessTests
 {
     [Fact]
-    public async Task The_authorizer_of_the_application_decides_who_joins_and_who_watches()
+    public async Task The_authorizer_decides_about_joins_and_watches()
     {
         await using var app = await HubApp.StartAsync(authorizer: new KeepOutAuthorizer());
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -27,7 +27,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public async Task Clients_of_Supabase_are_judged_when_they_track()
+    public async Task Supabase_clients_are_authorized_when_they_track()
     {
         await using var app = await HubApp.StartAsync(authorizer: new OnlyAnnAuthorizer());
         using var ann = await SocketClient.ConnectAsync(app.Url);
@@ -49,7 +49,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public async Task By_default_a_user_who_has_signed_in_speaks_for_one_key()
+    public async Task By_default_an_authenticated_user_can_only_join_under_their_user_id()
     {
         await using var app = await HubApp.StartAsync(map: HubApp.SignInByQuery);
         using var client = await SocketClient.ConnectAsync(app.Url, "?vsn=2.0.0&user=alice");
@@ -65,7 +65,7 @@ public sealed class SocketAccessTests
         await client.JoinAsync("room:1", """{"key":"alice"}""", """{"alice":{"metas":[{"phx_ref":"*"}]}}""");
         Assert.Empty(app.Tracker.List("realtime:r"));
 
-        // Who names none is present under the own id.
+        // Without a key, the user id is used.
         using var unnamed = await SocketClient.ConnectAsync(app.Url, "?vsn=2.0.0&user=alice");
         await JoinRealtimeAsync(unnamed, """{"config":{"presence":{"key":""}}}""");
         await unnamed.SendAsync(Frame("realtime:r", "presence", """{"type":"presence","event":"track","payload":{}}"""));
@@ -74,7 +74,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public async Task An_authorizer_that_throws_refuses_the_join_and_is_told_in_the_log()
+    public async Task An_exception_in_the_authorizer_rejects_the_join_and_is_logged()
     {
         using var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Socket");
         await using var app = await HubApp.StartAsync(authorizer: new ThrowingAuthorizer(), add: services =>
@@ -90,7 +90,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public async Task A_client_that_breaks_off_is_gone_although_an_authorizer_never_answers()
+    public async Task A_disconnected_client_leaves_even_if_the_authorizer_hangs()
     {
         var authorizer = new SilentAuthorizer();
         await using var app = await HubApp.StartAsync("presence.leave-grace = 0 s", authorizer: authorizer);
@@ -101,12 +101,12 @@ public sealed class SocketAccessTests
             await authorizer.Asked.InTime();
         }
 
-        await Expect.UntilAsync(() => !app.Tracker.List("room:1").Contains("ann"), "the client is listed no more");
+        await Expect.UntilAsync(() => !app.Tracker.List("room:1").Contains("ann"), "the client to leave");
     }
 
-    /// <summary>The state of the join before was on its way when that join was forgotten, and the connection ended.</summary>
+    /// <summary>The first join's state can still be in flight when the rejected join removes the channel.</summary>
     [Fact]
-    public async Task A_join_that_is_refused_right_after_another_ends_no_connection()
+    public async Task A_rejected_rejoin_does_not_close_the_connection()
     {
         const int Count = 100;
         await using var app = await HubApp.StartAsync(configure: options => options.CallsBurst = 2 * Count);
@@ -120,7 +120,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public async Task Joins_at_ten_times_the_rate_are_refused_and_nobody_else_notices()
+    public async Task Joins_over_the_rate_limit_are_rejected_without_affecting_other_clients()
     {
         const int Burst = 5;
         await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (Burst, 0.001));
@@ -141,7 +141,7 @@ public sealed class SocketAccessTests
         await other.HeartbeatAsync();
         await other.JoinAsync("room:1", "{}", """{"greedy":{"metas":[{"n":5,"phx_ref":"*"}]}}""");
 
-        // Updates and leaves are not refused: what has joined can always go.
+        // Updates and leaves are not rate limited, so a client can always leave.
         await greedy.SendAsync("""["5","u","room:1","presence_update",{"meta":{"n":6}}]""");
         await greedy.SendAsync("""["5","l","room:1","presence_leave",{}]""");
         await greedy.SendAsync("""["5","l","room:1","phx_leave",{}]""");
@@ -152,7 +152,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public async Task Who_is_present_no_more_in_a_room_for_members_hears_nothing_of_it()
+    public async Task Untracking_closes_the_channel_if_the_client_may_not_list_the_topic()
     {
         await using var app = await HubApp.StartAsync(
             authorizer: new MembersOnlyAuthorizer(),
@@ -174,9 +174,9 @@ public sealed class SocketAccessTests
         await client.HeartbeatAsync();
     }
 
-    /// <summary>phoenix.js names the join that was refused as it leaves.</summary>
+    /// <summary>phoenix.js leaves with the ref of the rejected join.</summary>
     [Fact]
-    public async Task Who_joins_again_too_fast_and_then_leaves_is_gone()
+    public async Task A_leave_after_a_rate_limited_rejoin_ends_the_presence()
     {
         await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (1, 0.001));
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -194,7 +194,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public async Task A_site_that_the_application_does_not_allow_is_refused()
+    public async Task An_origin_that_the_application_does_not_allow_is_rejected()
     {
         await using var app = await HubApp.StartAsync(add: services =>
             services.Configure<WebSocketOptions>(options => options.AllowedOrigins.Add("https://chat.example"))
@@ -215,7 +215,7 @@ public sealed class SocketAccessTests
     }
 
     [Fact]
-    public void A_socket_without_what_it_needs_is_not_mapped()
+    public void Mapping_the_socket_without_the_presence_services_throws()
     {
         var app = WebApplication.CreateSlimBuilder().Build();
 

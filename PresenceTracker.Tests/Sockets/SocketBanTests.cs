@@ -1,12 +1,10 @@
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>
-/// Clients of Phoenix and Supabase join again, on their next connection, each channel that was not closed, and never one that was.
-/// </summary>
+/// <summary>After a reconnect, Phoenix and Supabase clients rejoin every channel that did not receive <c>phx_close</c>.</summary>
 public sealed class SocketBanTests
 {
     [Fact]
-    public async Task Who_is_banned_from_one_room_may_come_back_to_all_others()
+    public async Task A_ban_from_one_room_closes_only_that_channel()
     {
         var authorizer = new SilentAuthorizer();
         await using var app = await HubApp.StartAsync(authorizer: authorizer, configure: options => options.TopicsMax = 5);
@@ -20,11 +18,14 @@ public sealed class SocketBanTests
 
         await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", topic: "room:1");
 
-        Assert.Equal("""["1","1","room:1","phx_close",{"reason":"spam","code":"Disconnected"}]""", Assert.Single(await EndsAsync(ann)));
+        Assert.Equal(
+            """["1","1","room:1","phx_close",{"reason":"spam","code":"Disconnected"}]""",
+            Assert.Single(await ReadUntilClosedAsync(ann))
+        );
     }
 
     [Fact]
-    public async Task Who_is_banned_from_the_only_room_may_still_watch_others()
+    public async Task A_ban_from_the_only_joined_room_does_not_close_watched_channels()
     {
         await using var app = await HubApp.StartAsync();
         using var ann = await SocketClient.ConnectAsync(app.Url);
@@ -35,22 +36,25 @@ public sealed class SocketBanTests
 
         await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", topic: "room:1");
 
-        Assert.Equal("""["1","1","room:1","phx_close",{"reason":"spam","code":"Disconnected"}]""", Assert.Single(await EndsAsync(ann)));
+        Assert.Equal(
+            """["1","1","room:1","phx_close",{"reason":"spam","code":"Disconnected"}]""",
+            Assert.Single(await ReadUntilClosedAsync(ann))
+        );
     }
 
     /// <returns>
-    /// What ends a channel, or refuses a join, until the connection is closed. Some of it comes twice: whoever bans puts out, and so does
-    /// each node that hears of the ban.
+    /// The distinct frames other than diffs, until the connection closes. A frame can arrive twice, because both the ban call and the
+    /// replicated ban kick the client.
     /// </returns>
-    private static async Task<IReadOnlySet<string>> EndsAsync(SocketClient client)
+    private static async Task<IReadOnlySet<string>> ReadUntilClosedAsync(SocketClient client)
     {
-        HashSet<string> ends = [];
+        HashSet<string> frames = [];
         while (await client.ReadAsync() is { } frame)
         {
             if (!frame.Contains("\"presence_diff\"", StringComparison.Ordinal))
-                ends.Add(frame);
+                frames.Add(frame);
         }
 
-        return ends;
+        return frames;
     }
 }

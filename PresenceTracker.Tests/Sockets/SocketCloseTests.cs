@@ -10,7 +10,7 @@ public sealed class SocketCloseTests
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     [Fact]
-    public async Task Of_a_client_that_takes_nothing()
+    public async Task Shutdown_ends_a_stalled_connection_after_the_close_timeout()
     {
         var time = new FakeTimeProvider();
         await using var app = await HubApp.StartAsync();
@@ -27,7 +27,7 @@ public sealed class SocketCloseTests
     }
 
     [Fact]
-    public async Task Of_a_client_that_is_put_out_and_takes_nothing()
+    public async Task A_kick_ends_a_stalled_connection_after_the_close_timeout()
     {
         var time = new FakeTimeProvider();
         await using var app = await HubApp.StartAsync();
@@ -39,7 +39,7 @@ public sealed class SocketCloseTests
         await app.Tracker.UntrackKeyAsync("room:1", "ann");
         await socket.Sending.InTime();
 
-        socket.Remove();
+        socket.Kick();
         Assert.False(socket.Ended.IsCompleted);
         time.Advance(CloseTimeout);
 
@@ -47,17 +47,17 @@ public sealed class SocketCloseTests
     }
 
     [Fact]
-    public async Task Of_a_client_for_whom_the_server_has_just_begun_to_wait()
+    public async Task The_close_timeout_applies_if_closing_races_with_the_start_of_a_receive()
     {
         var time = new WatchedTimeProvider();
         using var socket = new MemoryWebSocket();
         using var connection = new SocketConnection(socket, SocketVersion.V2, time);
         var closing = Task.CompletedTask;
-        time.Setting = due =>
+        time.BeforeTimerChange = due =>
         {
             if (due > CloseTimeout && closing.IsCompleted)
             {
-                time.Setting = null;
+                time.BeforeTimerChange = null;
                 closing = connection.CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "the node stops");
             }
         };
@@ -71,19 +71,19 @@ public sealed class SocketCloseTests
     }
 }
 
-/// <summary>A clock that stands still, and tells of each time-out before it is set.</summary>
+/// <summary>A fake clock that invokes a callback before any timer is changed.</summary>
 internal sealed class WatchedTimeProvider : FakeTimeProvider
 {
-    public Action<TimeSpan>? Setting { get; set; }
+    public Action<TimeSpan>? BeforeTimerChange { get; set; }
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        new Watched(this, base.CreateTimer(callback, state, dueTime, period));
+        new WatchedTimer(this, base.CreateTimer(callback, state, dueTime, period));
 
-    private sealed class Watched(WatchedTimeProvider time, ITimer timer) : ITimer
+    private sealed class WatchedTimer(WatchedTimeProvider time, ITimer timer) : ITimer
     {
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            time.Setting?.Invoke(dueTime);
+            time.BeforeTimerChange?.Invoke(dueTime);
             return timer.Change(dueTime, period);
         }
 

@@ -2,13 +2,13 @@ using System.Net.WebSockets;
 
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>Clients of the socket are told by the same feeds as those of hubs, and publish through the same interval.</summary>
+/// <summary>Sockets use the same feeds and update throttling as hubs.</summary>
 public sealed class SocketFeedTests
 {
     [Theory]
     [InlineData("room:1", "presence_update", "{\"meta\":META}")]
     [InlineData("realtime:1", "presence", "{\"type\":\"presence\",\"event\":\"track\",\"payload\":META}")]
-    public async Task Of_the_updates_within_an_interval_the_last_is_published(string topic, string name, string payload)
+    public async Task Rapid_updates_are_coalesced_and_the_last_is_published(string topic, string name, string payload)
     {
         const int Updates = 100;
         await using var app = await HubApp.StartAsync(configure: options => options.UpdateInterval = TimeSpan.FromMilliseconds(200));
@@ -28,7 +28,7 @@ public sealed class SocketFeedTests
     }
 
     [Fact]
-    public async Task When_the_shard_of_a_topic_stays_down_its_clients_are_to_come_back_and_the_others_stay()
+    public async Task A_shard_that_stays_down_disconnects_only_the_clients_of_its_topics()
     {
         const int Shards = 2;
         await using var app = await HubApp.StartAsync($"presence.shards = {Shards}");
@@ -39,7 +39,7 @@ public sealed class SocketFeedTests
 
         while (await ann.ReadAsync() is not null)
         {
-            // Crashes after which the shard comes back may be told as diffs.
+            // Skip any diffs from the shard's restarts.
         }
 
         Assert.Equal(
@@ -59,11 +59,11 @@ public sealed class SocketFeedTests
         }
     }
 
-    /// <summary>People read it: supabase-js hands it to the callback of <c>subscribe</c>.</summary>
+    /// <summary>Users see the close reason, because supabase-js passes it to the <c>subscribe</c> callback.</summary>
     [Theory]
     [InlineData("room:1")]
     [InlineData("realtime:1")]
-    public async Task When_the_tracker_has_left_clients_are_told_that_the_server_stops(string topic)
+    public async Task Sockets_close_with_a_shutdown_reason_when_the_tracker_leaves_the_cluster(string topic)
     {
         await using var app = await HubApp.StartAsync();
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -73,7 +73,7 @@ public sealed class SocketFeedTests
         await app.Tracker.LeaveAsync();
         while (await client.ReadAsync() is not null)
         {
-            // The state of the topic.
+            // Skip the topic's state.
         }
 
         Assert.Equal(((WebSocketCloseStatus)1012, "The server is stopping. Connect again."), (client.CloseStatus, client.CloseReason));
@@ -99,16 +99,16 @@ public sealed class SocketFeedTests
             "say":"\"hé\\",
             """
     )]
-    public async Task A_meta_reaches_clients_in_one_way_however_it_was_written(string meta, string told)
+    public async Task A_meta_is_sent_with_normalized_whitespace_and_escapes(string meta, string expected)
     {
         await using var app = await HubApp.StartAsync();
         await app.Tracker.TrackAsync("room:1", "bob", Owner.Lease(TimeSpan.FromHours(1)), Metas.Parse(meta));
         using var client = await SocketClient.ConnectAsync(app.Url);
-        await client.JoinAsync("room:1", "{}", $$$"""{"bob":{"metas":[{{{{told}}}"phx_ref":"*"}]}}""");
+        await client.JoinAsync("room:1", "{}", $$$"""{"bob":{"metas":[{{{{expected}}}"phx_ref":"*"}]}}""");
     }
 
     [Fact]
-    public async Task What_comes_and_goes_within_the_window_of_a_room_is_not_sent()
+    public async Task A_join_and_leave_within_one_batching_window_are_not_sent()
     {
         await using var app = await HubApp.StartAsync(configure: options =>
             (options.DiffWindowPerConnection, options.DiffWindowMax) = (TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(4))
@@ -128,18 +128,18 @@ public sealed class SocketFeedTests
     [Fact]
     public async Task A_diff_is_encoded_once_for_all_sockets_of_a_version()
     {
-        const int SocketsOfEach = 20;
+        const int SocketsPerVersion = 20;
         await using var app = await HubApp.StartAsync();
         var sockets = new List<MemoryWebSocket>();
         try
         {
-            for (var n = 0; n < SocketsOfEach; n++)
+            for (var n = 0; n < SocketsPerVersion; n++)
             {
                 sockets.Add(MemoryWebSocket.Open(app, isVersion1: false));
                 sockets.Add(MemoryWebSocket.Open(app, isVersion1: true));
             }
 
-            // Clients number their joins as they like: after a restart of the node each has another.
+            // Each client has a different join ref, as real clients do after reconnecting.
             foreach (var (n, socket) in sockets.Index())
             {
                 socket.Receive(
@@ -151,7 +151,7 @@ public sealed class SocketFeedTests
                 Assert.Contains("presence_state", (await socket.SentAsync()).Text, StringComparison.Ordinal);
             }
 
-            // Long, for what is short is copied to be sent by one write.
+            // Use a large diff, because a small one is copied so that it takes a single write.
             var about = Metas.Parse($$"""{"about":"{{new string('x', 3_900)}}"}""");
             await app.Tracker.TrackManyAsync([
                 .. Enumerable.Range(1, 6).Select(n => new TrackRequest("room:1", $"bob {n}", Owner.Lease(TimeSpan.FromHours(1)), about)),

@@ -2,21 +2,21 @@ using System.Net.WebSockets;
 
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>Frames in all the forms that clients of Phoenix and Supabase send, and what is no frame.</summary>
+/// <summary>Parsing of valid and malformed frames from Phoenix and Supabase clients.</summary>
 [Collection(SharedHostCollection.Name)]
 public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
 {
-    private const string NoFrame = "Invalid frame. Expected [join_ref, ref, topic, event, payload].";
+    private const string InvalidFrame = "Invalid frame. Expected [join_ref, ref, topic, event, payload].";
 
     [Theory]
-    [InlineData("nonsense", WebSocketCloseStatus.InvalidPayloadData, NoFrame)]
-    [InlineData("{}", WebSocketCloseStatus.InvalidPayloadData, NoFrame)]
-    [InlineData("[1,2]", WebSocketCloseStatus.InvalidPayloadData, NoFrame)]
-    [InlineData("""["1","1","t","e"]""", WebSocketCloseStatus.InvalidPayloadData, NoFrame)]
-    [InlineData("""["1",[2],"t","e",{}]""", WebSocketCloseStatus.InvalidPayloadData, NoFrame)]
-    [InlineData("""["1","1",7,"phx_join",{}]""", WebSocketCloseStatus.InvalidPayloadData, NoFrame)]
+    [InlineData("nonsense", WebSocketCloseStatus.InvalidPayloadData, InvalidFrame)]
+    [InlineData("{}", WebSocketCloseStatus.InvalidPayloadData, InvalidFrame)]
+    [InlineData("[1,2]", WebSocketCloseStatus.InvalidPayloadData, InvalidFrame)]
+    [InlineData("""["1","1","t","e"]""", WebSocketCloseStatus.InvalidPayloadData, InvalidFrame)]
+    [InlineData("""["1",[2],"t","e",{}]""", WebSocketCloseStatus.InvalidPayloadData, InvalidFrame)]
+    [InlineData("""["1","1",7,"phx_join",{}]""", WebSocketCloseStatus.InvalidPayloadData, InvalidFrame)]
     [InlineData("LONG", WebSocketCloseStatus.MessageTooBig, "The frame exceeds the limit of 65536 bytes.")]
-    public async Task What_is_no_frame_closes_its_own_connection_with_the_right_code_and_the_reason(
+    public async Task A_malformed_frame_closes_only_its_own_connection_with_a_code_and_a_reason(
         string frame,
         WebSocketCloseStatus code,
         string reason
@@ -32,7 +32,7 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
     }
 
     [Fact]
-    public async Task A_binary_push_is_answered_as_an_event_that_is_not_served()
+    public async Task A_binary_Phoenix_push_is_rejected_as_an_unmatched_event()
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, "1", "ann", "{}", """{"ann":{"metas":[{"phx_ref":"*"}]}}""");
@@ -47,31 +47,31 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
     [InlineData("binary")]
     [InlineData("\u0003\u0001\u0001")]
     [InlineData("\u0003\u0001\u0001\u0009\u0006\u0000\u000112short")]
-    public async Task A_binary_frame_that_cannot_be_read_is_left_without_an_answer(string frame)
+    public async Task A_malformed_binary_frame_is_ignored(string frame)
     {
         using var client = await ConnectAsync();
         await client.SendAsync(frame, WebSocketMessageType.Binary);
         await client.HeartbeatAsync();
     }
 
-    /// <summary>It closed the connection, and phoenix.js connected and joined again without end.</summary>
+    /// <summary>Closing the connection would make phoenix.js reconnect and resend the frame forever.</summary>
     [Theory]
     [InlineData(500_000, 1)]
     [InlineData(7, 60_000)]
     [InlineData(8, 60_000)]
     [InlineData(9, 60_000)]
-    public async Task A_frame_that_is_too_long_is_refused_and_the_connection_stays(int length, int texts)
+    public async Task An_oversized_frame_is_rejected_and_the_connection_stays_open(int length, int stringCount)
     {
         using var client = await ConnectAsync();
         var meta =
-            $$$"""{"key":"ann","meta":{"long":[{{{string.Join(',', Enumerable.Repeat($"\"{new string('x', length)}\"", texts))}}}]}}""";
+            $$$"""{"key":"ann","meta":{"long":[{{{string.Join(',', Enumerable.Repeat($"\"{new string('x', length)}\"", stringCount))}}}]}}""";
         await client.AskAsync(Frame("1", "1", "phx_join", meta), Error("1", "1", TooLong, "TooLarge"));
         await JoinAsync(client, "2", "ann", "{}", """{"ann":{"metas":[{"phx_ref":"*"}]}}""");
         await client.AskAsync(Frame("2", "3", "presence_update", meta), Error("2", "3", TooLong, "TooLarge"));
         Assert.Equal("{}", Assert.Single(Node.Tracker.List(Topic)).Meta.ToString());
     }
 
-    /// <summary>It closed the connection, and phoenix.js connected and joined again without end.</summary>
+    /// <summary>Closing the connection would make phoenix.js reconnect and resend the frame forever.</summary>
     [Theory]
     [InlineData("?vsn=2.0.0", """["1","2","t\ud83d","phx_join",{}]""", null)]
     [InlineData("?vsn=1.0.0", """{"topic":"t\ud83d","event":"phx_join","payload":{},"ref":"2"}""", null)]
@@ -82,7 +82,7 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
         """{"topic":"t","event":"phx_reply","payload":REFUSED,"ref":"2"}"""
     )]
     [InlineData("?vsn=2.0.0", """["1","2","t","phx_join",{"key":"ann","meta":{"n":1,"n":2}}]""", """["1","2","t","phx_reply",REFUSED]""")]
-    public async Task A_frame_that_names_noTopic_or_has_no_meta_leaves_the_connection_open(string query, string frame, string? answer)
+    public async Task A_frame_with_an_invalid_topic_or_meta_leaves_the_connection_open(string query, string frame, string? answer)
     {
         const string Refused =
             """{"status":"error","response":{"reason":"The payload has a duplicate JSON property, """
@@ -106,7 +106,7 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
         );
     }
 
-    /// <summary>A client looks for the ref that it has sent. Refs that are numbers closed the connection.</summary>
+    /// <summary>A client matches a reply by comparing it with the exact ref that it sent.</summary>
     [Fact]
     public async Task Refs_that_are_numbers_come_back_as_numbers()
     {
@@ -129,7 +129,7 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
         );
     }
 
-    /// <summary>There are clients that compare the topic as it is written, and metas were three times as long.</summary>
+    /// <summary>Some clients compare topics without unescaping them, and escapes can triple the size of a meta.</summary>
     [Theory]
     [InlineData(
         "?vsn=2.0.0",
@@ -143,7 +143,7 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
         """{"topic":"TOPIC","event":"phx_reply","payload":OK,"ref":"1"}""",
         """{"topic":"TOPIC","event":"presence_state","payload":STATE,"ref":null}"""
     )]
-    public async Task Text_is_written_as_it_is(string query, string join, string reply, string state)
+    public async Task Unicode_text_is_sent_without_unnecessary_escapes(string query, string join, string reply, string state)
     {
         const string Text = "комната 😀\u3000\u2028<&> \\\" \\\\ \\n \\u0007";
         using var client = await SocketClient.ConnectAsync(Node.Url, query);
@@ -169,7 +169,7 @@ public sealed class SocketFrameTests(SharedHost shared) : SocketTest(shared)
     [Theory]
     [InlineData("")]
     [InlineData("?vsn=1.0.0")]
-    public async Task Version_1_has_objects_and_no_ref_of_the_join(string query)
+    public async Task Version_1_frames_are_objects_without_a_join_ref(string query)
     {
         using var client = await SocketClient.ConnectAsync(Node.Url, query);
         await client.AskAsync(

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>Clients of one Host that speak Phoenix Channels on a topic of their own, and the frames of that topic.</summary>
-/// <param name="kind">How the topic begins.</param>
-public abstract class SocketTest(SharedHost shared, string kind = "")
+/// <summary>A base class that gives each test its own topic on the shared Host, and builds Phoenix frames for it.</summary>
+/// <param name="prefix">The prefix of the topic's name.</param>
+public abstract class SocketTest(SharedHost shared, string prefix = "")
 {
     private protected const string TooLong = "The frame exceeds the limit of 65536 bytes.";
 
-    private protected string Topic { get; } = kind + shared.NewTopic();
+    private protected string Topic { get; } = prefix + shared.NewTopic();
 
     private protected HostNode Node => shared.Node;
 

@@ -10,92 +10,92 @@ using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Sockets;
 
-/// <summary>Clients of Supabase have no token in the request, and send that of their user when they are connected.</summary>
+/// <summary>Supabase clients send the user's token on the open connection, and not with the request.</summary>
 public sealed class SocketTokenTests
 {
     private const string Track = """{"type":"presence","event":"track","payload":{}}""";
-    private const string NobodySignedIn = "Authentication is required to join a topic.";
+    private const string AuthenticationRequired = "Authentication is required to join a topic.";
 
     [Fact]
-    public async Task The_token_of_a_join_says_who_joins()
+    public async Task The_token_in_a_join_identifies_the_user()
     {
         await using var app = await StartAsync();
         using var client = await SocketClient.ConnectAsync(app.Url);
         await JoinAsync(client, "realtime:1", "user:alice");
-        Assert.Contains("\"ok\"", await AnswerAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
+        Assert.Contains("\"ok\"", await PushAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
         Assert.Equal(["alice"], app.Tracker.List("realtime:1").Keys);
 
         await client.SendAsync("""["1","1","realtime:2","phx_join",{"config":{"presence":{"key":"bob"}}}]""");
         await client.ReadRepliesAsync(1);
         Assert.Contains(
             "User alice cannot join as bob: the key must be the user id.",
-            await AnswerAsync(client, "realtime:2", "presence", Track),
+            await PushAsync(client, "realtime:2", "presence", Track),
             StringComparison.Ordinal
         );
     }
 
     [Fact]
-    public async Task A_token_counts_until_the_next_and_the_key_of_a_project_is_no_users()
+    public async Task Each_token_replaces_the_previous_one_and_a_project_key_is_anonymous()
     {
         await using var app = await StartAsync();
         using var client = await SocketClient.ConnectAsync(app.Url);
         await JoinAsync(client, "realtime:1", "anon");
         await JoinAsync(client, "realtime:2", "anon");
-        Assert.Contains(NobodySignedIn, await AnswerAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
+        Assert.Contains(AuthenticationRequired, await PushAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
 
         Assert.Contains(
             "\"ok\"",
-            await AnswerAsync(client, "realtime:1", "access_token", """{"access_token":"user:alice"}"""),
+            await PushAsync(client, "realtime:1", "access_token", """{"access_token":"user:alice"}"""),
             StringComparison.Ordinal
         );
-        Assert.Contains("\"ok\"", await AnswerAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
+        Assert.Contains("\"ok\"", await PushAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
         Assert.Equal(["alice"], app.Tracker.List("realtime:1").Keys);
 
         Assert.Contains(
             "Limit exceeded for access_token: 32769 characters. Allowed: at most 32768",
-            await AnswerAsync(client, "realtime:1", "access_token", $$"""{"access_token":"{{new string('x', 32769)}}"}"""),
+            await PushAsync(client, "realtime:1", "access_token", $$"""{"access_token":"{{new string('x', 32769)}}"}"""),
             StringComparison.Ordinal
         );
 
-        // She signs out.
+        // The user signs out.
         Assert.Contains(
             "\"ok\"",
-            await AnswerAsync(client, "realtime:1", "access_token", """{"access_token":"anon"}"""),
+            await PushAsync(client, "realtime:1", "access_token", """{"access_token":"anon"}"""),
             StringComparison.Ordinal
         );
-        Assert.Contains(NobodySignedIn, await AnswerAsync(client, "realtime:2", "presence", Track), StringComparison.Ordinal);
+        Assert.Contains(AuthenticationRequired, await PushAsync(client, "realtime:2", "presence", Track), StringComparison.Ordinal);
 
-        await AnswerAsync(client, "realtime:2", "access_token", """{"access_token":"expired"}""");
-        Assert.Contains("TokenExpired", await AnswerAsync(client, "realtime:2", "presence", Track), StringComparison.Ordinal);
+        await PushAsync(client, "realtime:2", "access_token", """{"access_token":"expired"}""");
+        Assert.Contains("TokenExpired", await PushAsync(client, "realtime:2", "presence", Track), StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Of_the_user_before_nothing_stays(bool joins)
+    public async Task A_token_of_another_user_ends_the_presences_and_grants_of_the_previous_user(bool isSentWithJoin)
     {
         await using var app = await StartAsync(new OnlyAliceInTheAttic());
         using var client = await SocketClient.ConnectAsync(app.Url);
         foreach (var topic in (string[])["realtime:1", "realtime:attic"])
         {
             await JoinAsync(client, topic, "user:alice");
-            Assert.Contains("\"ok\"", await AnswerAsync(client, topic, "presence", Track), StringComparison.Ordinal);
+            Assert.Contains("\"ok\"", await PushAsync(client, topic, "presence", Track), StringComparison.Ordinal);
         }
 
-        // She has a new token, and one that nobody can read now.
-        await AnswerAsync(client, "realtime:1", "access_token", """{"access_token":"user:alice"}""");
-        await AnswerAsync(client, "realtime:1", "access_token", """{"access_token":"broken"}""");
+        // Neither resending the token nor a failure of the scheme ends the presences.
+        await PushAsync(client, "realtime:1", "access_token", """{"access_token":"user:alice"}""");
+        await PushAsync(client, "realtime:1", "access_token", """{"access_token":"broken"}""");
         Assert.Equal(2, app.Tracker.GetByKey("alice").Count);
 
         await (
-            joins
+            isSentWithJoin
                 ? JoinAsync(client, "realtime:2", "user:bob")
-                : AnswerAsync(client, "realtime:1", "access_token", """{"access_token":"user:bob"}""")
+                : PushAsync(client, "realtime:1", "access_token", """{"access_token":"user:bob"}""")
         );
 
         Assert.False(app.Tracker.IsOnline("alice"));
-        Assert.Contains("unmatched topic", await AnswerAsync(client, "realtime:attic", "presence", Track), StringComparison.Ordinal);
-        Assert.Contains("\"ok\"", await AnswerAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
+        Assert.Contains("unmatched topic", await PushAsync(client, "realtime:attic", "presence", Track), StringComparison.Ordinal);
+        Assert.Contains("\"ok\"", await PushAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
         Assert.Equal(["bob"], app.Tracker.List("realtime:1").Keys);
     }
 
@@ -119,23 +119,23 @@ public sealed class SocketTokenTests
         const string ended = """["1","1","realtime:attic","phx_error",{"reason":"only alice may","code":"Unauthenticated"}]""";
         while (await client.ReadAsync() is var frame && frame != ended)
             Assert.NotNull(frame);
-        Assert.Contains("\"ok\"", await AnswerAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
+        Assert.Contains("\"ok\"", await PushAsync(client, "realtime:1", "presence", Track), StringComparison.Ordinal);
         await JoinAsync(client, "realtime:attic", "user:alice");
     }
 
-    /// <summary>Clients of Supabase send the key of their project in between.</summary>
+    /// <summary>Supabase clients sometimes send the project key between two user tokens.</summary>
     [Fact]
-    public async Task Who_is_present_stays_who_they_are_though_a_later_token_names_nobody()
+    public async Task A_presence_keeps_its_user_after_an_anonymous_token()
     {
-        await using var app = await StartAsync(new NamesTheCaller());
+        await using var app = await StartAsync(new UserStampingAuthorizer());
         using var client = await SocketClient.ConnectAsync(app.Url);
         await JoinAsync(client, "realtime:1", "user:alice");
-        await AnswerAsync(client, "realtime:1", "presence", Track);
-        await AnswerAsync(client, "realtime:1", "access_token", """{"access_token":"anon"}""");
+        await PushAsync(client, "realtime:1", "presence", Track);
+        await PushAsync(client, "realtime:1", "access_token", """{"access_token":"anon"}""");
 
         Assert.Contains(
             "\"ok\"",
-            await AnswerAsync(client, "realtime:1", "presence", """{"type":"presence","event":"track","payload":{"n":2}}"""),
+            await PushAsync(client, "realtime:1", "presence", """{"type":"presence","event":"track","payload":{"n":2}}"""),
             StringComparison.Ordinal
         );
 
@@ -182,13 +182,13 @@ public sealed class SocketTokenTests
         Assert.Contains("\"status\":\"ok\"", Assert.Single(await client.ReadRepliesAsync(1)), StringComparison.Ordinal);
     }
 
-    private static async Task<string> AnswerAsync(SocketClient client, string topic, string name, string payload)
+    private static async Task<string> PushAsync(SocketClient client, string topic, string name, string payload)
     {
         await client.SendAsync($"""["1","2","{topic}","{name}",{payload}]""");
         return Assert.Single(await client.ReadRepliesAsync(1));
     }
 
-    private sealed class NamesTheCaller : OpenAuthorizer
+    private sealed class UserStampingAuthorizer : OpenAuthorizer
     {
         public override ValueTask<Meta> StampMetaAsync(
             PresenceCaller caller,
@@ -210,7 +210,7 @@ public sealed class SocketTokenTests
             new(topic == "realtime:attic" && caller.UserId != "alice" ? PresenceAccess.Refused("only alice may") : PresenceAccess.Allowed);
     }
 
-    /// <summary>The token of a user is <c>user:</c> and the name, or the second in which it ends, <c>:</c> and the name.</summary>
+    /// <summary>Accepts tokens of the form <c>user:NAME</c>, or <c>EXPIRY:NAME</c> with the expiry in Unix seconds.</summary>
     private sealed class TokenHandler(IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logger, UrlEncoder encoder)
         : AuthenticationHandler<AuthenticationSchemeOptions>(options, logger, encoder)
     {
@@ -225,8 +225,8 @@ public sealed class SocketTokenTests
                     "Bearer broken" => throw new InvalidOperationException("the authority does not answer"),
                     var header when Request.Path.StartsWithSegments("/socket") || Request.Path.StartsWithSegments("/realtime") =>
                         header.StartsWith(Start, StringComparison.Ordinal) ? Success(header[Start.Length..], until: null)
-                        : header["Bearer ".Length..].Split(':') is [var second, var name]
-                        && DateTimeOffset.FromUnixTimeSeconds(long.Parse(second)) is var until
+                        : header["Bearer ".Length..].Split(':') is [var expiry, var name]
+                        && DateTimeOffset.FromUnixTimeSeconds(long.Parse(expiry)) is var until
                         && until > TimeProvider.GetUtcNow()
                             ? Success(name, until)
                         : AuthenticateResult.Fail("no user's token"),

@@ -4,43 +4,43 @@ using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Host.Faults;
 
-/// <summary>Does to the Hosts of a cluster what a schedule says, and records it.</summary>
-/// <param name="clock">That of the history.</param>
+/// <summary>Injects the faults of a schedule into a cluster of Hosts, and records them.</summary>
+/// <param name="clock">The clock for the history's timestamps.</param>
 internal sealed class FaultPlayer(HostCluster cluster, CutNetwork network, History history, Stopwatch clock)
 {
-    // So long the backends have all to themselves before the first fault.
-    private static readonly TimeSpan Beginning = TimeSpan.FromSeconds(2);
+    // How long the backends run before the first fault.
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Faults and calm in turn until the time has passed, calm at the end: what a fault leaves behind until the next write comes, nobody
-    /// may be blamed for, and a request without an answer has its effect by then or never.
+    /// Alternates faults and quiet periods for the given time. It ends with a quiet period, in which writes repair the last fault's effects
+    /// and unanswered requests either take effect or are lost for good.
     /// </summary>
     public async Task PlayAsync(DisturbanceSchedule schedule, TimeSpan length)
     {
         var end = clock.Elapsed + length;
-        await Pace.LastsAsync(Beginning);
+        await Pace.DelayAsync(WarmUp);
         do
         {
             await Task.WhenAll(schedule.Next().Select(PlayAsync));
-            await Pace.LastsAsync(schedule.NextCalm());
+            await Pace.DelayAsync(schedule.NextCalm());
         } while (clock.Elapsed < end);
     }
 
     private async Task PlayAsync(PlannedDisturbance fault)
     {
         var began = clock.Elapsed;
-        await StrikeAsync(fault);
+        await InjectAsync(fault);
         history.Add(new Disturbance(fault.Kind, fault.Node, fault.Other, new Span(began, clock.Elapsed)));
     }
 
-    private async Task StrikeAsync(PlannedDisturbance fault)
+    private async Task InjectAsync(PlannedDisturbance fault)
     {
         var host = cluster.Hosts[fault.Node];
         switch (fault.Kind)
         {
             case DisturbanceKind.KillAndRestart or DisturbanceKind.KillAndRestartLate:
                 await host.KillAsync();
-                await Pace.LastsAsync(fault.Lasts);
+                await Pace.DelayAsync(fault.Lasts);
                 await (await cluster.RestartAsync(host)).ReadyAsync();
                 break;
             case DisturbanceKind.TerminateAndRestart:
@@ -50,16 +50,16 @@ internal sealed class FaultPlayer(HostCluster cluster, CutNetwork network, Histo
                 break;
             case DisturbanceKind.Suspend:
                 host.Pause();
-                await Pace.LastsAsync(fault.Lasts);
+                await Pace.DelayAsync(fault.Lasts);
                 host.Resume();
                 break;
             default:
-                var one = PortOf(host);
-                var ends = fault.Other is not { } end ? cluster.Hosts.Where(other => other != host) : [cluster.Hosts[end]];
-                int[] others = [.. ends.Select(PortOf)];
-                network.Cut(one, others, fault.Kind == DisturbanceKind.CutByReset ? CutManner.Reset : CutManner.Swallow);
-                await Pace.LastsAsync(fault.Lasts);
-                Array.ForEach(others, other => network.Heal(one, other));
+                var port = PortOf(host);
+                var peers = fault.Other is not { } end ? cluster.Hosts.Where(other => other != host) : [cluster.Hosts[end]];
+                int[] others = [.. peers.Select(PortOf)];
+                network.Cut(port, others, fault.Kind == DisturbanceKind.CutByReset ? CutManner.Reset : CutManner.Swallow);
+                await Pace.DelayAsync(fault.Lasts);
+                Array.ForEach(others, other => network.Heal(port, other));
                 break;
         }
     }

@@ -9,13 +9,13 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.Host.Faults;
 
 /// <summary>
-/// Hosts, the backends that write to them, the clients that watch and ask them, and the faults: all drawn from one seed. Disposing it ends
-/// the clients, not the Hosts.
+/// A fault injection run with writing backends, reading clients and faults, all derived from one seed. Disposing it stops the clients, but
+/// not the Hosts.
 /// </summary>
 internal sealed class FaultRun : IAsyncDisposable
 {
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan RestOfReader = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReadInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly HostCluster _cluster;
     private readonly History _history;
@@ -27,7 +27,7 @@ internal sealed class FaultRun : IAsyncDisposable
     private readonly IReadOnlyList<Backend> _backends;
     private readonly List<LeaseKeeper> _keepers;
 
-    /// <param name="clock">That of the history, which begins now.</param>
+    /// <param name="clock">The clock for the history's timestamps, just started.</param>
     public FaultRun(HostCluster cluster, CutNetwork network, History history, Stopwatch clock, int seed)
     {
         _cluster = cluster;
@@ -70,11 +70,11 @@ internal sealed class FaultRun : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until every Host lists what the backends keep. They make sure of it once and then only read: what they renewed meanwhile would
-    /// not be lost, and what they ended no ghost.
+    /// Waits until every Host lists exactly the backends' presences. The backends confirm their state once and then stop writing, because
+    /// further writes would hide lost presences and ghosts.
     /// </summary>
-    /// <param name="timeout">From the end of the last fault.</param>
-    /// <returns>How long it took from then on; at least the calm after that fault.</returns>
+    /// <param name="timeout">Measured from the end of the last fault.</param>
+    /// <returns>The time since the last fault, including the quiet period after it.</returns>
     public async Task<TimeSpan> ConvergeAsync(TimeSpan timeout)
     {
         var lastFault = _history.Disturbances.Max(disturbance => disturbance.Span.To);
@@ -106,19 +106,19 @@ internal sealed class FaultRun : IAsyncDisposable
             }
             catch (Exception unanswered) when (unanswered is HttpRequestException or SocketException or OperationCanceledException)
             {
-                // It is dead or does not run.
+                // The Host was killed or is paused.
             }
 
-            await Pace.LastsAsync(RestOfReader, end);
+            await Pace.DelayAsync(ReadInterval, end);
         }
     }
 
-    /// <returns>Null if every Host lists each key that is kept, once and with its latest meta, and no other.</returns>
+    /// <returns>Null if every Host lists exactly the backends' keys, each once and with its latest meta.</returns>
     private async Task<string?> DifferenceAsync()
     {
         foreach (var topic in Backend.Topics)
         {
-            var kept = Backend.KeptIn(topic, _backends);
+            var expected = Backend.KeptIn(topic, _backends);
             foreach (var host in _cluster.Hosts)
             {
                 var state = await host.StateAsync(topic);
@@ -126,7 +126,7 @@ internal sealed class FaultRun : IAsyncDisposable
                 [
                     .. state.SelectMany(entry => entry.Value!["metas"]!.AsArray().Select(meta => $"{entry.Key}: {meta!["n"]}")),
                 ];
-                if (ListDifference.Of($"in {topic} {host.Name}", kept, listed) is { } difference)
+                if (ListDifference.Of($"in {topic} {host.Name}", expected, listed) is { } difference)
                 {
                     return difference;
                 }

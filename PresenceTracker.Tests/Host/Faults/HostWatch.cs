@@ -5,12 +5,10 @@ using PresenceTracker.Simulator.Histories;
 
 namespace PresenceTracker.Tests.Host.Faults;
 
-/// <summary>
-/// A client of one Host's events of one topic, which comes back whenever its stream ends, and records all that it is told.
-/// </summary>
+/// <summary>Records one topic's event stream from one Host, and reconnects whenever the stream ends.</summary>
 internal sealed class HostWatch : IAsyncDisposable
 {
-    private static readonly TimeSpan ComeBackAfter = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly HttpClient _http = new(new SocketsHttpHandler { ResponseDrainTimeout = TimeSpan.Zero })
     {
@@ -25,8 +23,8 @@ internal sealed class HostWatch : IAsyncDisposable
     private readonly string _topic;
     private readonly Task _watching;
 
-    /// <param name="clock">That of the history.</param>
-    /// <param name="hosts">The addresses of all Hosts' nodes.</param>
+    /// <param name="clock">The clock for the history's timestamps.</param>
+    /// <param name="hosts">The node addresses of all Hosts.</param>
     public HostWatch(History history, Stopwatch clock, ImmutableArray<string> hosts, int host, Uri url, string topic)
     {
         _history = history;
@@ -51,20 +49,20 @@ internal sealed class HostWatch : IAsyncDisposable
         while (!_end.IsCancellationRequested)
         {
             var session = new WatchSession(_host, _topic);
-            var (asked, how) = (_clock.Elapsed, "it ended in good order");
+            var (requestedAt, endReason) = (_clock.Elapsed, "the stream ended normally");
             try
             {
                 await ReadAsync(session);
             }
             catch (Exception ended) when (ended is HttpRequestException or SocketException or IOException or OperationCanceledException)
             {
-                // The Host was killed, or stops, or the test has seen enough; the judgement knows which.
-                how = $"{ended.GetType().Name}: {ended.Message}";
+                // The Host was killed or stopped, or the test is over. The history check decides whether that was expected.
+                endReason = $"{ended.GetType().Name}: {ended.Message}";
             }
-            catch (Exception fault) when (fault is CheckFailedException or InvalidOperationException or JsonException)
+            catch (Exception error) when (error is CheckFailedException or InvalidOperationException or JsonException)
             {
-                how = fault.Message;
-                _history.AddFault($"on node {_host} in {_topic}: {fault.Message}");
+                endReason = error.Message;
+                _history.AddFault($"on node {_host} in {_topic}: {error.Message}");
             }
 
             var now = _clock.Elapsed;
@@ -77,11 +75,16 @@ internal sealed class HostWatch : IAsyncDisposable
             if (!_end.IsCancellationRequested)
             {
                 _history.Add(
-                    new Refusal(_host, IsOfStream: true, new Span(session.Steps.Count > 0 ? now : asked, now), $"{_topic}: {how}")
+                    new Refusal(
+                        _host,
+                        IsOfStream: true,
+                        new Span(session.Steps.Count > 0 ? now : requestedAt, now),
+                        $"{_topic}: {endReason}"
+                    )
                 );
             }
 
-            await Pace.LastsAsync(ComeBackAfter, _end.Token);
+            await Pace.DelayAsync(ReconnectDelay, _end.Token);
         }
     }
 
@@ -94,12 +97,12 @@ internal sealed class HostWatch : IAsyncDisposable
             var now = _clock.Elapsed;
             if (message.EventType == "presence_state")
             {
-                session.State(Shown(data, now), now);
+                session.State(ParsePresences(data, now), now);
             }
             else
             {
                 session.Diff(
-                    Shown(data["joins"]!.AsObject(), now),
+                    ParsePresences(data["joins"]!.AsObject(), now),
                     MetasOf(data["leaves"]!.AsObject()).Select(left => (left.Key, PresenceFold.RefOf(left.Meta))),
                     now
                 );
@@ -107,7 +110,7 @@ internal sealed class HostWatch : IAsyncDisposable
         }
     }
 
-    private IEnumerable<ShownPresence> Shown(JsonObject presences, TimeSpan now) =>
+    private IEnumerable<ShownPresence> ParsePresences(JsonObject presences, TimeSpan now) =>
         from one in MetasOf(presences)
         let holder = _hosts.IndexOf(one.Meta["phx_node"]!.GetValue<string>())
         select new ShownPresence(one.Key, PresenceFold.RefOf(one.Meta), one.Meta["n"]!.GetValue<int>(), holder, now);

@@ -5,52 +5,52 @@ using PresenceTracker.Simulator.Workloads;
 
 namespace PresenceTracker.Tests.Host.Faults;
 
-/// <summary>Asks Hosts over HTTP for what a backend wants: one key by PUT, more than one by POST.</summary>
-/// <param name="clock">That of the history.</param>
+/// <summary>Sends a simulated backend's lease changes to the Hosts: one key with PUT or DELETE, several with POST.</summary>
+/// <param name="clock">The clock for the history's timestamps.</param>
 internal sealed class LeaseKeeper(Backend backend, History history, Stopwatch clock, IReadOnlyList<HttpClient> hosts)
 {
     public async Task RunAsync(CancellationToken end)
     {
         while (!end.IsCancellationRequested)
         {
-            await AskAsync(backend.Step());
-            await Pace.LastsAsync(backend.NextRest(), end);
+            await SendAllAsync(backend.Step());
+            await Pace.DelayAsync(backend.NextRest(), end);
         }
     }
 
-    public Task SettleAsync() => AskAsync(backend.Settle());
+    public Task SettleAsync() => SendAllAsync(backend.Settle());
 
-    private async Task AskAsync(IEnumerable<ImmutableArray<LeaseChange>> requests)
+    private async Task SendAllAsync(IEnumerable<ImmutableArray<LeaseChange>> requests)
     {
         foreach (var changes in requests)
         {
-            while (!await IsOverAsync(changes))
+            while (!await TryCompleteAsync(changes))
             {
-                // Another Host is asked.
+                // Retry on another Host.
             }
         }
     }
 
-    private async Task<bool> IsOverAsync(ImmutableArray<LeaseChange> changes)
+    private async Task<bool> TryCompleteAsync(ImmutableArray<LeaseChange> changes)
     {
-        var (through, began) = (backend.NextNode(), clock.Elapsed);
+        var (hostIndex, began) = (backend.NextNode(), clock.Elapsed);
         var (answer, text) = (WriteAnswer.None, "");
         try
         {
-            using var response = await SendAsync(hosts[through], changes);
+            using var response = await SendAsync(hosts[hostIndex], changes);
             text = await response.Content.ReadAsStringAsync();
             answer = AnswerOf(response.StatusCode, text);
             if (answer == WriteAnswer.None && response.StatusCode != HttpStatusCode.OK)
             {
-                history.AddFault($"Host {through} answered {(int)response.StatusCode}: {text}");
+                history.AddFault($"Host {hostIndex} answered {(int)response.StatusCode}: {text}");
             }
         }
         catch (Exception unanswered) when (unanswered is HttpRequestException or SocketException or OperationCanceledException)
         {
-            // The Host is dead or does not run.
+            // The Host was killed or is paused.
         }
 
-        return backend.Take(changes, through, new Span(began, clock.Elapsed), answer, text);
+        return backend.Take(changes, hostIndex, new Span(began, clock.Elapsed), answer, text);
     }
 
     private Task<HttpResponseMessage> SendAsync(HttpClient host, ImmutableArray<LeaseChange> changes) =>

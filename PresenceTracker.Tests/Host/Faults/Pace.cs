@@ -1,12 +1,10 @@
 namespace PresenceTracker.Tests.Host.Faults;
 
-/// <summary>
-/// How long a fault, or the rest of a backend, lasts: what the test does to the Hosts, and no wait for anything that they do.
-/// </summary>
+/// <summary>Delays that are part of a scenario, such as the length of a fault. Do not use it to wait for a result.</summary>
 internal static class Pace
 {
     /// <summary>Completes when the time has passed, or earlier if the test ends.</summary>
-    public static async Task LastsAsync(TimeSpan span, CancellationToken end = default)
+    public static async Task DelayAsync(TimeSpan span, CancellationToken end = default)
     {
         if (span > TimeSpan.Zero)
         {

@@ -2,10 +2,7 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>
-/// A load balancer on loopback: hands each connection to the next server that takes it, and carries bytes until either side ends it.
-/// Thread-safe.
-/// </summary>
+/// <summary>A round-robin TCP load balancer on loopback, which skips servers that refuse the connection. Thread-safe.</summary>
 internal sealed class Balancer : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, port: 0);
@@ -16,7 +13,7 @@ internal sealed class Balancer : IAsyncDisposable
     private int _next;
     private volatile TaskCompletionSource _healed = new();
 
-    /// <param name="servers">Where they listen on loopback.</param>
+    /// <param name="servers">The servers' loopback URLs.</param>
     public Balancer(params IEnumerable<Uri> servers)
     {
         _ports = [.. servers.Select(server => server.Port)];
@@ -56,16 +53,16 @@ internal sealed class Balancer : IAsyncDisposable
         {
             while (true)
             {
-                _ = CarryAsync(await _listener.AcceptSocketAsync(_end.Token));
+                _ = ProxyAsync(await _listener.AcceptSocketAsync(_end.Token));
             }
         }
         catch (OperationCanceledException)
         {
-            // It is disposed.
+            // The balancer was disposed.
         }
     }
 
-    private async Task CarryAsync(Socket client)
+    private async Task ProxyAsync(Socket client)
     {
         _sockets[client] = true;
         try
@@ -85,7 +82,7 @@ internal sealed class Balancer : IAsyncDisposable
         }
     }
 
-    /// <returns>Null if no server takes it.</returns>
+    /// <returns>Null if no server accepts the connection.</returns>
     private async Task<Socket?> ConnectAsync()
     {
         for (var tried = 0; tried < _ports.Length; tried++)

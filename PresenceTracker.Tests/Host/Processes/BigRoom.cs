@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>
-/// One room of one Host, with many in it by connections of their own to the hub, of whom some listen; others come and go. Disposing it ends
-/// all connections.
+/// Many hub connections in one room: listeners that record joins, churners that leave and rejoin, and idle members. Disposing it closes
+/// them all.
 /// </summary>
 internal sealed class BigRoom : IAsyncDisposable
 {
@@ -10,78 +10,76 @@ internal sealed class BigRoom : IAsyncDisposable
 
     private const int ListenersMax = 50;
 
-    // Leaving and joining takes its time too.
-    private const double Spare = 1.05;
+    // Extra churners make up for the time that leaving and joining take.
+    private const double ChurnerSurplus = 1.05;
 
-    // Several times the longest window, so that nobody comes and goes within one, of whom nobody would be told.
-    private static readonly TimeSpan Stay = TimeSpan.FromSeconds(2);
+    // Several times the longest batching window, so that a join and its leave never cancel out in one diff.
+    private static readonly TimeSpan StayDuration = TimeSpan.FromSeconds(2);
 
-    private readonly ConcurrentDictionary<string, long> _asked = new();
-    private readonly HubTab[] _tabs;
+    private readonly ConcurrentDictionary<string, long> _joinStartedAt = new();
+    private readonly HubTab[] _idle;
     private readonly HubTab[] _listeners;
 
-    // When which listener saw which key join.
+    // For each listener, the timestamp at which it saw each key join.
     private readonly ConcurrentDictionary<string, long>[] _seen;
-    private readonly HubTab[] _comers;
-    private int _turn;
+    private readonly HubTab[] _churners;
+    private int _keyCounter;
 
     private BigRoom(int clients, int joinsPerSecond)
     {
         _listeners = new HubTab[Math.Min(ListenersMax, clients / 10)];
         _seen = [.. _listeners.Select(_ => new ConcurrentDictionary<string, long>())];
-        _comers = new HubTab[(int)(joinsPerSecond * Stay.TotalSeconds * Spare)];
-        _tabs = new HubTab[clients - _listeners.Length - _comers.Length];
+        _churners = new HubTab[(int)(joinsPerSecond * StayDuration.TotalSeconds * ChurnerSurplus)];
+        _idle = new HubTab[clients - _listeners.Length - _churners.Length];
     }
 
-    /// <param name="clients">All of them, with those who come and go.</param>
+    /// <param name="clients">The total number of connections, including listeners and churners.</param>
     public static async Task<BigRoom> OpenAsync(Uri host, int clients, int joinsPerSecond)
     {
         var room = new BigRoom(clients, joinsPerSecond);
         await Crowd.EachAsync(room._listeners.Length, async n =>
-            room._listeners[n] = await HubTab.OpenAsync(host, Room, $"listener {n}", diff => Note(diff, room._seen[n]))
+            room._listeners[n] = await HubTab.OpenAsync(host, Room, $"listener {n}", diff => RecordJoins(diff, room._seen[n]))
         );
-        await Crowd.EachAsync(room._tabs.Length, async n => room._tabs[n] = await HubTab.OpenAsync(host, Room, $"user {n}"));
-        await Crowd.EachAsync(room._comers.Length, async n => room._comers[n] = await HubTab.OpenAsync(host, Room, room.NextKey(n)));
+        await Crowd.EachAsync(room._idle.Length, async n => room._idle[n] = await HubTab.OpenAsync(host, Room, $"user {n}"));
+        await Crowd.EachAsync(room._churners.Length, async n => room._churners[n] = await HubTab.OpenAsync(host, Room, room.NextKey(n)));
         return room;
     }
 
-    /// <summary>
-    /// For so long each of those who come and go leaves and joins again, under another key, each time that it has stayed for a while.
-    /// </summary>
-    /// <returns>How long the listeners waited for each join, from the call on.</returns>
-    public async Task<RoomWaits> ChurnAsync(TimeSpan time)
+    /// <summary>For the given time, each churner repeatedly leaves and rejoins under a new key.</summary>
+    /// <returns>The latency from each join call to each listener.</returns>
+    public async Task<JoinLatencies> ChurnAsync(TimeSpan time)
     {
-        _asked.Clear();
+        _joinStartedAt.Clear();
         using var end = new CancellationTokenSource(time);
-        await Task.WhenAll(_comers.Select((comer, n) => ComeAndGoAsync(comer, n, end.Token)));
-        var last = _asked.Keys.ToList();
+        await Task.WhenAll(_churners.Select((churner, n) => RejoinRepeatedlyAsync(churner, n, end.Token)));
+        var keys = _joinStartedAt.Keys.ToList();
 
-        // What is under way arrives within a window, unless the Host is behind: the time-out is for that.
-        await Eventually.HoldsAsync("the listeners are told of all joins", TimeSpan.FromSeconds(30), () =>
+        // Pending joins arrive within one batching window. The long timeout allows for an overloaded Host.
+        await Eventually.HoldsAsync("the listeners to receive all joins", TimeSpan.FromSeconds(30), () =>
             Task.FromResult(
-                _seen.Sum(seen => last.Count(key => !seen.ContainsKey(key))) is var missing and > 0 ? $"{missing} are missing" : null
+                _seen.Sum(seen => keys.Count(key => !seen.ContainsKey(key))) is var missing and > 0 ? $"{missing} are missing" : null
             )
         );
-        var waits = _seen.SelectMany(seen => last.Select(key => RunningTime.Between(_asked[key], seen[key]))).Order().ToList();
-        return new RoomWaits(last.Count, waits);
+        var waits = _seen.SelectMany(seen => keys.Select(key => RunningTime.Between(_joinStartedAt[key], seen[key]))).Order().ToList();
+        return new JoinLatencies(keys.Count, waits);
     }
 
-    /// <summary>All leave, so that nobody is held for a leave grace.</summary>
+    /// <summary>Leaves explicitly, so that no presence stays for the leave grace.</summary>
     public async Task LeaveAsync()
     {
-        await Crowd.EachAsync(_tabs.Length, n => _tabs[n].LeaveAsync(Room));
-        await Crowd.EachAsync(_comers.Length, n => _comers[n].LeaveAsync(Room));
+        await Crowd.EachAsync(_idle.Length, n => _idle[n].LeaveAsync(Room));
+        await Crowd.EachAsync(_churners.Length, n => _churners[n].LeaveAsync(Room));
         await Crowd.EachAsync(_listeners.Length, n => _listeners[n].LeaveAsync(Room));
     }
 
     public async ValueTask DisposeAsync()
     {
-        await Crowd.EachAsync(_tabs.Length, n => _tabs[n].DisposeAsync().AsTask());
-        await Crowd.EachAsync(_comers.Length, n => _comers[n].DisposeAsync().AsTask());
+        await Crowd.EachAsync(_idle.Length, n => _idle[n].DisposeAsync().AsTask());
+        await Crowd.EachAsync(_churners.Length, n => _churners[n].DisposeAsync().AsTask());
         await Crowd.EachAsync(_listeners.Length, n => _listeners[n].DisposeAsync().AsTask());
     }
 
-    private static void Note(JsonElement diff, ConcurrentDictionary<string, long> seen)
+    private static void RecordJoins(JsonElement diff, ConcurrentDictionary<string, long> seen)
     {
         var now = Stopwatch.GetTimestamp();
         foreach (var joined in diff.GetProperty("joins").EnumerateObject())
@@ -90,42 +88,41 @@ internal sealed class BigRoom : IAsyncDisposable
         }
     }
 
-    private string NextKey(int comer) => $"comer {comer}, {Interlocked.Increment(ref _turn)}";
+    private string NextKey(int churner) => $"churner {churner}, {Interlocked.Increment(ref _keyCounter)}";
 
-    private async Task ComeAndGoAsync(HubTab comer, int n, CancellationToken end)
+    private async Task RejoinRepeatedlyAsync(HubTab churner, int n, CancellationToken end)
     {
         try
         {
-            // The first turns are spread evenly over the time.
-            for (var stay = Stay * (n + 1) / _comers.Length; ; stay = Stay)
+            // Stagger the churners' first rejoins.
+            for (var stay = StayDuration * (n + 1) / _churners.Length; ; stay = StayDuration)
             {
-                using var turn = new PeriodicTimer(stay);
-                await turn.WaitForNextTickAsync(end);
-                await comer.LeaveAsync(Room);
+                using var timer = new PeriodicTimer(stay);
+                await timer.WaitForNextTickAsync(end);
+                await churner.LeaveAsync(Room);
                 var key = NextKey(n);
-                _asked[key] = RunningTime.Now;
-                await comer.JoinAsync(Room, key);
+                _joinStartedAt[key] = RunningTime.Now;
+                await churner.JoinAsync(Room, key);
             }
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
-            // Long enough.
+            // The churn period is over.
         }
     }
 }
 
-/// <summary>How long those who listen in a room waited for joins.</summary>
-/// <param name="Joins">How many there were.</param>
-/// <param name="Waits">Of each listener for each join, the shortest first.</param>
-internal sealed record RoomWaits(int Joins, IReadOnlyList<TimeSpan> Waits)
+/// <summary>Join latencies in a room.</summary>
+/// <param name="Waits">One latency for each listener and join, in ascending order.</param>
+internal sealed record JoinLatencies(int Joins, IReadOnlyList<TimeSpan> Waits)
 {
     public TimeSpan Median => Waits[Waits.Count / 2];
 
     public TimeSpan Percentile99 => Waits[Waits.Count * 99 / 100];
 }
 
-/// <summary>What the feeds of a Host have counted.</summary>
-/// <param name="Diffs">Each of all that changed within a window.</param>
+/// <summary>A snapshot of a Host's feed counters.</summary>
+/// <param name="Diffs">The number of batched diffs.</param>
 /// <param name="Lagged">How often a connection's queue was full.</param>
 internal sealed record FeedCounts(
     double Diffs,
@@ -158,5 +155,5 @@ internal sealed record FeedCounts(
 
     public override string ToString() =>
         $"{Diffs} diffs, for each of which {EncodedDiffs / Diffs:F2} messages were encoded and {SentDiffs / Diffs:F0} sent, and "
-        + $"{EncodedStates} states for {SentStates} who joined";
+        + $"{EncodedStates} states for {SentStates} joins";
 }

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>What many do at the same time.</summary>
+/// <summary>Runs an action for many clients, with limited concurrency.</summary>
 internal static class Crowd
 {
-    // As a load balancer hands connections on; all at once would only wait for the processors.
+    // More concurrency would only queue for the CPU.
     private const int AtATimeMax = 32;
 
     public static Task EachAsync(int count, Func<int, Task> action) =>

@@ -5,8 +5,7 @@ using System.Threading.Channels;
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>
-/// A client of <c>GET /api/topics/{topic}/events</c> that folds what it is told, and hands each diff on in order. One thread may wait at a
-/// time.
+/// A client of <c>GET /api/topics/{topic}/events</c> that maintains the presence list and queues each diff. It supports one reader.
 /// </summary>
 internal sealed class EventStream : IAsyncDisposable
 {
@@ -16,12 +15,12 @@ internal sealed class EventStream : IAsyncDisposable
     private readonly Stream _stream;
     private readonly CancellationTokenSource _end = new();
     private readonly Channel<(long At, JsonObject Diff)> _diffs = Channel.CreateUnbounded<(long, JsonObject)>();
-    private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _initialState = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PresenceFold _fold = new();
     private readonly Lock _lock = new();
     private readonly Task _reading;
 
-    /// <param name="http">The stream's own from now on.</param>
+    /// <param name="http">Disposed together with this object.</param>
     public EventStream(HttpClient http, Stream stream)
     {
         _http = http;
@@ -32,7 +31,7 @@ internal sealed class EventStream : IAsyncDisposable
     /// <summary>Completes when the stream has ended.</summary>
     public Task Ended => _reading;
 
-    /// <summary>What the client lists now.</summary>
+    /// <summary>The current refs, by key.</summary>
     public SortedDictionary<string, string[]> Refs
     {
         get
@@ -47,22 +46,22 @@ internal sealed class EventStream : IAsyncDisposable
     /// <summary>Opens the stream and waits for the first state.</summary>
     public static async Task<EventStream> OpenAsync(Uri host, string topic)
     {
-        // The rest of a stream never comes, so there is nothing to wait for when it is closed.
+        // An event stream never ends, so do not try to drain it on disposal.
         var http = new HttpClient(new SocketsHttpHandler { ResponseDrainTimeout = TimeSpan.Zero }) { Timeout = Timeout.InfiniteTimeSpan };
         var stream = new EventStream(http, await http.GetStreamAsync(new Uri(host, $"api/topics/{Uri.EscapeDataString(topic)}/events")));
-        await stream._first.Task.WaitAsync(WaitTimeout);
+        await stream._initialState.Task.WaitAsync(WaitTimeout);
         return stream;
     }
 
-    /// <summary>The next diff that came.</summary>
+    /// <summary>Waits for the next diff, and returns it with its arrival timestamp.</summary>
     public async Task<(long At, JsonObject Diff)> NextAsync()
     {
         using var timeout = new CancellationTokenSource(WaitTimeout);
         return await _diffs.Reader.ReadAsync(timeout.Token);
     }
 
-    /// <summary>Reads on to the diff in which the key joins.</summary>
-    /// <returns>When it came.</returns>
+    /// <summary>Reads diffs until the key joins.</summary>
+    /// <returns>The arrival timestamp of that diff.</returns>
     public async Task<long> JoinedAsync(string key)
     {
         while (true)
@@ -75,8 +74,8 @@ internal sealed class EventStream : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads on until each of the keys has left.</summary>
-    /// <returns>When the last did.</returns>
+    /// <summary>Reads diffs until all the keys have left.</summary>
+    /// <returns>The arrival timestamp of the last leave.</returns>
     public async Task<long> LeftAsync(IEnumerable<string> keys)
     {
         var present = keys.ToHashSet(StringComparer.Ordinal);
@@ -91,7 +90,7 @@ internal sealed class EventStream : IAsyncDisposable
         }
     }
 
-    /// <summary>Every diff that has come and that nobody has waited for.</summary>
+    /// <summary>Removes and returns all queued diffs.</summary>
     public List<JsonObject> TakeAll()
     {
         var all = new List<JsonObject>();
@@ -119,36 +118,36 @@ internal sealed class EventStream : IAsyncDisposable
             await foreach (var message in SseParser.Create(_stream).EnumerateAsync(_end.Token))
             {
                 var data = JsonNode.Parse(message.Data)!.AsObject();
-                Take(message.EventType, data);
+                OnEvent(message.EventType, data);
             }
         }
         catch (Exception ended)
             when (ended is IOException or HttpRequestException or SocketException or ObjectDisposedException or OperationCanceledException)
         {
-            // The host went, or the test has seen enough.
+            // The Host has stopped, or this stream was disposed.
         }
-        catch (Exception fault)
+        catch (Exception error)
         {
-            _first.TrySetException(fault);
-            _diffs.Writer.TryComplete(fault);
+            _initialState.TrySetException(error);
+            _diffs.Writer.TryComplete(error);
             return;
         }
 
-        _first.TrySetException(new EndOfStreamException("the stream ended before the first state"));
+        _initialState.TrySetException(new EndOfStreamException("the stream ended before the first state"));
         _diffs.Writer.TryComplete();
 
-        // Whoever awaits it is told; that nobody does any more is no fault of the process.
-        _ = _first.Task.Exception;
+        // Mark the exception as observed, in case nothing awaits the task.
+        _ = _initialState.Task.Exception;
     }
 
-    private void Take(string kind, JsonObject data)
+    private void OnEvent(string kind, JsonObject data)
     {
         lock (_lock)
         {
             if (kind == "presence_state")
             {
                 _fold.Replace(data);
-                _first.TrySetResult();
+                _initialState.TrySetResult();
                 return;
             }
 
@@ -159,7 +158,7 @@ internal sealed class EventStream : IAsyncDisposable
     }
 }
 
-/// <summary>Many clients of the events of one topic. One thread may wait at a time. Disposing it closes them all.</summary>
+/// <summary>Many event streams of one topic, with one reader. Disposing it closes them all.</summary>
 internal sealed class EventStreams : IAsyncDisposable
 {
     private readonly EventStream[] _streams;
@@ -169,8 +168,8 @@ internal sealed class EventStreams : IAsyncDisposable
     public static async Task<EventStreams> OpenAsync(Uri host, string topic, int streams) =>
         new(await Task.WhenAll(Enumerable.Range(0, streams).Select(_ => EventStream.OpenAsync(host, topic))));
 
-    /// <summary>Tracks a key that is new in the topic.</summary>
-    /// <returns>From the request until the last stream was told.</returns>
+    /// <summary>Tracks a new key in the topic.</summary>
+    /// <returns>The time from the request until every stream has received the join.</returns>
     public async Task<TimeSpan> SeenByAllAsync(HostProcess host, string topic, string key)
     {
         var began = RunningTime.Now;
@@ -182,7 +181,7 @@ internal sealed class EventStreams : IAsyncDisposable
     public async ValueTask DisposeAsync() => await Task.WhenAll(_streams.Select(stream => stream.DisposeAsync().AsTask()));
 }
 
-/// <summary>A client that asks for the events of a topic and reads none of them.</summary>
+/// <summary>A client that opens an event stream and does not read it.</summary>
 internal sealed class UnreadEventStream : IDisposable
 {
     private readonly HttpClient _http = new(NarrowConnection.NewHandler()) { Timeout = Timeout.InfiniteTimeSpan };
@@ -195,7 +194,7 @@ internal sealed class UnreadEventStream : IDisposable
         return unread;
     }
 
-    /// <summary>Reads what has waited for it, and goes on.</summary>
+    /// <summary>Starts reading, beginning with the buffered events.</summary>
     public EventStream Read() => new(_http, _stream);
 
     public void Dispose()

@@ -2,26 +2,26 @@ using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>Several Hosts that find each other. Disposing it ends them all.</summary>
+/// <summary>A cluster of Host processes. Disposing it kills them all.</summary>
 internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAsyncDisposable
 {
     private readonly List<HostProcess> _hosts = [];
-    private readonly ConcurrentQueue<string> _logsOfEnded = new();
+    private readonly ConcurrentQueue<string> _logsBeforeRestarts = new();
 
     public IReadOnlyList<HostProcess> Hosts => _hosts;
 
-    /// <summary>Of each life of each Host: first of those that were followed by another one.</summary>
-    public IEnumerable<string> Logs => [.. _logsOfEnded, .. _hosts.Select(host => host.Log)];
+    /// <summary>The logs of all processes, starting with those that were replaced by a restart.</summary>
+    public IEnumerable<string> Logs => [.. _logsBeforeRestarts, .. _hosts.Select(host => host.Log)];
 
-    /// <summary>Starts Hosts that all have the same seeds, and waits until they are ready and hold each other for up.</summary>
+    /// <summary>Starts Hosts with the same seeds, and waits until they are ready and see each other as up.</summary>
     public static Task<HostCluster> StartAsync(int hosts, params string[] arguments) =>
-        LaunchAsync(hosts, HostProcessOptions.PresentProgram, network: null, arguments);
+        LaunchAsync(hosts, HostProcessOptions.CurrentProgram, network: null, arguments);
 
-    /// <summary>As the other, with a network between the Hosts that can be cut. It is the cluster's own from now on.</summary>
+    /// <summary>Starts Hosts that connect through a network that can be partitioned. The cluster disposes the network.</summary>
     public static Task<HostCluster> StartAsync(int hosts, CutNetwork network, params string[] arguments) =>
-        LaunchAsync(hosts, HostProcessOptions.PresentProgram, network, arguments);
+        LaunchAsync(hosts, HostProcessOptions.CurrentProgram, network, arguments);
 
-    /// <summary>As the other, with Hosts of another release.</summary>
+    /// <summary>Starts Hosts of an earlier release.</summary>
     public static Task<HostCluster> StartAsync(int hosts, HostFolder release, params string[] arguments) =>
         LaunchAsync(hosts, release.Program, network: null, arguments);
 
@@ -62,33 +62,33 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
             return cluster.ReadyAsync();
         });
 
-    /// <summary>One more Host, whether ready or not.</summary>
-    /// <param name="program">If it is another one.</param>
+    /// <summary>Launches another Host, without waiting until it is ready.</summary>
+    /// <param name="program">The path of the Host assembly; null for the current build.</param>
     public HostProcess Add(string? program = null)
     {
         var host = HostProcess.Launch(
             new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [_hosts[0].NodeAddress], arguments)
             {
-                Program = program ?? HostProcessOptions.PresentProgram,
+                Program = program ?? HostProcessOptions.CurrentProgram,
             }
         );
         _hosts.Add(host);
         return host;
     }
 
-    /// <summary>Another life of a Host that has ended.</summary>
-    /// <param name="program">If it is another one than before.</param>
+    /// <summary>Launches a Host that has exited again, on the same ports.</summary>
+    /// <param name="program">The path of the Host assembly; null to use the same one.</param>
     public async Task<HostProcess> RestartAsync(HostProcess host, string? program = null)
     {
         var next = host.LaunchAgain(program);
         _hosts[_hosts.IndexOf(host)] = next;
         await host.DisposeAsync();
-        _logsOfEnded.Enqueue(host.Log);
+        _logsBeforeRestarts.Enqueue(host.Log);
         return next;
     }
 
-    /// <summary>Asks a Host to stop, as a deployment does, starts another life of it, and waits until all are ready.</summary>
-    /// <param name="program">If it is another one than before.</param>
+    /// <summary>Stops a Host gracefully, restarts it, and waits until all Hosts are ready.</summary>
+    /// <param name="program">The path of the Host assembly; null to use the same one.</param>
     public async Task ReplaceAsync(HostProcess host, string? program = null)
     {
         host.Terminate();
@@ -97,14 +97,14 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
         await ReadyAsync();
     }
 
-    /// <summary>Waits until every Host is ready and holds all others for up.</summary>
+    /// <summary>Waits until every Host is ready and sees all others as up.</summary>
     public async Task ReadyAsync()
     {
         await Task.WhenAll(_hosts.Select(host => host.ReadyAsync()));
         await UpAsync(_hosts, TimeSpan.FromSeconds(30));
     }
 
-    /// <summary>Waits until each of these Hosts holds all others for up.</summary>
+    /// <summary>Waits until each of these Hosts sees all others as up.</summary>
     public static Task UpAsync(IReadOnlyCollection<HostProcess> hosts, TimeSpan timeout) =>
         Eventually.HoldsAsync($"{hosts.Count} nodes up everywhere", timeout, async () =>
         {
@@ -118,7 +118,7 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
     public static Task ListAsync(IEnumerable<HostProcess> hosts, string topic, params IEnumerable<string> keys) =>
         ListAsync(hosts, topic, TimeSpan.FromSeconds(30), keys);
 
-    /// <summary>As the other.</summary>
+    /// <summary>Waits up to the timeout until each of these Hosts lists exactly these keys in a topic.</summary>
     public static Task ListAsync(IEnumerable<HostProcess> hosts, string topic, TimeSpan timeout, IEnumerable<string> keys)
     {
         var expected = keys.Order(StringComparer.Ordinal).ToList();
@@ -132,7 +132,7 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
     }
 
     /// <summary>
-    /// Waits until each of these Hosts has so many keys in a topic, each with one meta: none of a connection that broke is held any more.
+    /// Waits until each Host has this many keys in a topic, each with one meta, so that no broken connection is still listed.
     /// </summary>
     public static Task CountAsync(IEnumerable<HostProcess> hosts, string topic, int keys, TimeSpan timeout) =>
         Eventually.HoldsAsync($"{keys} keys and as many metas in {topic}", timeout, async () =>
@@ -155,7 +155,7 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
     }
 }
 
-/// <summary>Three Hosts for the tests of a class. Each takes a room of its own, and may end some of them.</summary>
+/// <summary>A class fixture with three Hosts. Each test uses its own room, and may stop Hosts.</summary>
 public sealed class ThreeHosts : IAsyncLifetime
 {
     private int _rooms;
@@ -168,7 +168,7 @@ public sealed class ThreeHosts : IAsyncLifetime
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
-    /// <summary>All three, ready again after what the test before did to them.</summary>
+    /// <summary>Restarts or resumes the Hosts that an earlier test stopped, and waits until all are ready.</summary>
     internal async Task<(HostProcess A, HostProcess B, HostProcess C)> ReadyAsync()
     {
         foreach (var host in Cluster.Hosts.ToList())
@@ -179,7 +179,7 @@ public sealed class ThreeHosts : IAsyncLifetime
             }
             else
             {
-                // A test that fails may leave it paused.
+                // A failed test may have left the Host paused.
                 host.Resume();
             }
         }

@@ -2,21 +2,21 @@ using System.Formats.Tar;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>The program in a folder of its own, with settings of its own. Disposing it deletes the folder.</summary>
+/// <summary>A copy of the Host in a temporary folder, with its own settings. Disposing it deletes the folder.</summary>
 internal sealed class HostFolder : IDisposable
 {
     private static readonly string Original = typeof(global::PresenceTracker.Host.HostProgram).Assembly.Location;
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("presence-host-");
 
-    /// <param name="settings">What a file of settings says.</param>
-    /// <param name="file">Which; the one that comes with the program is there too, unless it is that.</param>
+    /// <param name="settings">The content of the settings file.</param>
+    /// <param name="file">The name of the settings file. The bundled appsettings.json is kept, unless this replaces it.</param>
     public HostFolder(string settings, string file = "appsettings.Production.json")
     {
         var name = Path.GetFileNameWithoutExtension(Original);
         foreach (var part in Directory.EnumerateFiles(Path.GetDirectoryName(Original)!))
         {
-            // The runtime looks for the program's files where the program itself lies, so that this one must be no link.
+            // Copy the Host's own files, because the runtime would follow a link and use the original folder.
             if (Path.GetFileName(part).StartsWith(name + ".", StringComparison.Ordinal) || Path.GetFileName(part) == "appsettings.json")
             {
                 File.Copy(part, PathOf(Path.GetFileName(part)));
@@ -39,7 +39,7 @@ internal sealed class HostFolder : IDisposable
         using var archive = new TarReader(unpacked);
         while (archive.GetNextEntry() is { } entry)
         {
-            // Not through the link to the present one.
+            // Delete the link first, so that extraction does not overwrite the current build.
             File.Delete(folder.PathOf(entry.Name));
             entry.ExtractToFile(folder.PathOf(entry.Name), overwrite: false);
         }

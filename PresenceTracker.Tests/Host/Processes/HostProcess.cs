@@ -6,7 +6,7 @@ using Microsoft.Diagnostics.NETCore.Client;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>A Host as a process of its own, and a client of its HTTP API.</summary>
+/// <summary>A Host in a child process, with a client for its HTTP API.</summary>
 internal sealed class HostProcess : ChildProcess
 {
     private readonly HostProcessOptions _options;
@@ -32,19 +32,19 @@ internal sealed class HostProcess : ChildProcess
 
     public Uri Hub => new(Url, "hubs/presence");
 
-    /// <summary>What a browser calls it.</summary>
+    /// <summary>The origin of the Host's pages.</summary>
     public string Origin => Url.GetLeftPart(UriPartial.Authority);
 
     public string NodeAddress => _options.NodeAddress;
 
     public static HostProcess Launch(HostProcessOptions options) => new(options);
 
-    /// <summary>A Host of its own, once it is ready.</summary>
+    /// <summary>Starts a single Host, and waits until it is ready.</summary>
     public static Task<HostProcess> StartAsync(params string[] arguments) =>
         Launch(new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], arguments)).StartedAsync(host => host.ReadyAsync());
 
-    /// <summary>Starts another life with the same addresses.</summary>
-    /// <param name="program">If it is another one than before.</param>
+    /// <summary>Launches a new process with the same addresses.</summary>
+    /// <param name="program">The path of the Host assembly; null to use the same one.</param>
     public HostProcess LaunchAgain(string? program = null) => new(_options with { Program = program ?? _options.Program });
 
     public async Task<bool> IsReadyAsync()
@@ -60,7 +60,7 @@ internal sealed class HostProcess : ChildProcess
         }
     }
 
-    /// <summary>Joined and synced.</summary>
+    /// <summary>Waits until the readiness check succeeds.</summary>
     public Task<TimeSpan> ReadyAsync() => Eventually.HoldsAsync($"{Name} ready", TimeSpan.FromSeconds(30), async () =>
         {
             if (HasExited)
@@ -76,14 +76,14 @@ internal sealed class HostProcess : ChildProcess
     {
         using var body = new StringContent(meta, Encoding.UTF8, "application/json");
         using var response = await Http.PutAsync(EdgeServer.PathOf(topic, key, $"?lease={lease}"), body);
-        await SuccessAsync(response);
+        await EnsureSuccessAsync(response);
         return (await response.Content.ReadFromJsonAsync<JsonObject>())!["ref"]!.GetValue<string>();
     }
 
     public async Task DeleteAsync(string topic, string key)
     {
         using var response = await Http.DeleteAsync(EdgeServer.PathOf(topic, key, ""));
-        await SuccessAsync(response);
+        await EnsureSuccessAsync(response);
     }
 
     /// <returns>The refs in the topic, by key.</returns>
@@ -92,7 +92,7 @@ internal sealed class HostProcess : ChildProcess
     /// <returns>The topic in the shape of <c>presence_state</c>.</returns>
     public Task<JsonObject> StateAsync(string topic) => StateAsync(Http, topic);
 
-    /// <param name="http">A client of whichever Host.</param>
+    /// <param name="http">A client whose base address is that of a Host.</param>
     public static async Task<JsonObject> StateAsync(HttpClient http, string topic) =>
         (await http.GetFromJsonAsync<JsonObject>(EdgeServer.PathOf(topic, "presences")))!;
 
@@ -124,14 +124,14 @@ internal sealed class HostProcess : ChildProcess
             select Convert.ToInt32(fields[1][^4..], fromBase: 16);
     }
 
-    /// <summary>Has all garbage collected.</summary>
+    /// <summary>Forces a full garbage collection, and measures the heap.</summary>
     public async Task<HostHeap> HeapAsync()
     {
         const string Collections = "dotnet_gc_collections_total";
         const string OldestGeneration = "gc_heap_generation=\"gen2\"";
         var before = await MetricAsync(Collections, OldestGeneration);
 
-        // The runtime collects when somebody begins to listen so.
+        // Starting an EventPipe session with this keyword triggers a full collection.
         const long GCHeapCollect = 0x800000;
         using (
             var session = await new DiagnosticsClient(Process.Id).StartEventPipeSessionAsync(
@@ -142,7 +142,7 @@ internal sealed class HostProcess : ChildProcess
         )
         {
             var draining = session.EventStream.CopyToAsync(Stream.Null);
-            await Eventually.HoldsAsync("a collection of everything", TimeSpan.FromSeconds(30), async () =>
+            await Eventually.HoldsAsync("a full garbage collection", TimeSpan.FromSeconds(30), async () =>
                 await MetricAsync(Collections, OldestGeneration) is var now && now > before ? null : $"{now} after {before}"
             );
             await session.StopAsync(default);
@@ -157,15 +157,15 @@ internal sealed class HostProcess : ChildProcess
     }
 
     /// <param name="tag">Only the series with this tag, as <c>name="value"</c>.</param>
-    /// <returns>The sum of all series of the metric; 0 if it is not told.</returns>
+    /// <returns>The sum of all series of the metric; 0 if it is not exported.</returns>
     public async Task<double> MetricAsync(string name, string? tag = null)
     {
-        var told = (await Http.GetStringAsync("metrics"))
+        var series = (await Http.GetStringAsync("metrics"))
             .Split('\n')
             .Where(line =>
                 line.StartsWith(name + "{", StringComparison.Ordinal) && (tag is null || line.Contains(tag, StringComparison.Ordinal))
             );
-        return told.Sum(line => double.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
+        return series.Sum(line => double.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
     }
 
     public override async ValueTask DisposeAsync()
@@ -173,7 +173,7 @@ internal sealed class HostProcess : ChildProcess
         Http.Dispose();
         if (!HasExited)
         {
-            // A paused process dies only of this one.
+            // Only SIGKILL ends a paused process.
             await KillAsync();
         }
 
@@ -181,7 +181,7 @@ internal sealed class HostProcess : ChildProcess
         await base.DisposeAsync();
     }
 
-    private async Task SuccessAsync(HttpResponseMessage response)
+    private async Task EnsureSuccessAsync(HttpResponseMessage response)
     {
         if (!response.IsSuccessStatusCode)
         {
@@ -200,14 +200,14 @@ internal sealed class HostProcess : ChildProcess
     }
 }
 
-/// <summary>Where one Host listens and whom it greets.</summary>
-/// <param name="Arguments">Further ones.</param>
+/// <summary>How to launch a Host process.</summary>
+/// <param name="Arguments">Additional command-line arguments.</param>
 internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] Seeds, params string[] Arguments)
 {
     /// <summary>The Host that was built with these tests.</summary>
-    public static string PresentProgram { get; } = typeof(global::PresenceTracker.Host.HostProgram).Assembly.Location;
+    public static string CurrentProgram { get; } = typeof(global::PresenceTracker.Host.HostProgram).Assembly.Location;
 
-    /// <summary>The port that others know it by, if that is another one.</summary>
+    /// <summary>The advertised node port, if it differs from the one that the node listens on.</summary>
     public int? PublicPort { get; init; }
 
     /// <summary>The hard limit of the managed heap; null for none.</summary>
@@ -216,8 +216,8 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
     /// <summary>Additional environment variables.</summary>
     public IReadOnlyDictionary<string, string>? Variables { get; init; }
 
-    /// <summary>The file of the program.</summary>
-    public string Program { get; init; } = PresentProgram;
+    /// <summary>The path of the Host assembly.</summary>
+    public string Program { get; init; } = CurrentProgram;
 
     /// <summary>The network namespace in which it runs; null for that of the tests.</summary>
     public string? Namespace { get; init; }
@@ -237,19 +237,27 @@ internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] S
         var listen = ListenAddress ?? Address;
         string[] seeds = Seeds.Length > 0 ? ["--seeds", string.Join(',', Seeds)] : [];
         string[] advertised = PublicPort is { } port ? ["--node-public-port", $"{port}"] : [];
-        string[] entering = Namespace is null ? [] : ["netns", "exec", Namespace, "dotnet", Program, "--node-host", listen];
-        return [.. entering, "--urls", $"http://{listen}:{HttpPort}", "--node-port", $"{NodePort}", .. advertised, .. seeds, .. Arguments];
+        string[] namespacePrefix = Namespace is null ? [] : ["netns", "exec", Namespace, "dotnet", Program, "--node-host", listen];
+        return
+        [
+            .. namespacePrefix,
+            "--urls",
+            $"http://{listen}:{HttpPort}",
+            "--node-port",
+            $"{NodePort}",
+            .. advertised,
+            .. seeds,
+            .. Arguments,
+        ];
     }
 }
 
-/// <summary>What is alive on the managed heap of a Host, in bytes.</summary>
-/// <param name="Used">All but the buffers that wait for use.</param>
-/// <param name="Pooled">
-/// Buffers of the web server that no connection has now: as many as were in use at one time, less what it lets go when it is idle.
-/// </param>
+/// <summary>The live objects on a Host's managed heap, in bytes.</summary>
+/// <param name="Used">Everything except pooled buffers.</param>
+/// <param name="Pooled">Kestrel's unused buffers. The pool grows to the peak demand, and shrinks when idle.</param>
 internal sealed record HostHeap(double Used, double Pooled);
 
-/// <summary>One Host as a process for the tests of a class; each takes a room of its own.</summary>
+/// <summary>A class fixture with one Host process. Each test uses its own room.</summary>
 public sealed class SharedHostProcess : IAsyncLifetime
 {
     internal HostProcess Host { get; private set; } = null!;

@@ -3,13 +3,13 @@ using Microsoft.AspNetCore.Http.Connections;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>Somebody in a room by one connection of SignalR's own client to the hub of a Host.</summary>
+/// <summary>Stands in for a browser tab: one plain SignalR connection that has joined a room on a Host.</summary>
 internal sealed class HubTab : IAsyncDisposable
 {
     private readonly HubConnection _connection;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private HubTab(Uri host, Action<JsonElement>? hear, string? apiKey)
+    private HubTab(Uri host, Action<JsonElement>? onDiff, string? apiKey)
     {
         _connection = new HubConnectionBuilder()
             .WithUrl(new Uri(host, "hubs/presence"), HttpTransportType.WebSockets, connection =>
@@ -19,14 +19,14 @@ internal sealed class HubTab : IAsyncDisposable
             })
             .AddJsonProtocol(json => json.PayloadSerializerOptions.Converters.Add(new SkippingConverter()))
             .Build();
-        _connection.On<string, Unread>(HubEvent.State, (_, _) => Task.CompletedTask);
-        if (hear is null)
+        _connection.On<string, SkippedPayload>(HubEvent.State, (_, _) => Task.CompletedTask);
+        if (onDiff is null)
         {
-            _connection.On<string, Unread>(HubEvent.Diff, (_, _) => Task.CompletedTask);
+            _connection.On<string, SkippedPayload>(HubEvent.Diff, (_, _) => Task.CompletedTask);
         }
         else
         {
-            _connection.On<string, JsonElement>(HubEvent.Diff, (_, diff) => hear(diff));
+            _connection.On<string, JsonElement>(HubEvent.Diff, (_, diff) => onDiff(diff));
         }
 
         _connection.Closed += _ =>
@@ -36,13 +36,13 @@ internal sealed class HubTab : IAsyncDisposable
         };
     }
 
-    /// <summary>Completes when the connection is over, whoever ended it.</summary>
+    /// <summary>Completes when either side closes the connection.</summary>
     public Task Ended => _ended.Task;
 
     /// <summary>Connects and joins.</summary>
-    /// <param name="hear">Takes each diff; by default it is not looked at.</param>
-    public static Task<HubTab> OpenAsync(Uri host, string room, string key, Action<JsonElement>? hear = null, string? apiKey = null) =>
-        new HubTab(host, hear, apiKey).StartedAsync(async tab =>
+    /// <param name="onDiff">Receives each diff. If null, diffs are skipped without being parsed.</param>
+    public static Task<HubTab> OpenAsync(Uri host, string room, string key, Action<JsonElement>? onDiff = null, string? apiKey = null) =>
+        new HubTab(host, onDiff, apiKey).StartedAsync(async tab =>
         {
             await tab._connection.StartAsync();
             await tab.JoinAsync(room, key);
@@ -54,17 +54,18 @@ internal sealed class HubTab : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
-    /// <summary>A state or a diff.</summary>
-    private sealed record Unread;
+    /// <summary>A state or diff that is not deserialized, to save CPU time.</summary>
+    private sealed record SkippedPayload;
 
-    private sealed class SkippingConverter : JsonConverter<Unread>
+    private sealed class SkippingConverter : JsonConverter<SkippedPayload>
     {
-        public override Unread? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        public override SkippedPayload? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
         {
             reader.Skip();
             return null;
         }
 
-        public override void Write(Utf8JsonWriter writer, Unread value, JsonSerializerOptions options) => throw new NotSupportedException();
+        public override void Write(Utf8JsonWriter writer, SkippedPayload value, JsonSerializerOptions options) =>
+            throw new NotSupportedException();
     }
 }

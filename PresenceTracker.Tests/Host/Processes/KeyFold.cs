@@ -1,15 +1,15 @@
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>Folds diffs, and tells of which keys a first meta came and a last one went. Not thread-safe.</summary>
-/// <param name="before">What was listed before the first diff.</param>
+/// <summary>Applies diffs, and records when a key gets its first meta or loses its last. Not thread-safe.</summary>
+/// <param name="before">The refs of each key before the first diff.</param>
 internal sealed class KeyFold(IReadOnlyDictionary<string, string[]> before)
 {
     private readonly Dictionary<string, HashSet<string>> _refs = before.ToDictionary(entry => entry.Key, entry => entry.Value.ToHashSet());
 
     public KeyEvents Seen { get; } = new([], []);
 
-    /// <summary>A diff is one step: a key whose last meta leaves in it while another joins has not gone.</summary>
-    /// <exception cref="InvalidOperationException">The diff joins what is present or takes away what is not.</exception>
+    /// <summary>Applies a diff atomically, so a key whose only meta is replaced does not leave.</summary>
+    /// <exception cref="InvalidOperationException">The diff adds a ref that is present, or removes one that is not.</exception>
     public void Apply(JsonObject diff)
     {
         var (joins, leaves) = (PresenceFold.RefsOf(diff["joins"]!.AsObject()), PresenceFold.RefsOf(diff["leaves"]!.AsObject()));
@@ -22,22 +22,22 @@ internal sealed class KeyFold(IReadOnlyDictionary<string, string[]> before)
                 || leaves.GetValueOrDefault(key, []).Any(left => !refs.Remove(left))
             )
             {
-                throw new InvalidOperationException($"{key} is told twice: {diff}");
+                throw new InvalidOperationException($"Duplicate join or leave of {key}: {diff}");
             }
 
             _refs[key] = refs;
             if (wasPresent != refs.Count > 0)
             {
-                (wasPresent ? Seen.Went : Seen.Came).Add(key);
+                (wasPresent ? Seen.Left : Seen.Joined).Add(key);
             }
         }
     }
 }
 
-/// <summary>Keys that came with their first meta and that went with their last, each as often as it did.</summary>
-internal sealed record KeyEvents(List<string> Came, List<string> Went)
+/// <summary>The keys that joined and left, with one entry for each occurrence.</summary>
+internal sealed record KeyEvents(List<string> Joined, List<string> Left)
 {
-    public override string ToString() => $"{Came.Count} came ({Some(Came)}), {Went.Count} went ({Some(Went)})";
+    public override string ToString() => $"{Joined.Count} joined ({Abbreviate(Joined)}), {Left.Count} left ({Abbreviate(Left)})";
 
-    private static string Some(List<string> keys) => string.Join(", ", keys.Take(10)) + (keys.Count > 10 ? ", ..." : "");
+    private static string Abbreviate(List<string> keys) => string.Join(", ", keys.Take(10)) + (keys.Count > 10 ? ", ..." : "");
 }

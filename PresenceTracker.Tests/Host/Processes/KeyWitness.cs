@@ -1,12 +1,12 @@
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>
-/// Tells which keys came and which went in one room, as three clients of one Host see it: one that folds its stream of events, one of the
-/// hub that watches the room, and one that has the keys for friends.
+/// Records the keys that join and leave a room, through three clients of one Host: an event stream, a hub client that watches the room, and
+/// a hub client that has the keys in its friends list.
 /// </summary>
 internal sealed class KeyWitness : IAsyncDisposable
 {
-    /// <summary>With the marker as many as a connection may watch by default. The stream sees the others too.</summary>
+    /// <summary>Together with the marker key, this is the default limit of a friends list.</summary>
     public const int FriendsMax = 999;
 
     private readonly EventStream _stream;
@@ -35,10 +35,10 @@ internal sealed class KeyWitness : IAsyncDisposable
         return new KeyWitness(stream, watcher, state, friends);
     }
 
-    /// <summary>Reads on until the marker has come, and says which keys came and went, as often as they did.</summary>
+    /// <summary>Reads the event stream until the marker key joins, and returns all joins and leaves.</summary>
     public async Task<KeyEvents> SeenAsync(string marker)
     {
-        while (!_fold.Seen.Came.Contains(marker))
+        while (!_fold.Seen.Joined.Contains(marker))
         {
             _fold.Apply((await _stream.NextAsync()).Diff);
         }
@@ -46,10 +46,10 @@ internal sealed class KeyWitness : IAsyncDisposable
         return _fold.Seen;
     }
 
-    /// <summary>The same by the room as the hub tells of it.</summary>
+    /// <summary>Like <see cref="SeenAsync"/>, for the hub client that watches the room.</summary>
     public async Task<KeyEvents> WatcherSeenAsync(string marker)
     {
-        while (!_watched.Seen.Came.Contains(marker))
+        while (!_watched.Seen.Joined.Contains(marker))
         {
             _watched.Apply(ObjectOf(await _watcher.NextDiffAsync()));
         }
@@ -57,15 +57,15 @@ internal sealed class KeyWitness : IAsyncDisposable
         return _watched.Seen;
     }
 
-    /// <summary>The same by the friends list.</summary>
+    /// <summary>Like <see cref="SeenAsync"/>, for the friends list.</summary>
     public async Task<KeyEvents> FriendsSeenAsync(string marker)
     {
         var seen = new KeyEvents([], []);
-        while (!seen.Came.Contains(marker))
+        while (!seen.Joined.Contains(marker))
         {
             var diff = (await _friends.NextAsync()).Data;
-            seen.Came.AddRange(diff.GetProperty("online").EnumerateArray().Select(key => key.GetString()!));
-            seen.Went.AddRange(diff.GetProperty("offline").EnumerateArray().Select(key => key.GetString()!));
+            seen.Joined.AddRange(diff.GetProperty("online").EnumerateArray().Select(key => key.GetString()!));
+            seen.Left.AddRange(diff.GetProperty("offline").EnumerateArray().Select(key => key.GetString()!));
         }
 
         return seen;

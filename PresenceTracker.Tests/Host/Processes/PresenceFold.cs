@@ -4,11 +4,11 @@ using PresenceTracker.Simulator.Histories;
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>
-/// What a client makes of <c>presence_state</c> and every later <c>presence_diff</c>, as phoenix.js does. Not thread-safe.
+/// Builds a presence list from <c>presence_state</c> and each later <c>presence_diff</c>, as phoenix.js does. Not thread-safe.
 /// </summary>
 internal sealed class PresenceFold
 {
-    // Their keys.
+    // Maps each ref to its key.
     private readonly PresenceFold<string> _fold = new();
     private bool _hasState;
 
@@ -17,7 +17,7 @@ internal sealed class PresenceFold
     /// <summary>The refs that are present, by key.</summary>
     public SortedDictionary<string, string[]> Refs =>
         new(
-            _fold.Present.GroupBy(one => one.Value, one => one.Key).ToDictionary(ofKey => ofKey.Key, ofKey => ofKey.ToArray()),
+            _fold.Present.GroupBy(entry => entry.Value, entry => entry.Key).ToDictionary(refs => refs.Key, refs => refs.ToArray()),
             StringComparer.Ordinal
         );
 
@@ -32,29 +32,29 @@ internal sealed class PresenceFold
 
     public static string RefOf(JsonNode meta) => meta["phx_ref"]!.GetValue<string>();
 
-    /// <summary>Takes what a client of the hub is told: one state, and then every diff.</summary>
-    /// <exception cref="CheckFailedException">The diff joins what is present or takes away what is not.</exception>
-    public void Apply(HubEvent told)
+    /// <summary>Applies a hub event. The first must be a state, and all later ones diffs.</summary>
+    /// <exception cref="CheckFailedException">The diff adds a ref that is present, or removes one that is not.</exception>
+    public void Apply(HubEvent message)
     {
-        Assert.Equal(_hasState ? HubEvent.Diff : HubEvent.State, told.Name);
+        Assert.Equal(_hasState ? HubEvent.Diff : HubEvent.State, message.Name);
         if (_hasState)
         {
             Diffs++;
-            Join(told.JoinedRefs);
-            Leave(told.LeftRefs);
+            Join(message.JoinedRefs);
+            Leave(message.LeftRefs);
         }
         else
         {
             _hasState = true;
-            Join(HubEvent.Refs(told.Data));
+            Join(HubEvent.Refs(message.Data));
         }
     }
 
-    public bool Lists(string key) => _fold.Present.Any(one => one.Value == key);
+    public bool Lists(string key) => _fold.Present.Any(entry => entry.Value == key);
 
     public void AssertEqualTo(TopicView view) =>
         Assert.Equal(
-            view.Select(presence => KeyValuePair.Create(presence.Ref, presence.Key)).OrderBy(one => one.Key, StringComparer.Ordinal),
+            view.Select(presence => KeyValuePair.Create(presence.Ref, presence.Key)).OrderBy(entry => entry.Key, StringComparer.Ordinal),
             _fold.Present
         );
 
@@ -64,7 +64,7 @@ internal sealed class PresenceFold
         Join(RefsIn(state));
     }
 
-    /// <exception cref="CheckFailedException">The diff joins what is present or takes away what is not.</exception>
+    /// <exception cref="CheckFailedException">The diff adds a ref that is present, or removes one that is not.</exception>
     public void Apply(JsonObject diff)
     {
         Diffs++;
@@ -78,7 +78,11 @@ internal sealed class PresenceFold
         {
             var present = _fold.Leave(left);
             if (present != key)
-                throw new CheckFailedException(nameof(PresenceFold), "who leaves has joined", $"{left} is of {present}, and left as {key}");
+                throw new CheckFailedException(
+                    nameof(PresenceFold),
+                    "a leave matches an earlier join",
+                    $"{left} joined as {present}, but left as {key}"
+                );
         }
     }
 

@@ -4,8 +4,8 @@ using System.Net.WebSockets;
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>
-/// Somebody in a room who is back at once whenever the connection ends, at another Host, the next that takes it: as a client behind a load
-/// balancer. What it is told it does not look at.
+/// A hub client that reconnects to the next available Host whenever its connection closes, as if behind a load balancer. It ignores the
+/// events that it receives.
 /// </summary>
 internal sealed class RovingTab : IAsyncDisposable
 {
@@ -14,33 +14,33 @@ internal sealed class RovingTab : IAsyncDisposable
     private readonly int _step;
     private readonly string _room;
     private readonly string _key;
-    private readonly Task _roving;
-    private int _at;
+    private readonly Task _reconnectLoop;
+    private int _hostIndex;
     private volatile HubTab _tab;
 
-    private RovingTab(IReadOnlyList<Uri> hosts, int at, int step, string room, string key, HubTab tab)
+    private RovingTab(IReadOnlyList<Uri> hosts, int hostIndex, int step, string room, string key, HubTab tab)
     {
-        (_hosts, _at, _step, _room, _key, _tab) = (hosts, at, step, room, key, tab);
-        _roving = RoveAsync();
+        (_hosts, _hostIndex, _step, _room, _key, _tab) = (hosts, hostIndex, step, room, key, tab);
+        _reconnectLoop = StayConnectedAsync();
     }
 
-    /// <summary>Where it is; null while it is on its way.</summary>
-    public Uri? Host => _tab.Ended.IsCompleted ? null : _hosts[Volatile.Read(ref _at)];
+    /// <summary>The Host that it is connected to; null while it reconnects.</summary>
+    public Uri? Host => _tab.Ended.IsCompleted ? null : _hosts[Volatile.Read(ref _hostIndex)];
 
-    /// <param name="at">At which of the Hosts it begins.</param>
-    /// <param name="step">How many Hosts further it tries next; without a divisor in common with their number.</param>
-    public static async Task<RovingTab> OpenAsync(IReadOnlyList<Uri> hosts, int at, int step, string room, string key) =>
-        new(hosts, at, step, room, key, await HubTab.OpenAsync(hosts[at], room, key));
+    /// <param name="hostIndex">The index of the first Host.</param>
+    /// <param name="step">How far the index advances for each attempt. Must be coprime with the number of Hosts.</param>
+    public static async Task<RovingTab> OpenAsync(IReadOnlyList<Uri> hosts, int hostIndex, int step, string room, string key) =>
+        new(hosts, hostIndex, step, room, key, await HubTab.OpenAsync(hosts[hostIndex], room, key));
 
     public async ValueTask DisposeAsync()
     {
         await _end.CancelAsync();
-        await _roving;
+        await _reconnectLoop;
         await _tab.DisposeAsync();
         _end.Dispose();
     }
 
-    private async Task RoveAsync()
+    private async Task StayConnectedAsync()
     {
         while (true)
         {
@@ -51,24 +51,24 @@ internal sealed class RovingTab : IAsyncDisposable
             }
 
             await _tab.DisposeAsync();
-            await ComeBackAsync();
+            await ReconnectAsync();
         }
     }
 
-    private async Task ComeBackAsync()
+    private async Task ReconnectAsync()
     {
         while (!_end.IsCancellationRequested)
         {
-            var next = (_at + _step) % _hosts.Count;
+            var next = (_hostIndex + _step) % _hosts.Count;
             try
             {
                 var tab = await HubTab.OpenAsync(_hosts[next], _room, _key);
-                Volatile.Write(ref _at, next);
+                Volatile.Write(ref _hostIndex, next);
                 _tab = tab;
                 return;
             }
-            catch (Exception refused)
-                when (refused
+            catch (Exception error)
+                when (error
                         is HttpRequestException
                             or SocketException
                             or WebSocketException
@@ -78,8 +78,8 @@ internal sealed class RovingTab : IAsyncDisposable
                             or OperationCanceledException
                 )
             {
-                // That Host is not there, or about to go.
-                Volatile.Write(ref _at, next);
+                // That Host is down or stopping.
+                Volatile.Write(ref _hostIndex, next);
             }
         }
     }

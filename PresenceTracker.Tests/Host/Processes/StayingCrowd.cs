@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>Many people in one room by one client, and a watcher by the same who stays there.</summary>
+/// <summary>Many users who stay in one room, and a watcher. All use the same client library.</summary>
 internal abstract class StayingCrowd(string room) : IAsyncDisposable
 {
     /// <summary>A machine stall of this length can keep a client away for longer than the leave grace.</summary>
@@ -14,39 +14,39 @@ internal abstract class StayingCrowd(string room) : IAsyncDisposable
 
     public string Room { get; } = room;
 
-    /// <summary>What the watcher has seen: which keys have gone, as often as they did, and how many there are.</summary>
+    /// <summary>Returns the key of each leave that the watcher has seen, and how many keys it lists now.</summary>
     public abstract Task<(string[] Gone, int Listed)> SeenAsync();
 
     public abstract ValueTask DisposeAsync();
 
-    /// <summary>Fails unless all are listed everywhere, and the watcher was never told that somebody had left.</summary>
-    /// <param name="began">When the first Host was asked to stop.</param>
-    /// <param name="what">Has happened since.</param>
+    /// <summary>Asserts that every Host lists all users, and that the watcher saw no leave.</summary>
+    /// <param name="began">The timestamp at which the first Host was stopped.</param>
+    /// <param name="scenario">Describes the scenario in the test output.</param>
     public async Task AssertAllStayedAsync(
         IReadOnlyCollection<HostProcess> hosts,
-        int people,
+        int userCount,
         long began,
-        string what,
+        string scenario,
         ITestOutputHelper output
     )
     {
-        await HostCluster.CountAsync(hosts, Room, people, TimeSpan.FromSeconds(30));
+        await HostCluster.CountAsync(hosts, Room, userCount, TimeSpan.FromSeconds(30));
         var (gone, listed) = await SeenAsync();
         Figures.Print(
             output,
-            $"{what} in {Stopwatch.GetElapsedTime(began).TotalSeconds:F0} s, {people} people in {Room}: the watcher saw "
+            $"{scenario} in {Stopwatch.GetElapsedTime(began).TotalSeconds:F0} s, {userCount} users in {Room}: the watcher saw "
                 + $"{gone.Length} leaves of a key, and lists {listed}"
         );
 
         Assert.Empty(gone);
-        Assert.Equal(people, listed);
+        Assert.Equal(userCount, listed);
     }
 
     /// <summary>Each crowd gets its own room, so that a retry does not see the previous attempt's users leave.</summary>
     protected static string NewRoom(string client) => $"room:{client}:{Interlocked.Increment(ref _rooms)}";
 }
 
-/// <summary>By a client in JavaScript: <c>Clients/crowd.mjs</c>.</summary>
+/// <summary>Uses a JavaScript client library, through <c>Clients/crowd.mjs</c>.</summary>
 internal sealed class JavaScriptCrowd : StayingCrowd
 {
     private readonly ConsoleProcess _program;
@@ -54,9 +54,9 @@ internal sealed class JavaScriptCrowd : StayingCrowd
     private JavaScriptCrowd(string room, ConsoleProcess program)
         : base(room) => _program = program;
 
-    /// <summary>Waits until the watcher lists all.</summary>
-    /// <param name="client">One that the program knows.</param>
-    public static async Task<StayingCrowd> OpenAsync(string client, Uri url, int people)
+    /// <summary>Connects the users, and waits until the watcher lists them all.</summary>
+    /// <param name="client">The name of a client library in crowd.mjs.</param>
+    public static async Task<StayingCrowd> OpenAsync(string client, Uri url, int userCount)
     {
         var room = NewRoom(client);
         var program = new ConsoleProcess(
@@ -65,7 +65,7 @@ internal sealed class JavaScriptCrowd : StayingCrowd
             client,
             url.ToString(),
             room,
-            $"{people}"
+            $"{userCount}"
         );
         await program.PrintsAsync("^listed$", TimeSpan.FromSeconds(60));
         return new JavaScriptCrowd(room, program);
@@ -81,7 +81,7 @@ internal sealed class JavaScriptCrowd : StayingCrowd
     public override ValueTask DisposeAsync() => _program.DisposeAsync();
 }
 
-/// <summary>By the client for .NET.</summary>
+/// <summary>Uses the .NET client.</summary>
 internal sealed class DotnetCrowd : StayingCrowd
 {
     private readonly ConcurrentQueue<string> _gone = new();
@@ -91,7 +91,7 @@ internal sealed class DotnetCrowd : StayingCrowd
     private DotnetCrowd(Uri url)
         : base(NewRoom("dotnet"))
     {
-        _watcher = Enter(url);
+        _watcher = NewRoomClient(url);
         _watcher.Changed += changes =>
         {
             foreach (var change in changes.Where(change => change is { Kind: RoomChangeKind.Left, IsOfKey: true }))
@@ -101,19 +101,19 @@ internal sealed class DotnetCrowd : StayingCrowd
         };
     }
 
-    /// <summary>Waits until the watcher lists all.</summary>
-    public static async Task<StayingCrowd> OpenAsync(Uri url, int people)
+    /// <summary>Connects the users, and waits until the watcher lists them all.</summary>
+    public static async Task<StayingCrowd> OpenAsync(Uri url, int userCount)
     {
         var crowd = new DotnetCrowd(url);
         await crowd._watcher.WatchAsync();
-        await Task.WhenAll(Enumerable.Range(0, people).Select(n => crowd.Enter(url).JoinAsync($"user {n}")));
-        await Eventually.HoldsAsync($"{people} listed", TimeSpan.FromSeconds(60), () =>
-            Task.FromResult(crowd._watcher.Count == people ? null : $"{crowd._watcher.Count} are")
+        await Task.WhenAll(Enumerable.Range(0, userCount).Select(n => crowd.NewRoomClient(url).JoinAsync($"user {n}")));
+        await Eventually.HoldsAsync($"{userCount} listed", TimeSpan.FromSeconds(60), () =>
+            Task.FromResult(crowd._watcher.Count == userCount ? null : $"{crowd._watcher.Count} listed")
         );
         return crowd;
     }
 
-    /// <summary>A client that keeps its connection through a load balancer.</summary>
+    /// <summary>Starts a client that skips negotiation, so that it needs no sticky sessions.</summary>
     public static PresenceHubClient ConnectTo(Uri url)
     {
         var client = new PresenceHubClient(
@@ -133,7 +133,7 @@ internal sealed class DotnetCrowd : StayingCrowd
 
     public override async ValueTask DisposeAsync() => await Task.WhenAll(_clients.Select(client => client.DisposeAsync().AsTask()));
 
-    private PresenceRoom Enter(Uri url)
+    private PresenceRoom NewRoomClient(Uri url)
     {
         var client = ConnectTo(url);
         _clients.Add(client);

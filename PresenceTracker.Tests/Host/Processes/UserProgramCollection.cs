@@ -2,7 +2,9 @@ using PresenceTracker.Tests.Packages;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>What users build, run and open in a browser: as <see cref="SlowProcessCollection"/>, and beside it.</summary>
+/// <summary>
+/// Tests that build and run sample applications. They run one at a time, in parallel with <see cref="SlowProcessCollection"/>.
+/// </summary>
 [CollectionDefinition(Name)]
 public sealed class UserProgramCollection : ICollectionFixture<PackageFolder>
 {

@@ -3,13 +3,13 @@ using PresenceTracker.Errors;
 
 namespace PresenceTracker.Host;
 
-/// <summary>What the library cannot use, with the options of the program beside the library's own names.</summary>
-internal static class StartFaults
+/// <summary>Formats configuration errors, and adds the Host option that corresponds to each library setting.</summary>
+internal static class StartupErrors
 {
     private const string Tcp = "akka.remote.dot-netty.tcp.";
     private const string Presence = "presence.";
 
-    private static readonly Dictionary<string, HostOption> Others = new()
+    private static readonly Dictionary<string, HostOption> OptionsByLibraryKey = new()
     {
         [nameof(PresenceTrackerOptions.HoconFile)] = HostOption.Config,
         [Tcp + "hostname"] = HostOption.NodeHost,
@@ -18,12 +18,12 @@ internal static class StartFaults
         [Tcp + "public-port"] = HostOption.NodePublicPort,
     };
 
-    public static HostStartException From(NodeStartException refused)
+    public static HostStartException From(NodeStartException error)
     {
-        // Otherwise it was the file of settings that said where, and the names are those of the file.
-        var isFromOptions = refused.Option.Contains(nameof(PresenceTrackerOptions.NodePort), StringComparison.Ordinal);
-        var options = isFromOptions ? $"{HostOption.NodeHost.Spellings}, {HostOption.NodePort.Spellings}" : refused.Option;
-        return new HostStartException($"Failed to listen on {refused.Value} (options: {options}): {refused.Fault}");
+        // If the address came from the HOCON file instead, the exception already names that file's keys.
+        var isFromOptions = error.Option.Contains(nameof(PresenceTrackerOptions.NodePort), StringComparison.Ordinal);
+        var options = isFromOptions ? $"{HostOption.NodeHost.Spellings}, {HostOption.NodePort.Spellings}" : error.Option;
+        return new HostStartException($"Failed to listen on {error.Value} (options: {options}): {error.Fault}");
     }
 
     /// <summary>Describes an invalid value of one of the program's own options.</summary>
@@ -41,27 +41,32 @@ internal static class StartFaults
     public static string OfEmptySecret(SettingValue secret) =>
         $"{HostOption.Find(secret.Key)!.Spellings} is empty: set a value, or remove the option";
 
-    /// <summary>The fault in one line. One that stands in a file says where; any other came by an option.</summary>
-    public static string Of(ConfigurationFault fault)
+    /// <summary>Formats an error as one line, with its location if it is in a file, and otherwise with its option.</summary>
+    public static string Of(ConfigurationFault error)
     {
-        if (fault.Source is not null && fault.Key.StartsWith(Presence, StringComparison.Ordinal) && OfProgram(fault.Key) is { } program)
+        if (
+            error.Source is not null
+            && error.Key.StartsWith(Presence, StringComparison.Ordinal)
+            && FindHostOnlyOption(error.Key) is { } hostOption
+        )
         {
-            return $"{fault}; set this with {program.Argument}, {program.Variable} or appsettings.json";
+            return $"{error}; set this with {hostOption.Argument}, {hostOption.Variable} or appsettings.json";
         }
 
-        var option = Others.GetValueOrDefault(fault.Key)
+        var option = OptionsByLibraryKey.GetValueOrDefault(error.Key)
             ?? (
-                fault.Key.StartsWith(Presence, StringComparison.Ordinal)
-                    ? HostOption.All.FirstOrDefault(option => option.Name == fault.Key[Presence.Length..])
+                error.Key.StartsWith(Presence, StringComparison.Ordinal)
+                    ? HostOption.All.FirstOrDefault(option => option.Name == error.Key[Presence.Length..])
                     : null
             );
-        return fault.Source is null && option is not null ? $"{fault} (option: {option.Spellings})" : $"{fault}";
+        return error.Source is null && option is not null ? $"{error} (option: {option.Spellings})" : $"{error}";
     }
 
     /// <summary>
-    /// What people write into a file of HOCON, which has the settings of the tracker alone; of a section, one that it would have.
+    /// Finds the Host-only option that a HOCON key was meant to set, because HOCON holds only the tracker's settings. For a section,
+    /// returns its first option.
     /// </summary>
-    private static HostOption? OfProgram(string key) =>
+    private static HostOption? FindHostOnlyOption(string key) =>
         HostOption
             .All.Where(option => ReferenceSetting.Find(option.Name) is null)
             .FirstOrDefault(option =>
