@@ -1,8 +1,10 @@
+using System.Text.Json.Serialization;
+
 namespace PresenceTracker.Benchmarks.Results;
 
 /// <summary>A limit that a measured value must meet.</summary>
 /// <param name="What">The text printed after the value, such as "of the baseline".</param>
-internal sealed record Bar(string What, double Measured, double Limit, bool IsMinimum)
+internal sealed record Bar(string What, double Measured, double Limit, [property: JsonPropertyName("IsLowest")] bool IsMinimum)
 {
     public bool IsMet => IsMinimum ? Measured >= Limit : Measured <= Limit;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace PresenceTracker.Benchmarks.Results;
 
@@ -10,6 +11,6 @@ internal sealed record ScenarioLine(
     string Unit,
     double Ours,
     ImmutableArray<PeerValue> Peers,
-    ImmutableArray<Bar> Targets,
+    [property: JsonPropertyName("Bars")] ImmutableArray<Bar> Targets,
     PlotPoint? Point = null
 );

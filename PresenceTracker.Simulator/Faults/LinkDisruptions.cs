@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Faults;
 
-/// <summary>Records until when a fault last delayed or dropped the messages between each two machines.</summary>
+/// <summary>Records, for each pair of machines, the last time at which a fault delayed or dropped their messages.</summary>
 internal sealed class LinkDisruptions(int machines)
 {
     private readonly MonotonicTime?[,] _until = new MonotonicTime?[machines, machines];

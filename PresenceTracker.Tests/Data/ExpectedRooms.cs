@@ -16,7 +16,7 @@ internal sealed class ExpectedRooms
         return rooms;
     }
 
-    /// <summary>In ordinal order.</summary>
+    /// <summary>Returns the room's users in ordinal order.</summary>
     public IEnumerable<string> UsersOf(string room) => Of(room);
 
     public void Apply(RoomEvent e)
