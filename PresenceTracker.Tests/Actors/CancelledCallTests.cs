@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>A cancelled call is no longer waited for, but its command is in the mailbox of the shard.</summary>
+/// <summary>Cancelling a call only ends the wait. Its request stays in the shard's mailbox, and must not leave a presence behind.</summary>
 public sealed class CancelledCallTests : VirtualTimeTest
 {
     private readonly Owner _owner = Owner.Connection("c1");
@@ -8,16 +8,16 @@ public sealed class CancelledCallTests : VirtualTimeTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_a_cancelled_call_has_yet_to_track_ends_with_its_connection(bool isBehindCrash)
+    public async Task A_presence_from_a_cancelled_track_is_removed_when_its_connection_is_lost(bool isAfterCrash)
     {
         await using var subscription = await Tracker.SubscribeAsync(Room);
         var shard = (IInternalActorRef)await ActorAsync("shard-0");
 
-        await CancelledAsync(shard, isBehindCrash);
+        await QueueCancelledTrackAsync(shard, isAfterCrash);
         Tracker.ConnectionLost("c1");
         shard.Resume();
 
-        await JoinsAndLeavesAsync(subscription);
+        await ExpectJoinThenLeaveAsync(subscription);
         await SettleAsync();
         Assert.Empty(Tracker.List(Room));
         Assert.Equal(0, await Tracker.UntrackAsync(_owner).InTime());
@@ -26,22 +26,22 @@ public sealed class CancelledCallTests : VirtualTimeTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_a_cancelled_call_has_yet_to_track_ends_with_all_of_its_owner(bool isBehindCrash)
+    public async Task A_presence_from_a_cancelled_track_is_removed_when_its_owner_is_untracked(bool isAfterCrash)
     {
         await using var subscription = await Tracker.SubscribeAsync(Room);
         var shard = (IInternalActorRef)await ActorAsync("shard-0");
 
-        await CancelledAsync(shard, isBehindCrash);
+        await QueueCancelledTrackAsync(shard, isAfterCrash);
         var untracked = Tracker.UntrackAsync(_owner);
         shard.Resume();
 
         Assert.Equal(1, await untracked.InTime());
-        await JoinsAndLeavesAsync(subscription);
+        await ExpectJoinThenLeaveAsync(subscription);
         Assert.Empty(Tracker.List(Room));
     }
 
     [Fact]
-    public async Task What_is_tracked_after_its_connection_was_lost_counts_as_tracked_by_a_live_one()
+    public async Task A_track_after_ConnectionLost_counts_as_a_live_connection()
     {
         var tracked = await AskTogetherAsync(() =>
         {
@@ -54,17 +54,17 @@ public sealed class CancelledCallTests : VirtualTimeTest
         Assert.Equal(["alice"], Tracker.List(Room).Keys);
     }
 
-    private static async Task JoinsAndLeavesAsync(PresenceTracker.Subscriptions.Subscription subscription)
+    private static async Task ExpectJoinThenLeaveAsync(PresenceTracker.Subscriptions.Subscription subscription)
     {
         Assert.Equal(PresenceEventKind.Joined, (await subscription.NextEventAsync()).Kind);
         Assert.Equal(PresenceEventKind.Left, (await subscription.NextEventAsync()).Kind);
     }
 
-    /// <summary>Leaves the shard suspended, with the command of a call that was cancelled.</summary>
-    private async Task CancelledAsync(IInternalActorRef shard, bool isBehindCrash)
+    /// <summary>Leaves the shard suspended, with the request of a cancelled track call in its mailbox.</summary>
+    private async Task QueueCancelledTrackAsync(IInternalActorRef shard, bool isAfterCrash)
     {
         shard.Suspend();
-        if (isBehindCrash)
+        if (isAfterCrash)
         {
             shard.Tell(Crash.Delivery);
         }

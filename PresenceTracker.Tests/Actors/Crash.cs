@@ -1,19 +1,19 @@
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>Messages that no correct core sends, and that therefore break an invariant of whoever handles them.</summary>
+/// <summary>Invalid messages that make a shard crash.</summary>
 internal static class Crash
 {
-    /// <summary>A delivery of nothing.</summary>
+    /// <summary>A replication message without a payload.</summary>
     public static object Delivery => new GossipEffect.DeliverDots(null!, null!, 0);
 
-    /// <summary>A track that nobody has checked: a presence in no topic.</summary>
+    /// <summary>A track request with a null topic, which bypasses validation.</summary>
     public static WaitingTrack Command(TaskCompletionSource<TrackResult> completion) => new(null!, ["key"], completion);
 
     public static TaskCompletionSource<TrackResult> NewCompletion() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
 /// <summary>Tracks keys in a topic for the connection c1.</summary>
-/// <param name="completion">Told of the first result, or why there is none.</param>
+/// <param name="completion">Completes with the first key's result, or fails with the request's error.</param>
 internal sealed class WaitingTrack(string topic, IEnumerable<string> keys, TaskCompletionSource<TrackResult> completion)
     : ShardRequest(
         [

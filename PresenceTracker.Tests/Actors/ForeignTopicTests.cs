@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>A node of two shards, and a peer that mixes them up.</summary>
+/// <summary>A node with two shards, and a peer that sends a topic to the wrong one.</summary>
 public sealed class ForeignTopicTests() : VirtualTimeTest($"presence.shards = {ShardCount}")
 {
     private const int ShardCount = 2;
@@ -8,7 +8,7 @@ public sealed class ForeignTopicTests() : VirtualTimeTest($"presence.shards = {S
     private static readonly NodeId Peer = new("127.0.0.1:2", new Incarnation(1, 2));
 
     [Fact]
-    public async Task What_a_peer_sends_to_another_shard_than_its_topics_is_listed_nowhere()
+    public async Task A_presence_sent_to_the_wrong_shard_is_ignored()
     {
         var home = StableHash.ShardOf(Room, ShardCount);
         for (var shard = 0; shard < ShardCount; shard++)

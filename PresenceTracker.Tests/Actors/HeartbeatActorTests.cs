@@ -3,7 +3,7 @@ using PresenceTracker.Actors;
 
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>What goes to other nodes is a dead letter here, for there is no remoting.</summary>
+/// <summary>The system has no remoting, so the test observes messages to other nodes as dead letters.</summary>
 public sealed class HeartbeatActorTests : VirtualTimeTest
 {
     private static readonly NodeId Peer = new("peer:1", new Incarnation(1, 2));
@@ -11,13 +11,13 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
     private int _tracked;
 
     [Fact]
-    public async Task A_peer_gets_brief_messages_from_when_it_says_that_it_takes_them_until_it_is_gone()
+    public async Task Pushes_use_the_brief_encoding_only_while_a_known_peer_accepts_it()
     {
         var heartbeat = await ActorAsync(HeartbeatActor.Name);
         var sent = new Recorder(Sys, "sent");
         Sys.EventStream.Subscribe(sent, typeof(SuppressedDeadLetter));
 
-        // Not yet a peer, so that its name is not known here.
+        // The announcement is ignored, because the sender is not a peer yet.
         heartbeat.Tell(Digest(takesBrief: true));
         heartbeat.Tell(new GossipInput.PeerUp(Peer));
         heartbeat.Tell(Digest(takesBrief: false));
@@ -26,7 +26,7 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
         heartbeat.Tell(Digest(takesBrief: true));
         Assert.True(await IsPushBriefAsync(sent));
 
-        // Which the peer does not know by its new name yet.
+        // The peer does not know this node's new id yet.
         heartbeat.Tell(new MembershipEffect.SelfRaised(Tracker.Self, new NodeId("self:1", new Incarnation(3, 4))));
         Assert.False(await IsPushBriefAsync(sent));
 

@@ -2,17 +2,17 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>A reader that fell behind asks for the present state, of a shard that crashes meanwhile.</summary>
+/// <summary>A subscription overflows, and the shard crashes while the reader requests a new snapshot.</summary>
 public sealed class LaggingSubscriberTests() : VirtualTimeTest("presence.subscriber-queue = 1")
 {
     private readonly Owner _owner = Owner.Connection("c1");
 
     [Fact]
-    public async Task A_request_that_is_lost_in_a_crash_is_asked_again()
+    public async Task A_snapshot_request_lost_in_a_crash_is_retried()
     {
-        await using var subscription = await LaggingAsync();
+        await using var subscription = await OverflowedSubscriptionAsync();
 
-        var reading = await AskWhileItCrashesAsync(subscription);
+        var reading = await ReadDuringCrashAsync(subscription);
 
         Assert.Equal(["bob", "carol"], (await reading.InTime()).KeysJoined);
         await Tracker.TrackAsync(Room, "dave", _owner);
@@ -22,18 +22,18 @@ public sealed class LaggingSubscriberTests() : VirtualTimeTest("presence.subscri
     [Fact]
     public async Task A_shard_that_stays_down_ends_the_subscription()
     {
-        await using var subscription = await LaggingAsync();
+        await using var subscription = await OverflowedSubscriptionAsync();
         (await ActorAsync("shard-0")).Tell(Crash.Delivery);
         await SettleAsync();
 
-        var reading = await AskWhileItCrashesAsync(subscription);
+        var reading = await ReadDuringCrashAsync(subscription);
 
         var ended = await Assert.ThrowsAsync<ShardUnavailableException>(() => reading.InTime());
         Assert.Equal((0, true), (ended.Shard, ended.IsForGood));
     }
 
     [Fact]
-    public async Task Who_has_just_subscribed_is_told_of_a_crash_at_once()
+    public async Task A_new_subscription_fails_immediately_if_the_shard_crashes()
     {
         await Tracker.TrackAsync(Room, "alice", _owner);
         await SettleAsync();
@@ -47,8 +47,8 @@ public sealed class LaggingSubscriberTests() : VirtualTimeTest("presence.subscri
         ownerWatch.Resume(null);
     }
 
-    /// <summary>A subscription whose queue holds the word that its reader lags, and nothing before that.</summary>
-    private async Task<Subscription> LaggingAsync()
+    /// <summary>Returns a subscription whose next item is the overflow marker.</summary>
+    private async Task<Subscription> OverflowedSubscriptionAsync()
     {
         var subscription = await Tracker.SubscribeAsync(Room);
         foreach (var key in (string[])["alice", "bob", "carol"])
@@ -61,8 +61,8 @@ public sealed class LaggingSubscriberTests() : VirtualTimeTest("presence.subscri
         return subscription;
     }
 
-    /// <summary>The request waits in an epoch that is being rebuilt, which crashes before it has answered.</summary>
-    private async Task<Task<TopicDiff>> AskWhileItCrashesAsync(Subscription subscription)
+    /// <summary>Queues the snapshot request at a restarting shard, which crashes again before it responds.</summary>
+    private async Task<Task<TopicDiff>> ReadDuringCrashAsync(Subscription subscription)
     {
         await SettleAsync();
         var (shard, ownerWatch) = await CrashAsync();
@@ -72,7 +72,7 @@ public sealed class LaggingSubscriberTests() : VirtualTimeTest("presence.subscri
         return reading;
     }
 
-    /// <summary>The shard's next epoch gets nothing back before the owner watch goes on.</summary>
+    /// <summary>Crashes the shard. It cannot finish its recovery until the caller resumes the owner watch actor.</summary>
     private async Task<(IActorRef Shard, ActorRefWithCell OwnerWatch)> CrashAsync()
     {
         var shard = await ActorAsync("shard-0");

@@ -2,13 +2,13 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>What callers of one node do to leases of another. Two nodes.</summary>
+/// <summary>Calls on node B for leases that node A holds.</summary>
 public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
 {
     private static readonly Owner Lease = Owner.Lease(TimeSpan.FromHours(1));
 
     [Fact]
-    public async Task An_upsert_through_another_node_updates_the_presence_where_it_is()
+    public async Task TrackOrUpdate_on_another_node_updates_the_lease_on_its_holder()
     {
         await A.TrackAsync(Room, "alice", Lease, new { n = 1 });
         await SeenByBAsync(1);
@@ -22,14 +22,14 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
         Assert.Equal(A.Self, change.Presence.Node);
         Assert.Equal(TrackStatus.Unchanged, (await B.TrackOrUpdateAsync(Room, "alice", Lease, new { n = 2 }).InTime()).Status);
 
-        // Without the wish to update, the meta is left alone, as on the node itself.
+        // A plain track only renews the lease and keeps the meta, as it does locally.
         var renewed = await B.TrackAsync(Room, "alice", Lease, new { n = 3 }).InTime();
         Assert.Equal(new TrackResult(TrackStatus.AlreadyTracked, updated.Ref), renewed);
         Assert.Equal("""{"n":2}""", $"{Assert.Single(A.List(Room)).Meta}");
     }
 
     [Fact]
-    public async Task An_update_through_another_node_changes_a_lease_where_it_is_and_makes_none()
+    public async Task Update_on_another_node_changes_an_existing_lease_and_creates_none()
     {
         await A.TrackAsync(Room, "alice", Lease, new { n = 1 });
         await A.TrackAsync(Room, "bob", Owner.Connection("c"), new { n = 1 });
@@ -45,7 +45,7 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
     }
 
     [Fact]
-    public async Task An_owner_that_is_no_lease_or_another_lease_is_a_presence_of_its_own()
+    public async Task A_connection_or_a_differently_named_lease_gets_a_separate_presence()
     {
         await A.TrackAsync(Room, "alice", Lease);
         await A.TrackAsync(Room, "alice", Owner.Connection("c"));
@@ -61,7 +61,7 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
     }
 
     [Fact]
-    public async Task Many_leases_are_renewed_and_ended_where_they_are_in_messages_within_their_limits()
+    public async Task A_batch_too_large_for_one_message_is_renewed_and_ended_on_its_holder()
     {
         const int count = 3_000;
         var meta = Metas.From(new { text = new string('m', 3_000) });
@@ -84,11 +84,11 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
 
         Assert.All(ended.Take(count + 1), result => Assert.Equal(TrackStatus.Untracked, result.Status));
         Assert.Equal(TrackStatus.NotTracked, ended[^1].Status);
-        await Expect.UntilAsync(() => A.Count(Room).Metas == 1 && B.Count(Room).Metas == 1, "only the other own presence to be left");
+        await Expect.UntilAsync(() => A.Count(Room).Metas == 1 && B.Count(Room).Metas == 1, "only B's second lease to be left");
     }
 
     [Fact]
-    public async Task A_lease_of_which_the_shard_has_not_heard_yet_when_it_is_to_end_ends_where_it_is()
+    public async Task Untrack_reaches_the_holder_of_a_lease_that_is_still_being_replicated()
     {
         var shard = (ActorRefWithCell)
             await Nodes[1].System.ActorSelection($"/system/presence/shard-{StableHash.ShardOf(Room, 8)}").ResolveOne(Expect.WaitTimeout);
@@ -104,16 +104,16 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
     }
 
     [Fact]
-    public async Task What_a_stranger_asks_changes_nothing_and_is_counted()
+    public async Task A_request_from_an_unknown_node_is_counted_and_ignored()
     {
         await A.TrackAsync(Room, "alice", Lease);
         using var metrics = new MeterProbe(A.Self.Address);
-        var stranger = new NodeId(B.Self.Address, new Incarnation(1, 1));
+        var unknownNode = new NodeId(B.Self.Address, new Incarnation(1, 1));
         var end = new LeaseMessage.LeaseRequest(1, [LeaseCall.End(new PresenceId(Room, "alice", Lease.Id))]);
 
-        Nodes[0].System.ActorSelection("/system/presence/leases").Tell(new LeaseEnvelope(stranger, end));
+        Nodes[0].System.ActorSelection("/system/presence/leases").Tell(new LeaseEnvelope(unknownNode, end));
 
-        await Expect.UntilAsync(() => metrics.Read("presence.violations", "kind=NotAPeer") == 1, "the question to be counted");
+        await Expect.UntilAsync(() => metrics.Read("presence.violations", "kind=NotAPeer") == 1, "the request to be counted");
         await A.TrackAsync(Room, "bob", Lease);
         Assert.Equal(["alice", "bob"], A.List(Room).Keys);
     }
@@ -128,12 +128,12 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => B.UntrackAsync(Room, "alice", Lease, cancelled));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => B.TrackAsync(Room, "alice", Lease, cancellationToken: cancelled));
 
-        // Behind whatever would have been forwarded.
+        // This call is ordered after anything that the cancelled calls forwarded.
         Assert.Equal(TrackStatus.AlreadyTracked, (await B.TrackAsync(Room, "alice", Lease).InTime()).Status);
     }
 
     [Fact]
-    public async Task A_lease_whose_node_left_is_tracked_anew()
+    public async Task A_lease_is_tracked_again_after_its_holder_has_left()
     {
         await A.TrackAsync(Room, "alice", Lease);
         await SeenByBAsync(1);

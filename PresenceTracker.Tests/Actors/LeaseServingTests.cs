@@ -2,7 +2,7 @@ using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>A node that holds leases, and what it makes of what others ask about them.</summary>
+/// <summary>How a node serves its peers' requests for the leases that it holds.</summary>
 public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNING")
 {
     private static readonly NodeId Peer = new("127.0.0.1:2", new Incarnation(1, 2));
@@ -14,9 +14,9 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
     );
 
     [Fact]
-    public async Task A_renewal_that_comes_too_late_gives_the_lease_no_more_time()
+    public async Task A_renewal_past_its_deadline_does_not_extend_the_lease()
     {
-        var leases = await HeldAsync();
+        var leases = await HoldLeaseAsync();
         await AdvanceAsync(TimeSpan.FromSeconds(20));
 
         var late = Renewal with { RenewUntil = default(MonotonicTime) };
@@ -27,15 +27,15 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
     }
 
     [Fact]
-    public async Task A_renewal_that_another_node_asks_for_gives_the_lease_its_time_anew()
+    public async Task A_forwarded_renewal_restarts_the_lease_duration()
     {
-        var leases = await HeldAsync();
+        var leases = await HoldLeaseAsync();
         for (ulong renewal = 1; renewal <= 3; renewal++)
         {
             await AdvanceAsync(TimeSpan.FromSeconds(20));
             leases.Tell(new LeaseEnvelope(Peer, new LeaseMessage.LeaseRequest(renewal, [Renewal])));
 
-            // Answered behind it.
+            // Wait until the renewal has been handled.
             await SettleAsync(leases);
         }
 
@@ -46,9 +46,9 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
     }
 
     [Fact]
-    public async Task An_update_that_another_node_asks_for_gives_the_lease_no_more_time()
+    public async Task A_forwarded_update_does_not_extend_the_lease()
     {
-        var leases = await HeldAsync();
+        var leases = await HoldLeaseAsync();
         await AdvanceAsync(TimeSpan.FromSeconds(20));
 
         var update = Renewal with { Meta = Metas.From(new { away = true }), IsUpdate = true };
@@ -56,7 +56,7 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
         await Expect.UntilAsync(() => $"{Tracker.List(Room).Single().Meta}" == """{"away":true}""", "the presence to have the meta");
         await SettleAsync();
 
-        // Which begins anew with what the owner watch was told.
+        // The restarted shard recovers from the owner watch actor, which must have the new meta and the old deadline.
         (await ActorAsync("shard-0")).Tell(Crash.Delivery);
         await SettleAsync();
         Assert.Equal("""{"away":true}""", $"{Assert.Single(Tracker.List(Room)).Meta}");
@@ -67,7 +67,7 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
     }
 
     [Fact]
-    public async Task The_log_says_why_a_peer_is_not_answered()
+    public async Task A_peer_request_that_cannot_be_served_is_logged_with_the_reason()
     {
         var leases = await ActorAsync("leases");
         leases.Tell(new MembershipEffect.NodeUp(new NodeRecord(Peer, 0, [])));
@@ -78,14 +78,14 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
             new LeaseEnvelope(Peer, new LeaseMessage.LeaseRequest(1, [LeaseCall.End(new PresenceId(Room, "alice", "lease:http"))]))
         );
 
-        await log.SaidAsync(
+        await log.WaitForAsync(
             $"Failed to handle a request from node {Peer} for 1 presences: shard 0 is not available: it is down after repeated crashes"
         );
     }
 
-    /// <summary>This node holds the lease, and knows the peer.</summary>
-    /// <returns>The actor that answers for leases.</returns>
-    private async Task<IActorRef> HeldAsync()
+    /// <summary>Tracks the lease on this node, and introduces the peer.</summary>
+    /// <returns>The lease actor.</returns>
+    private async Task<IActorRef> HoldLeaseAsync()
     {
         await Tracker.TrackAsync(Room, "alice", Lease).InTime();
         var leases = await ActorAsync("leases");

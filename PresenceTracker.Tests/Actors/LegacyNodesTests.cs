@@ -3,7 +3,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>Where nodes of the former release are spoken to, and when they are no longer taken for such.</summary>
+/// <summary>How peers that run release 0.1 are recognized.</summary>
 public sealed class LegacyNodesTests
 {
     private const string Address = "10.0.0.7:4053";
@@ -11,17 +11,17 @@ public sealed class LegacyNodesTests
     private readonly LegacyNodes _nodes = new(nodesMax: 2);
 
     [Fact]
-    public void A_node_is_of_the_former_release_from_its_handshake_until_it_has_been_upgraded()
+    public void A_node_is_legacy_from_its_handshake_until_it_is_upgraded()
     {
-        Hear(Address, byFormerPath: true);
+        ReceiveHandshake(Address, atLegacyPath: true);
         Assert.True(_nodes.Contains(Address));
 
-        Hear(Address, byFormerPath: false);
+        ReceiveHandshake(Address, atLegacyPath: false);
         Assert.False(_nodes.Contains(Address));
     }
 
     [Fact]
-    public void What_is_no_handshake_says_nothing_of_the_release()
+    public void Only_a_handshake_marks_a_node_as_legacy()
     {
         var leaving = new MembershipMessage.Leaving(CoreDriver.Node(Address, counter: 1));
 
@@ -31,19 +31,19 @@ public sealed class LegacyNodesTests
     }
 
     [Fact]
-    public void Names_that_a_stranger_makes_up_take_no_more_room_than_a_cluster()
+    public void Forged_addresses_cannot_grow_the_set_past_its_limit()
     {
-        string[] names = ["a:1", "b:1", "c:1"];
-        foreach (var name in names)
+        string[] addresses = ["a:1", "b:1", "c:1"];
+        foreach (var address in addresses)
         {
-            Hear(name, byFormerPath: true);
+            ReceiveHandshake(address, atLegacyPath: true);
         }
 
-        Assert.Equal(["c:1"], names.Where(_nodes.Contains));
+        Assert.Equal(["c:1"], addresses.Where(_nodes.Contains));
     }
 
-    private void Hear(string address, bool byFormerPath) =>
+    private void ReceiveHandshake(string address, bool atLegacyPath) =>
         _nodes.OnReceived(
-            new MembershipEnvelope(address, CoreDriver.Welcome(CoreDriver.Node(address, counter: 1))) { ArrivedAtLegacyPath = byFormerPath }
+            new MembershipEnvelope(address, CoreDriver.Welcome(CoreDriver.Node(address, counter: 1))) { ArrivedAtLegacyPath = atLegacyPath }
         );
 }

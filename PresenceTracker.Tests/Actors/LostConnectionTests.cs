@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>The word that a connection is lost, and what is asked for the same connection at the same time.</summary>
+/// <summary><see cref="Tracker.ConnectionLost"/> racing with other calls for the same connection.</summary>
 public sealed class LostConnectionTests : VirtualTimeTest
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
@@ -12,7 +12,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     [InlineData(3, false)]
     [InlineData(0, true)]
     [InlineData(3, true)]
-    public async Task Who_is_tracked_again_at_once_stays(int graceSeconds, bool isBeforeCrash)
+    public async Task A_key_tracked_right_after_ConnectionLost_stays_listed(int graceSeconds, bool isBeforeCrash)
     {
         var grace = TimeSpan.FromSeconds(graceSeconds);
         await Tracker.TrackAsync(Room, "ann", _owner, leaveGrace: grace);
@@ -35,7 +35,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Of_thousands_those_stay_who_are_tracked_again_at_once()
+    public async Task Only_the_keys_tracked_again_survive_the_loss_of_a_connection_with_thousands_of_keys()
     {
         TrackRequest[] all = [.. Enumerable.Range(0, 2_500).Select(n => new TrackRequest(Room, $"user {n}", _owner, Meta.Empty))];
         await Tracker.TrackManyAsync(all);
@@ -51,7 +51,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Who_is_tracked_again_while_all_of_its_owner_is_being_ended_stays()
+    public async Task A_key_tracked_while_its_owner_is_being_untracked_stays_listed()
     {
         await Tracker.TrackAsync(Room, "ann", _owner);
         await Tracker.TrackAsync(Room, "bob", _owner);
@@ -67,7 +67,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Who_is_lost_again_after_that_leaves()
+    public async Task A_key_tracked_between_two_ConnectionLost_calls_leaves()
     {
         await Tracker.TrackAsync(Room, "ann", _owner);
 
@@ -99,7 +99,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task The_grace_runs_from_the_first_word()
+    public async Task The_grace_runs_from_the_first_ConnectionLost_call()
     {
         await Tracker.TrackAsync(Room, "ann", _owner);
         for (var second = 0; second < 3; second++)
@@ -113,7 +113,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Whoever_waits_for_the_word_to_be_taken_finds_it_done()
+    public async Task ConnectionLostAsync_completes_after_the_loss_is_applied()
     {
         await Tracker.TrackAsync(Room, "ann", _owner, leaveGrace: TimeSpan.Zero);
         await Tracker.TrackAsync("room:2", "ann", _owner);
@@ -127,9 +127,9 @@ public sealed class LostConnectionTests : VirtualTimeTest
         await Assert.ThrowsAsync<TrackerStoppedException>(() => Tracker.ConnectionLostAsync("c1").InTime());
     }
 
-    /// <summary>Whoever serves a connection has a token that ends with it.</summary>
+    /// <summary>Callers often pass the connection's own token, which is cancelled by then.</summary>
     [Fact]
-    public async Task The_word_is_taken_though_its_token_is_cancelled()
+    public async Task ConnectionLostAsync_applies_the_loss_even_with_a_cancelled_token()
     {
         await Tracker.TrackAsync(Room, "ann", _owner, leaveGrace: TimeSpan.Zero);
 
@@ -141,11 +141,11 @@ public sealed class LostConnectionTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_call_under_way_when_the_node_stops_in_order_is_told_of_that()
+    public async Task A_pending_call_fails_when_the_node_shuts_down()
     {
         var shard = await ActorAsync("shard-0");
 
-        // The next epoch of the shard waits for the owner watch, and the call for that epoch.
+        // The restarted shard waits for the suspended owner watch actor, which keeps the call pending.
         ((IInternalActorRef)await ActorAsync("owner-watch")).Suspend();
         shard.Tell(Crash.Delivery);
         var tracked = Tracker.TrackAsync(Room, "ann", _owner);

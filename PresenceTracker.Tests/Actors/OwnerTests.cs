@@ -6,10 +6,10 @@ public sealed class OwnerTests : VirtualTimeTest
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Term = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task What_an_actor_owns_leaves_when_it_stops()
+    public async Task Presences_leave_when_their_owning_actor_stops()
     {
         var actor = Sys.ActorOf(Props.Empty);
         await Tracker.TrackAsync(Room, "alice", Owner.Actor(actor));
@@ -19,7 +19,7 @@ public sealed class OwnerTests : VirtualTimeTest
 
         Sys.Stop(actor);
 
-        Assert.Equal(("alice", LeaveReason.OwnerDied), await LeaveAsync(subscription));
+        Assert.Equal(("alice", LeaveReason.OwnerDied), await NextLeaveAsync(subscription));
         await SettleAsync();
         Assert.Equal(["bob"], Tracker.List(Room).Keys);
         Assert.Empty(Tracker.List("room:2"));
@@ -27,7 +27,7 @@ public sealed class OwnerTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task What_an_actor_tracks_after_its_end_leaves_at_once()
+    public async Task A_presence_tracked_for_a_stopped_actor_leaves_immediately()
     {
         var actor = Sys.ActorOf(Props.Empty);
         Watch(actor);
@@ -38,11 +38,11 @@ public sealed class OwnerTests : VirtualTimeTest
         await Tracker.TrackAsync(Room, "alice", Owner.Actor(actor));
 
         Assert.Equal(PresenceEventKind.Joined, (await subscription.NextEventAsync()).Kind);
-        Assert.Equal(("alice", LeaveReason.OwnerDied), await LeaveAsync(subscription));
+        Assert.Equal(("alice", LeaveReason.OwnerDied), await NextLeaveAsync(subscription));
     }
 
     [Fact]
-    public async Task The_next_actor_of_a_name_is_another_owner()
+    public async Task A_new_actor_with_the_same_name_is_a_different_owner()
     {
         var first = Sys.ActorOf(Props.Empty, "same");
         await Tracker.TrackAsync(Room, "alice", Owner.Actor(first));
@@ -50,7 +50,7 @@ public sealed class OwnerTests : VirtualTimeTest
         Sys.Stop(first);
         await ExpectTerminatedAsync(first);
 
-        // Who watches an actor may hear of its end before its parent, which then frees the name.
+        // Retry, because a watcher can see the termination before the parent has freed the name.
         var second = first;
         await AwaitAssertAsync(() => second = Sys.ActorOf(Props.Empty, "same"));
 
@@ -63,7 +63,7 @@ public sealed class OwnerTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task What_an_actor_asked_for_before_it_stopped_ends_with_the_rest_of_what_it_has()
+    public async Task A_track_still_queued_when_its_actor_stops_is_removed_too()
     {
         var actor = Sys.ActorOf(Props.Empty);
         var owner = Owner.Actor(actor);
@@ -85,7 +85,7 @@ public sealed class OwnerTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_broken_connection_is_held_for_its_grace()
+    public async Task A_lost_connection_stays_listed_for_its_grace()
     {
         await Tracker.TrackAsync(Room, "alice", Owner.Connection("c1"));
         await using var subscription = await Tracker.SubscribeAsync(Room);
@@ -95,13 +95,13 @@ public sealed class OwnerTests : VirtualTimeTest
         Assert.Equal(["alice"], Tracker.List(Room).Keys);
         await AdvanceAsync(Tick);
 
-        Assert.Equal(("alice", LeaveReason.ConnectionLost), await LeaveAsync(subscription));
+        Assert.Equal(("alice", LeaveReason.ConnectionLost), await NextLeaveAsync(subscription));
         Assert.Empty(Tracker.List(Room));
         Assert.Equal(0, await Tracker.UntrackAsync(Owner.Connection("c1")));
     }
 
     [Fact]
-    public async Task A_grace_of_its_own_rules()
+    public async Task An_explicit_grace_overrides_the_default()
     {
         await Tracker.TrackAsync(Room, "at once", Owner.Connection("c1"), leaveGrace: TimeSpan.Zero);
         await Tracker.TrackAsync(Room, "later", Owner.Connection("c1"), leaveGrace: TimeSpan.FromSeconds(10));
@@ -109,15 +109,15 @@ public sealed class OwnerTests : VirtualTimeTest
 
         Tracker.ConnectionLost("c1");
 
-        Assert.Equal(("at once", LeaveReason.ConnectionLost), await LeaveAsync(subscription));
+        Assert.Equal(("at once", LeaveReason.ConnectionLost), await NextLeaveAsync(subscription));
         await AdvanceAsync(TimeSpan.FromSeconds(10) - Tick);
         Assert.Equal(["later"], Tracker.List(Room).Keys);
         await AdvanceAsync(Tick);
-        Assert.Equal(("later", LeaveReason.ConnectionLost), await LeaveAsync(subscription));
+        Assert.Equal(("later", LeaveReason.ConnectionLost), await NextLeaveAsync(subscription));
     }
 
     [Fact]
-    public async Task A_key_that_comes_back_on_another_connection_was_never_away()
+    public async Task A_key_that_rejoins_on_another_connection_within_the_grace_never_leaves()
     {
         await Tracker.TrackAsync(Room, "alice", Owner.Connection("c1"));
         await using var subscription = await Tracker.SubscribeAsync(Room);
@@ -137,7 +137,7 @@ public sealed class OwnerTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_connection_that_tracks_again_is_back()
+    public async Task Tracking_again_on_a_lost_connection_cancels_the_grace()
     {
         var first = await Tracker.TrackAsync(Room, "alice", Owner.Connection("c1"));
         await using var subscription = await Tracker.SubscribeAsync(Room);
@@ -151,11 +151,11 @@ public sealed class OwnerTests : VirtualTimeTest
         Assert.Equal(first.Ref, Assert.Single(Tracker.List(Room)).Ref);
         Tracker.ConnectionLost("c1");
         await AdvanceAsync(Grace);
-        Assert.Equal(("alice", LeaveReason.ConnectionLost), await LeaveAsync(subscription));
+        Assert.Equal(("alice", LeaveReason.ConnectionLost), await NextLeaveAsync(subscription));
     }
 
     [Fact]
-    public async Task An_update_that_comes_after_its_connection_broke_does_not_bring_the_connection_back()
+    public async Task An_update_on_a_lost_connection_does_not_cancel_the_grace()
     {
         await Tracker.TrackAsync(Room, "alice", Owner.Connection("c1"), new { n = 1 });
         Tracker.ConnectionLost("c1");
@@ -178,13 +178,13 @@ public sealed class OwnerTests : VirtualTimeTest
 
         await Tracker.UntrackAsync(Room, "alice", Owner.Connection("c1"));
 
-        Assert.Equal(("alice", LeaveReason.Untracked), await LeaveAsync(subscription));
+        Assert.Equal(("alice", LeaveReason.Untracked), await NextLeaveAsync(subscription));
         await AdvanceAsync(Grace);
         Assert.Empty(Tracker.List(Room));
     }
 
     [Fact]
-    public async Task A_connection_that_owns_nothing_can_break()
+    public async Task Losing_a_connection_without_presences_is_harmless()
     {
         Tracker.ConnectionLost("unknown");
         await SettleAsync();
@@ -195,44 +195,44 @@ public sealed class OwnerTests : VirtualTimeTest
     [Fact]
     public async Task A_lease_that_is_not_renewed_expires()
     {
-        await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term));
+        await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration));
         await using var subscription = await Tracker.SubscribeAsync(Room);
 
-        await AdvanceAsync(Term - Tick);
+        await AdvanceAsync(LeaseDuration - Tick);
         Assert.Equal(["alice"], Tracker.List(Room).Keys);
         await AdvanceAsync(Tick);
 
-        Assert.Equal(("alice", LeaveReason.LeaseExpired), await LeaveAsync(subscription));
-        await AdvanceAsync(Term);
+        Assert.Equal(("alice", LeaveReason.LeaseExpired), await NextLeaveAsync(subscription));
+        await AdvanceAsync(LeaseDuration);
         Assert.Empty(Tracker.List(Room));
     }
 
     [Fact]
-    public async Task A_lease_that_is_tracked_again_is_renewed_without_a_word()
+    public async Task Tracking_a_lease_again_renews_it_without_an_event()
     {
-        var first = await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term));
+        var first = await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration));
         await using var subscription = await Tracker.SubscribeAsync(Room);
         for (var i = 0; i < 3; i++)
         {
-            await AdvanceAsync(Term - Tick);
+            await AdvanceAsync(LeaseDuration - Tick);
             var renewed =
                 i % 2 == 0
-                    ? await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term))
-                    : await Tracker.TrackOrUpdateAsync(Room, "alice", Owner.Lease(Term));
+                    ? await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration))
+                    : await Tracker.TrackOrUpdateAsync(Room, "alice", Owner.Lease(LeaseDuration));
             Assert.Equal(first.Ref, renewed.Ref);
         }
 
-        await AdvanceAsync(Term);
+        await AdvanceAsync(LeaseDuration);
 
-        Assert.Equal(("alice", LeaveReason.LeaseExpired), await LeaveAsync(subscription));
+        Assert.Equal(("alice", LeaveReason.LeaseExpired), await NextLeaveAsync(subscription));
     }
 
     [Fact]
     public async Task An_update_does_not_renew_a_lease()
     {
-        await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term));
-        await AdvanceAsync(Term - Tick);
-        await Tracker.UpdateAsync(Room, "alice", Owner.Lease(Term), new { n = 1 });
+        await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration));
+        await AdvanceAsync(LeaseDuration - Tick);
+        await Tracker.UpdateAsync(Room, "alice", Owner.Lease(LeaseDuration), new { n = 1 });
 
         await AdvanceAsync(Tick);
 
@@ -240,7 +240,7 @@ public sealed class OwnerTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_renewal_can_take_another_term()
+    public async Task A_renewal_can_shorten_the_lease()
     {
         await Tracker.TrackAsync(Room, "alice", Owner.Lease(TimeSpan.FromHours(1)));
         await Tracker.TrackAsync(Room, "alice", Owner.Lease(TimeSpan.FromSeconds(1)));
@@ -251,13 +251,13 @@ public sealed class OwnerTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Leases_of_one_key_are_told_apart_by_their_names()
+    public async Task Leases_of_one_key_with_different_names_expire_separately()
     {
-        await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term, "phone"));
-        await Tracker.TrackAsync(Room, "alice", Owner.Lease(2 * Term, "desk"));
+        await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration, "phone"));
+        await Tracker.TrackAsync(Room, "alice", Owner.Lease(2 * LeaseDuration, "desk"));
         Assert.Equal(new TopicCount(1, 2), Tracker.Count(Room));
 
-        await AdvanceAsync(Term);
+        await AdvanceAsync(LeaseDuration);
 
         Assert.Equal("lease:desk", Assert.Single(Tracker.List(Room)).Owner);
     }
@@ -265,63 +265,65 @@ public sealed class OwnerTests : VirtualTimeTest
     [Fact]
     public async Task A_renewal_that_races_the_expiry_wins()
     {
-        await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term), new { n = 1 });
+        await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration), new { n = 1 });
 
-        var renewal = await RaceExpiryAsync(() => Tracker.TrackOrUpdateAsync(Room, "alice", Owner.Lease(Term), new { n = 1 }));
+        var renewal = await RaceExpiryAsync(() => Tracker.TrackOrUpdateAsync(Room, "alice", Owner.Lease(LeaseDuration), new { n = 1 }));
 
         Assert.Equal(TrackStatus.Unchanged, renewal.Status);
         await SettleAsync();
         Assert.Equal("""{"n":1}""", Assert.Single(Tracker.List(Room)).Meta.ToString());
-        await AdvanceAsync(Term - Tick);
+        await AdvanceAsync(LeaseDuration - Tick);
         Assert.Equal(["alice"], Tracker.List(Room).Keys);
         await AdvanceAsync(Tick);
         Assert.Empty(Tracker.List(Room));
     }
 
     [Fact]
-    public async Task What_was_ended_after_a_renewal_that_raced_the_expiry_stays_ended()
+    public async Task An_untrack_after_a_renewal_that_raced_the_expiry_is_final()
     {
-        await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term));
+        await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration));
 
         var ended = await RaceExpiryAsync(async () =>
         {
-            await Tracker.TrackOrUpdateAsync(Room, "alice", Owner.Lease(Term));
-            return await Tracker.UntrackAsync(Room, "alice", Owner.Lease(Term));
+            await Tracker.TrackOrUpdateAsync(Room, "alice", Owner.Lease(LeaseDuration));
+            return await Tracker.UntrackAsync(Room, "alice", Owner.Lease(LeaseDuration));
         });
 
         Assert.Equal(TrackStatus.Untracked, ended.Status);
         await SettleAsync();
         Assert.Empty(Tracker.List(Room));
-        await AdvanceAsync(Term);
+        await AdvanceAsync(LeaseDuration);
         Assert.Empty(Tracker.List(Room));
     }
 
     [Fact]
-    public async Task A_renewal_that_races_the_expiry_counts_with_its_own_duration()
+    public async Task A_renewal_that_races_the_expiry_uses_its_own_duration()
     {
-        await Tracker.TrackAsync(Room, "alice", Owner.Lease(Term));
+        await Tracker.TrackAsync(Room, "alice", Owner.Lease(LeaseDuration));
 
-        await RaceExpiryAsync(() => Tracker.TrackAsync(Room, "alice", Owner.Lease(10 * Term)));
+        await RaceExpiryAsync(() => Tracker.TrackAsync(Room, "alice", Owner.Lease(10 * LeaseDuration)));
 
-        await AdvanceAsync((10 * Term) - Tick);
+        await AdvanceAsync((10 * LeaseDuration) - Tick);
         Assert.Equal(["alice"], Tracker.List(Room).Keys);
         await AdvanceAsync(Tick);
         Assert.Empty(Tracker.List(Room));
     }
 
-    /// <summary>The owner watch says that a lease is over before it hears of this, which the shard has seen by then.</summary>
+    /// <summary>
+    /// Lets the shard apply a write after the lease's timer has fired, but before the owner watch actor reports the expiry.
+    /// </summary>
     private async Task<TrackResult> RaceExpiryAsync(Func<Task<TrackResult>> write)
     {
         await SettleAsync();
         var watch = (IInternalActorRef)await ActorAsync("owner-watch");
         watch.Suspend();
-        Clock.Advance(Term);
+        Clock.Advance(LeaseDuration);
         var result = await write();
         watch.Resume();
         return result;
     }
 
-    private static async Task<(string Key, LeaveReason Reason)> LeaveAsync(Subscription subscription)
+    private static async Task<(string Key, LeaveReason Reason)> NextLeaveAsync(Subscription subscription)
     {
         var change = await subscription.NextEventAsync();
         Assert.Equal(PresenceEventKind.Left, change.Kind);

@@ -3,7 +3,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>What is sent where nobody listens is given to nobody, so that Akka.Remote has nothing to warn of.</summary>
+/// <summary>Messages for a closed port must not reach Akka.Remote, which would log a warning for each connection attempt.</summary>
 public sealed class PeerPortsTests : IDisposable
 {
     private readonly int _port = FreePorts.Take();
@@ -16,7 +16,7 @@ public sealed class PeerPortsTests : IDisposable
     public void Dispose() => _listener?.Dispose();
 
     [Fact]
-    public async Task What_is_said_goes_out_in_order_as_soon_as_somebody_is_found_to_listen()
+    public async Task Messages_are_sent_in_order_once_the_port_is_found_open()
     {
         Listen();
 
@@ -29,7 +29,7 @@ public sealed class PeerPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_nobody_listens_nothing_goes_out_until_somebody_does()
+    public async Task Messages_are_dropped_while_the_port_is_closed()
     {
         await SendAsync(0);
         Assert.Empty(_sent);
@@ -40,7 +40,7 @@ public sealed class PeerPortsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_quarantined_process_is_told_nothing_and_the_next_one_at_its_address_is()
+    public async Task A_quarantined_address_gets_no_messages_until_its_process_restarts()
     {
         Listen();
         _ports.Quarantined(Address);
@@ -54,9 +54,9 @@ public sealed class PeerPortsTests : IDisposable
         Assert.Equal([2], _sent);
     }
 
-    /// <summary>Its port may be one that only others reach.</summary>
+    /// <summary>The peer's port may be unreachable from this node even though a connection exists.</summary>
     [Fact]
-    public async Task A_node_that_speaks_over_a_connection_older_than_the_tracker_is_answered_over_it()
+    public async Task A_received_message_marks_the_peer_as_reachable_unless_it_is_quarantined()
     {
         await SendAsync(0);
         _ports.OnReceived(Address);

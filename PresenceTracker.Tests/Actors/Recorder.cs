@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>Takes the place of an actor, and keeps what it is told; at once, on the thread of whoever tells it.</summary>
+/// <summary>A fake actor reference that records messages synchronously, on the sender's thread.</summary>
 internal sealed class Recorder(ActorSystem system, string name) : MinimalActorRef
 {
     private readonly ConcurrentQueue<object> _messages = new();

@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Actors;
 public sealed class RemotePeersTests
 {
     [Fact]
-    public async Task An_address_is_found_at_little_cost_for_as_long_as_it_is_used_and_then_forgotten()
+    public async Task A_resolved_address_is_cached_but_not_kept_forever()
     {
         await using var node = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var peers = new RemotePeers(
@@ -17,7 +17,7 @@ public sealed class RemotePeersTests
         );
         WeakReference? found = null;
 
-        // On a thread of its own, because Akka.Remote keeps some addresses for as long as the thread lives.
+        // Use a separate thread, because Akka.Remote's cache lives as long as the thread.
         var thread = new Thread(() =>
         {
             var actor = peers.Find("a.example:1");

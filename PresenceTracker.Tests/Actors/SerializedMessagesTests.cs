@@ -3,12 +3,12 @@ using PresenceTracker.Gateway;
 namespace PresenceTracker.Tests.Actors;
 
 /// <summary>
-/// The tracker in an actor system that verifies, as Akka.NET advises for tests, that all messages and arguments of actors could travel.
+/// The tracker in an actor system that verifies that all messages and props are serializable, as Akka.NET recommends for tests.
 /// </summary>
 public sealed class SerializedMessagesTests() : VirtualTimeTest("akka.actor { serialize-messages = on, serialize-creators = on }")
 {
     [Fact]
-    public async Task Owners_come_and_go_and_actors_hear_of_it()
+    public async Task Tracking_and_subscribing_work_with_message_serialization_enabled()
     {
         await Tracker.Ready.InTime();
         var gateway = PresenceTrackerExtension.For(Sys).Gateway;
@@ -28,7 +28,7 @@ public sealed class SerializedMessagesTests() : VirtualTimeTest("akka.actor { se
     }
 
     [Fact]
-    public async Task A_misuse_is_told_to_its_sender()
+    public async Task An_invalid_request_is_answered_with_a_failure()
     {
         await Tracker.Ready.InTime();
         var sender = CreateTestProbe();

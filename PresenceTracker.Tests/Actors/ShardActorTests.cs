@@ -3,7 +3,7 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Actors;
 
-/// <summary>One shard by itself; the test is everybody whom it speaks to.</summary>
+/// <summary>One shard actor in isolation. Recorders replace the actors around it.</summary>
 public sealed class ShardActorTests : VirtualClockTest
 {
     private const string Room = "room:1";
@@ -29,7 +29,7 @@ public sealed class ShardActorTests : VirtualClockTest
     }
 
     [Fact]
-    public async Task A_batch_is_one_turn_and_one_push()
+    public async Task A_batch_of_writes_causes_one_diff_and_one_push()
     {
         var completion = Crash.NewCompletion();
 
@@ -41,7 +41,7 @@ public sealed class ShardActorTests : VirtualClockTest
     }
 
     [Fact]
-    public async Task What_changes_nothing_pushes_and_publishes_nothing()
+    public async Task A_write_that_changes_nothing_is_neither_pushed_nor_published()
     {
         await TrackAsync("alice");
         await AdvanceAsync(Window);
@@ -65,7 +65,7 @@ public sealed class ShardActorTests : VirtualClockTest
     }
 
     [Fact]
-    public async Task The_gossip_forgets_the_contexts_of_an_epoch_that_is_over()
+    public async Task A_restart_resets_the_replicas_that_gossip_knows_for_the_shard()
     {
         await TrackAsync("alice");
         await LearnOfBobAsync();
@@ -87,7 +87,7 @@ public sealed class ShardActorTests : VirtualClockTest
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Readers_keep_what_they_had_until_the_next_epoch_has_it_all_whatever_comes_first(bool isReplayedFirst)
+    public async Task Readers_keep_the_old_state_until_recovery_completes_in_either_order(bool isReplayedFirst)
     {
         await CrashWithAliceAndBobAsync();
         var waiting = Crash.NewCompletion();
@@ -119,7 +119,7 @@ public sealed class ShardActorTests : VirtualClockTest
     }
 
     [Fact]
-    public async Task Readers_do_not_keep_what_nobody_brings_back_for_longer_than_two_seconds()
+    public async Task A_presence_that_is_not_recovered_within_two_seconds_is_hidden_until_it_arrives()
     {
         await CrashWithAliceAndBobAsync();
         await IntroduceAsync(new NodeRecord(Peer, 1, []));
@@ -140,7 +140,7 @@ public sealed class ShardActorTests : VirtualClockTest
     }
 
     [Fact]
-    public async Task A_second_crash_before_the_rebuild_is_over_is_not_seen_by_readers_either()
+    public async Task A_second_crash_during_recovery_is_invisible_to_readers()
     {
         await CrashWithAliceAndBobAsync();
         await IntroduceAsync(new NodeRecord(Peer, 1, []));
@@ -161,7 +161,7 @@ public sealed class ShardActorTests : VirtualClockTest
     }
 
     [Fact]
-    public async Task Commands_that_wait_fail_if_the_shard_crashes_again()
+    public async Task Waiting_requests_fail_if_the_shard_crashes_again()
     {
         await CrashWithAliceAndBobAsync();
         var waiting = Crash.NewCompletion();

@@ -6,7 +6,7 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
     private readonly Owner _owner = Owner.Connection("c1");
 
     [Fact]
-    public async Task When_a_shard_crashes_neither_its_subscribers_nor_those_of_its_peers_see_a_flap()
+    public async Task A_shard_crash_causes_no_leave_or_join_on_any_node()
     {
         await TrackOnBothAsync();
         await using var atA = await A.SubscribeAsync(Room);
@@ -16,7 +16,7 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
         {
             (await ShardOf(Nodes[0])).Tell(Crash.Delivery);
             await SeesOnlyTheUpdateAsync(Nodes[0], "alice", atA, atB);
-            await Expect.UntilAsync(() => B.GetByKey(Room, "alice").Single().Replica.Epoch == epoch, "the peer to exchange the epochs");
+            await Expect.UntilAsync(() => B.GetByKey(Room, "alice").Single().Replica.Epoch == epoch, "the peer to switch to the new epoch");
         }
 
         await SeesOnlyTheUpdateAsync(Nodes[1], "bob", atA, atB);
@@ -25,7 +25,7 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
     }
 
     [Fact]
-    public async Task What_a_shard_that_stays_down_had_announced_is_listed_by_no_peer_and_its_subscribers_are_told()
+    public async Task A_permanently_failed_shard_ends_its_subscriptions_and_peers_drop_its_presences()
     {
         await TrackOnBothAsync();
         await using var atA = await A.SubscribeAsync(Room);
@@ -36,7 +36,7 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
             (await ShardOf(Nodes[0])).Tell(Crash.Delivery);
         }
 
-        await Expect.UntilAsync(() => B.GetByKey(Room, "alice").Count == 0, "the peer to drop what nothing can end any more");
+        await Expect.UntilAsync(() => B.GetByKey(Room, "alice").Count == 0, "the peer to drop the failed shard's presences");
         Assert.Equal(["bob"], B.List(Room).Keys);
         Assert.Equal(("alice", PresenceEventKind.Left), await atB.NextEventAsync() is var left ? (left.Presence.Key, left.Kind) : default);
         await Assert.ThrowsAsync<PresenceTracker.Errors.ShardUnavailableException>(async () =>
@@ -50,21 +50,24 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
     }
 
     [Fact]
-    public async Task When_a_node_goes_on_under_a_higher_incarnation_nobody_sees_a_flap()
+    public async Task Raising_the_incarnation_of_a_node_causes_no_leave_or_join()
     {
         await TrackOnBothAsync();
         await using var atA = await A.SubscribeAsync(Room);
         await using var atB = await B.SubscribeAsync(Room);
         var before = A.Self;
-        // As when an island has healed that knew of a later life at A's address.
+        // Simulates a healed partition whose other side knew a later incarnation at A's address.
         var later = before with { Incarnation = new Incarnation(before.Incarnation.Counter + 1_000, 1) };
         var monitor = await Nodes[0].System.ActorSelection("/system/presence/monitor").ResolveOne(Expect.WaitTimeout);
         monitor.Tell(new MembershipEnvelope(B.Self.Address, new MembershipMessage.RemovalNotice(later, 0)));
 
-        await Expect.UntilAsync(() => A.Self.Supersedes(before), "A to go on under another incarnation");
+        await Expect.UntilAsync(() => A.Self.Supersedes(before), "A to raise its incarnation");
         await SeesOnlyTheUpdateAsync(Nodes[0], "alice", atA, atB);
-        await Expect.UntilAsync(() => B.Nodes.Any(node => node.Node == A.Self), "B to hear of the incarnation");
-        await Expect.UntilAsync(() => B.GetByKey(Room, "alice").Single().Node == A.Self, "B to exchange the incarnations");
+        await Expect.UntilAsync(() => B.Nodes.Any(node => node.Node == A.Self), "B to learn of the new incarnation");
+        await Expect.UntilAsync(
+            () => B.GetByKey(Room, "alice").Single().Node == A.Self,
+            "B to list the presence under the new incarnation"
+        );
         Assert.Equal(2, B.Nodes.Count);
         await SeesOnlyTheUpdateAsync(Nodes[0], "alice", atA, atB);
         await SeesOnlyTheUpdateAsync(Nodes[1], "bob", atA, atB);
@@ -78,7 +81,7 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
         await Expect.UntilAsync(() => B.Count(Room).Keys == 1, "the lease on the other node");
 
         (await ShardOf(Nodes[0])).Tell(Crash.Delivery);
-        await Expect.UntilAsync(() => B.GetByKey(Room, "alice").Single().Replica.Epoch == 1, "the peer to exchange the epochs");
+        await Expect.UntilAsync(() => B.GetByKey(Room, "alice").Single().Replica.Epoch == 1, "the peer to switch to the new epoch");
 
         Assert.Equal(new TrackResult(TrackStatus.AlreadyTracked, tracked.Ref), await B.TrackAsync(Room, "alice", lease));
         Assert.All(new[] { Nodes[0], Nodes[1] }, node => Assert.Equal(1, node.Tracker.GetByKey(Room, "alice").Single().Term));
@@ -91,7 +94,7 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
         await using var atB = await B.SubscribeAsync(Room);
         var shard = (IInternalActorRef)await ShardOf(Nodes[1]);
 
-        // Pushes wait behind the crash.
+        // The push queues up after the message that causes the crash.
         shard.Suspend();
         shard.Tell(Crash.Delivery);
         await A.UpdateAsync(Room, "alice", _owner, new { n = 2 });

@@ -32,7 +32,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Readers_are_answered_all_through_a_crash()
+    public async Task Reads_stay_complete_throughout_a_crash()
     {
         await Tracker.TrackManyAsync([.. Enumerable.Range(0, 3_000).Select(i => new TrackRequest(Room, $"user {i}", _owner, Meta.Empty))]);
         var shard = await ActorAsync("shard-0");
@@ -52,8 +52,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
             return gaps;
         });
 
-        // Nothing comes back to the next epoch before the owner watch goes on, so what is read meanwhile is read while the shard has
-        // nothing.
+        // The restarted shard stays empty until the owner watch actor resumes, so these reads happen during recovery.
         ownerWatch.Suspend();
         shard.Tell(Crash.Delivery);
         await Expect.UntilAsync(() => ownerWatch.Underlying.NumberOfMessages > 0, "the next epoch to ask for its presences");
@@ -69,7 +68,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task The_command_that_was_being_handled_fails_and_those_behind_it_do_not()
+    public async Task Only_the_request_that_crashed_the_shard_fails()
     {
         var shard = await ActorAsync("shard-0");
         var completion = Crash.NewCompletion();
@@ -83,7 +82,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task What_came_together_with_the_command_at_which_a_shard_crashes_is_carried_out_once_by_the_next_epoch()
+    public async Task Requests_batched_with_a_crashing_request_are_applied_once_after_the_restart()
     {
         var shard = (IInternalActorRef)await ActorAsync("shard-0");
         var completion = Crash.NewCompletion();
@@ -102,7 +101,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_presence_whose_end_was_under_way_does_not_come_back()
+    public async Task A_presence_that_was_being_removed_during_a_crash_does_not_return()
     {
         var dying = Sys.ActorOf(Props.Empty);
         await Tracker.TrackAsync(Room, "alice", _owner);
@@ -113,7 +112,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
         await SettleAsync();
         var shard = (IInternalActorRef)await ActorAsync("shard-0");
 
-        // All of these wait in the mailbox of the shard while it crashes, and again in its next epoch.
+        // These removals queue up after the crash, and then wait for the recovery.
         shard.Suspend();
         shard.Tell(Crash.Delivery);
         var untracked = Tracker.UntrackAsync(Room, "alice", _owner);
@@ -133,7 +132,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_command_behind_a_crash_finds_what_was_there_before_it()
+    public async Task A_request_queued_after_a_crash_sees_the_recovered_state()
     {
         await Tracker.TrackAsync(Room, "alice", _owner, new { n = 1 });
         await using var subscription = await Tracker.SubscribeAsync(Room);
@@ -154,7 +153,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task What_is_held_is_held_on_after_a_crash()
+    public async Task A_leave_grace_continues_after_a_crash()
     {
         await Tracker.TrackAsync(Room, "alice", _owner);
         Tracker.ConnectionLost("c1");
@@ -170,7 +169,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_shard_that_crashed_goes_on_pushing_its_changes_out()
+    public async Task A_restarted_shard_still_pushes_its_changes()
     {
         var shard = await ActorAsync("shard-0");
         shard.Tell(Crash.Delivery);
@@ -183,7 +182,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task After_three_crashes_in_ten_seconds_the_shard_stays_down_and_says_so()
+    public async Task After_three_crashes_in_ten_seconds_the_shard_stays_down_and_calls_fail()
     {
         await Tracker.TrackAsync(Room, "alice", _owner);
         await using var subscription = await Tracker.SubscribeAsync(Room);
@@ -197,11 +196,11 @@ public sealed class ShardCrashTests : VirtualTimeTest
 
         shard.Suspend();
         shard.Tell(Crash.Command(completion));
-        var behind = Tracker.TrackAsync(Room, "bob", _owner);
+        var queued = Tracker.TrackAsync(Room, "bob", _owner);
         shard.Resume();
 
         await Fails(() => completion.Task);
-        await Fails(() => behind);
+        await Fails(() => queued);
         await Expect.UntilAsync(() => !Tracker.IsReady, "the node to notice");
         await Fails(() => Tracker.TrackAsync(Room, "bob", _owner));
         await Fails(() => Tracker.UpdateAsync(Room, "alice", _owner, new { n = 1 }));
@@ -217,7 +216,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_shard_that_stays_down_has_pushes_acknowledged_so_that_their_sender_goes_on()
+    public async Task A_permanently_failed_shard_still_acknowledges_pushes()
     {
         var heartbeat = new Recorder(Sys, "heartbeat");
         var from = Tracker.Self;
@@ -226,13 +225,13 @@ public sealed class ShardCrashTests : VirtualTimeTest
         for (var i = 0; i < 3; i++)
             identity.Crashed(default);
         var shard = Sys.ActorOf(ShardActor.PropsOf(runtime, identity));
-        var behind = Crash.NewCompletion();
+        var queued = Crash.NewCompletion();
 
         shard.Tell(new GossipEffect.DeliverDots(null!, from, 7));
         shard.Tell(new GossipEffect.DeliverDots(null!, from, 0));
-        shard.Tell(Crash.Command(behind));
+        shard.Tell(Crash.Command(queued));
 
-        await Assert.ThrowsAsync<ShardUnavailableException>(() => behind.Task.InTime());
+        await Assert.ThrowsAsync<ShardUnavailableException>(() => queued.Task.InTime());
         Assert.Equal([new GossipInput.PushHandled(from, 7)], heartbeat.Take<GossipInput.PushHandled>());
     }
 
@@ -242,7 +241,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
         await Tracker.Ready.InTime();
         var supervisor = await Node.ResolveOne(Expect.WaitTimeout);
 
-        Assert.False(Sys.EventStream.Unsubscribe(supervisor, typeof(DeadLetter)), "the supervisor hears every dead letter of the system");
+        Assert.False(Sys.EventStream.Unsubscribe(supervisor, typeof(DeadLetter)), "the supervisor is subscribed to dead letters");
     }
 
     [Theory]
@@ -250,12 +249,12 @@ public sealed class ShardCrashTests : VirtualTimeTest
     [InlineData("monitor")]
     [InlineData("owner-watch")]
     [InlineData("diff-publisher")]
-    public async Task A_crash_of_anything_else_ends_the_node_and_says_why(string name)
+    public async Task A_crash_of_an_actor_other_than_a_shard_stops_the_node_with_the_reason(string name)
     {
         await Tracker.Ready.InTime();
         await using var subscription = await Tracker.SubscribeAsync(Room);
         var actor = await ActorAsync(name);
-        object fault = name switch
+        object invalidMessage = name switch
         {
             "heartbeat" => new PresenceTracker.Protocol.Gossip.GossipInput.MessageReceived(null!, null!),
             "monitor" => new PresenceTracker.Protocol.Membership.MembershipInput.Started(),
@@ -263,7 +262,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
             _ => new PublisherMessages.ShardBatch(0, null!, []),
         };
 
-        actor.Tell(fault);
+        actor.Tell(invalidMessage);
 
         Assert.StartsWith($"{name} crashed: ", await Tracker.Stopped.InTime(), StringComparison.Ordinal);
         Assert.False(Tracker.IsReady);
@@ -272,7 +271,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_crash_of_the_supervisor_ends_the_node_and_says_why()
+    public async Task A_crash_of_the_supervisor_stops_the_node_with_the_reason()
     {
         await Tracker.Ready.InTime();
         var supervisor = await Node.ResolveOne(Expect.WaitTimeout);
@@ -280,11 +279,11 @@ public sealed class ShardCrashTests : VirtualTimeTest
 
         supervisor.Tell(new PresenceTracker.Protocol.Membership.MembershipEffect.Announceable(null!));
 
-        // Also once the instance that took the place of the crashed one has stopped in its turn.
+        // The reason must survive the stop of the instance that Akka.NET starts after the crash.
         Assert.True(await isTerminated.InTime());
         Assert.StartsWith("presence crashed: ", await Tracker.Stopped.InTime(), StringComparison.Ordinal);
         Assert.True(Tracker.HasFailed, "the node has failed");
-        var refused = await Assert.ThrowsAsync<TrackerStoppedException>(() => Tracker.TrackAsync(Room, "alice", _owner).InTime());
-        Assert.StartsWith("presence crashed: ", refused.Reason, StringComparison.Ordinal);
+        var rejected = await Assert.ThrowsAsync<TrackerStoppedException>(() => Tracker.TrackAsync(Room, "alice", _owner).InTime());
+        Assert.StartsWith("presence crashed: ", rejected.Reason, StringComparison.Ordinal);
     }
 }

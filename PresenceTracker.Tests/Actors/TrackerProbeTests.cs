@@ -4,8 +4,8 @@ using PresenceTracker.Transport;
 namespace PresenceTracker.Tests.Actors;
 
 /// <summary>
-/// A member of an Akka.Cluster that has no tracker would log a warning for each greeting: two each 0.8 s from every new node, while an
-/// application gets its tracker by a rolling deployment.
+/// While a rolling deployment adds the tracker to an Akka.Cluster, members without one must not receive handshakes. They would log two
+/// warnings every 0.8 s for each new node.
 /// </summary>
 public sealed class TrackerProbeTests() : VirtualClockTest()
 {
@@ -15,50 +15,50 @@ public sealed class TrackerProbeTests() : VirtualClockTest()
     );
 
     [Fact]
-    public void Who_has_no_tracker_is_asked_and_not_greeted_until_there_is_one()
+    public void The_handshake_is_held_back_until_the_member_has_a_tracker()
     {
-        var missing = new TrackerProbe(TestActor);
+        var probe = new TrackerProbe(TestActor);
         Sys.EventStream.Subscribe(TestActor, typeof(AllDeadLetters));
         for (var i = 0; i < 3; i++)
         {
-            missing.SendHello(Monitor(), PendingHello);
+            probe.SendHello(Monitor(), PendingHello);
 
-            // Whatever is said to nobody would come before the answer to the next question.
+            // A handshake would show up as a dead letter before the next reply.
             var answer = ExpectMsg<ActorIdentity>();
             Assert.Null(answer.Subject);
-            missing.OnIdentity(answer);
+            probe.OnIdentity(answer);
         }
 
         Sys.ActorOf(Props.Create(() => new Forwarder(TestActor)), "monitor");
-        missing.SendHello(Monitor(), PendingHello);
-        missing.OnIdentity(ExpectMsg<ActorIdentity>());
+        probe.SendHello(Monitor(), PendingHello);
+        probe.OnIdentity(ExpectMsg<ActorIdentity>());
 
         Assert.Same(PendingHello, ExpectMsg<MembershipEnvelope>());
     }
 
     [Fact]
-    public void A_stranger_who_answers_in_the_name_of_another_is_not_given_the_greeting()
+    public void A_forged_reply_does_not_redirect_the_handshake()
     {
-        var missing = new TrackerProbe(ActorRefs.Nobody);
+        var probe = new TrackerProbe(ActorRefs.Nobody);
         Sys.ActorOf(Props.Create(() => new Forwarder(TestActor)), "monitor");
-        var stranger = CreateTestProbe();
+        var impostor = CreateTestProbe();
         var monitor = Monitor();
 
-        missing.SendHello(monitor, PendingHello);
-        missing.OnIdentity(new ActorIdentity(monitor.Path.ToString(), stranger));
+        probe.SendHello(monitor, PendingHello);
+        probe.OnIdentity(new ActorIdentity(monitor.Path.ToString(), impostor));
 
         Assert.Same(PendingHello, ExpectMsg<MembershipEnvelope>());
-        Assert.False(stranger.HasMessages);
+        Assert.False(impostor.HasMessages);
     }
 
     [Fact]
-    public void Who_does_not_answer_is_greeted_all_the_same()
+    public void A_member_that_never_replies_gets_the_second_handshake()
     {
-        var missing = new TrackerProbe(ActorRefs.Nobody);
+        var probe = new TrackerProbe(ActorRefs.Nobody);
         Sys.ActorOf(Props.Create(() => new Forwarder(TestActor)), "monitor");
 
-        missing.SendHello(Monitor(), PendingHello);
-        missing.SendHello(Monitor(), PendingHello);
+        probe.SendHello(Monitor(), PendingHello);
+        probe.SendHello(Monitor(), PendingHello);
 
         Assert.Same(PendingHello, ExpectMsg<MembershipEnvelope>());
     }

@@ -5,8 +5,8 @@ using Akka.TestKit.Xunit2;
 namespace PresenceTracker.Tests.Actors;
 
 /// <summary>
-/// Akka's test scheduler moves its timers and the wall clock, but leaves the monotonic clock running, by which everything here goes. This
-/// one moves all of them together.
+/// Akka.NET's test scheduler with a virtual monotonic clock. The original controls only timers and the wall clock, but the tracker uses
+/// monotonic time.
 /// </summary>
 public sealed class VirtualScheduler(Config config, ILoggingAdapter log) : TestScheduler(config, log), IScheduler
 {
@@ -19,7 +19,7 @@ public sealed class VirtualScheduler(Config config, ILoggingAdapter log) : TestS
     private TimeSpan Elapsed => Now - (_start ??= Now);
 }
 
-/// <summary>An actor system without remoting, whose clock stands still until the test moves it.</summary>
+/// <summary>A base for tests with an actor system that has no remoting, and whose clock advances only when the test says so.</summary>
 public abstract class VirtualClockTest(string hocon = "")
     : TestKit(
         ConfigurationFactory.ParseString(
@@ -35,7 +35,7 @@ public abstract class VirtualClockTest(string hocon = "")
 {
     protected VirtualScheduler Clock => (VirtualScheduler)Sys.Scheduler;
 
-    /// <summary>Moves the clock once the actor has done what it was told before, and lets it do what is due then.</summary>
+    /// <summary>Advances the clock, and lets the actor process its mailbox before and after.</summary>
     internal async Task AdvanceAsync(IActorRef actor, TimeSpan time)
     {
         await SettleAsync(actor);
@@ -43,6 +43,6 @@ public abstract class VirtualClockTest(string hocon = "")
         await SettleAsync(actor);
     }
 
-    /// <summary>Its answer comes behind all that it was told before.</summary>
+    /// <summary>Waits until the actor has processed all earlier messages.</summary>
     internal static Task SettleAsync(IActorRef actor) => actor.Ask<ActorIdentity>(new Identify(messageId: null)).InTime();
 }

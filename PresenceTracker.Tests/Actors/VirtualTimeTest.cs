@@ -3,14 +3,14 @@ using PresenceTracker.Transport;
 namespace PresenceTracker.Tests.Actors;
 
 /// <summary>
-/// A node on a clock that stands still until the test moves it. What actors say to each other takes no time on it, so a test
-/// lets them finish (<see cref="SettleAsync"/>) before it moves the clock or says that something did not happen.
+/// A base for tests with one node on a virtual clock. Actors still run asynchronously, so call <see cref="SettleAsync"/> before you
+/// advance the clock or assert that something did not happen.
 /// </summary>
 public abstract class VirtualTimeTest : VirtualClockTest
 {
     protected const string Room = "room:1";
 
-    private readonly Owner _nobody = Owner.Connection("nobody");
+    private readonly Owner _unusedOwner = Owner.Connection("nobody");
 
     // With the default cluster name, a hosted node of a concurrent test would cause the warning about two trackers in one process.
     protected VirtualTimeTest(string hocon = "")
@@ -20,7 +20,7 @@ public abstract class VirtualTimeTest : VirtualClockTest
     internal Tracker Tracker { get; }
 
     /// <summary>The supervisor of the node's actors.</summary>
-    internal ActorSelection Node => Sys.ActorSelection($"{ActorPaths.Root}");
+    internal ActorSelection Node => Sys.ActorSelection(ActorPaths.Root);
 
     internal async Task<IActorRef> ActorAsync(string name)
     {
@@ -28,7 +28,7 @@ public abstract class VirtualTimeTest : VirtualClockTest
         return await Sys.ActorSelection($"{ActorPaths.Root}/{name}").ResolveOne(Expect.WaitTimeout);
     }
 
-    /// <summary>Has the shard find all of this in its mailbox together.</summary>
+    /// <summary>Suspends the shard while the calls start, so that it finds all of them in its mailbox at once.</summary>
     internal async Task<T> AskTogetherAsync<T>(Func<Task<T>> ask)
     {
         var shard = (IInternalActorRef)await ActorAsync("shard-0");
@@ -38,7 +38,7 @@ public abstract class VirtualTimeTest : VirtualClockTest
         return await asked.InTime();
     }
 
-    /// <summary>Crashes a shard so often that it stays down.</summary>
+    /// <summary>Crashes a shard three times, so that it stays down.</summary>
     internal async Task TakeDownAsync(string shard = "shard-0")
     {
         var actor = await ActorAsync(shard);
@@ -49,7 +49,7 @@ public abstract class VirtualTimeTest : VirtualClockTest
         }
     }
 
-    /// <summary>Moves the clock once all actors have done what there was to do, and lets them do what is due then.</summary>
+    /// <summary>Advances the clock, and lets the actors process their mailboxes before and after.</summary>
     internal async Task AdvanceAsync(TimeSpan time)
     {
         await SettleAsync();
@@ -58,15 +58,15 @@ public abstract class VirtualTimeTest : VirtualClockTest
     }
 
     /// <summary>
-    /// A question goes from the caller to the owner watch and one to the shard, and each is answered behind all that was under way; the
-    /// second time, behind what that led to.
+    /// Waits for pending work by sending no-op calls through the shard and the owner watch actor. Further rounds cover the messages
+    /// that this work caused.
     /// </summary>
     internal async Task SettleAsync()
     {
         for (var i = 0; i < 3; i++)
         {
-            await Tracker.UntrackAsync(_nobody).InTime();
-            await Tracker.UntrackAsync(Room, "nobody", _nobody).InTime();
+            await Tracker.UntrackAsync(_unusedOwner).InTime();
+            await Tracker.UntrackAsync(Room, "nobody", _unusedOwner).InTime();
         }
     }
 }

@@ -6,17 +6,17 @@ using static PresenceTracker.Tests.AkkaHosting.WithPresenceTrackerTests;
 
 namespace PresenceTracker.Tests.AkkaHosting;
 
-/// <summary>An application with an actor system has one tracker, whichever of the lines that add one comes first.</summary>
+/// <summary>An application with an actor system has exactly one tracker, in any order of registration.</summary>
 public sealed class OneTrackerTests
 {
-    private static readonly Action<AkkaConfigurationBuilder> ByName = akka => akka.WithPresenceTracker();
+    private static readonly Action<AkkaConfigurationBuilder> WithIntegration = akka => akka.WithPresenceTracker();
 
     private const string Warnings =
         "akka.loglevel = WARNING, akka.stdout-loglevel = OFF, akka.loggers = [\"PresenceTracker.Tests.Surface.SilentLogger, "
         + "PresenceTracker.Tests\"]";
 
-    // As an application starts it that has read no page on Akka.Hosting.
-    private static readonly Action<AkkaConfigurationBuilder> ByHand = akka =>
+    // Starts the tracker without our Akka.Hosting integration.
+    private static readonly Action<AkkaConfigurationBuilder> WithManualStart = akka =>
         akka.WithActors((system, _) => PresenceTrackerExtension.For(system));
 
     private static readonly Action<IServiceCollection> Hub = services => services.AddSignalR().AddPresence();
@@ -26,17 +26,17 @@ public sealed class OneTrackerTests
     public static TheoryData<Action<AkkaConfigurationBuilder>, Action<IServiceCollection>?, Action<IServiceCollection>?> Orders =>
         new()
         {
-            { ByName, Hub, null },
-            { ByName, null, Hub },
-            { ByName, Node, Hub },
-            { ByName, Hub, Node },
-            { ByHand, null, Hub },
-            { ByHand, null, Node },
+            { WithIntegration, Hub, null },
+            { WithIntegration, null, Hub },
+            { WithIntegration, Node, Hub },
+            { WithIntegration, Hub, Node },
+            { WithManualStart, null, Hub },
+            { WithManualStart, null, Node },
         };
 
     [Theory]
     [MemberData(nameof(Orders))]
-    public async Task Hubs_services_and_actors_use_the_same(
+    public async Task Hubs_services_and_actors_share_one_tracker(
         Action<AkkaConfigurationBuilder> akka,
         Action<IServiceCollection>? before,
         Action<IServiceCollection>? after
@@ -54,42 +54,42 @@ public sealed class OneTrackerTests
     }
 
     [Fact]
-    public async Task Where_two_would_start_the_application_does_not_and_is_told_what_to_write()
+    public async Task Startup_fails_with_advice_if_two_trackers_would_start()
     {
-        // A service that is made before the actor system has started.
+        // This service resolves the tracker before the actor system has started.
         using var host = BuildHost(
-            ByHand,
-            services => services.AddHostedService<Early>(),
+            WithManualStart,
+            services => services.AddHostedService<EarlyTrackerUser>(),
             services => services.AddPresenceTracker(options => options.NodePort = 0)
         );
 
-        var refused = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
+        var rejected = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
 
-        Assert.Contains(".WithPresenceTracker() in AddAkka(...)", refused.Message, StringComparison.Ordinal);
+        Assert.Contains(".WithPresenceTracker() in AddAkka(...)", rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Options_for_a_node_that_does_not_start_are_refused_and_not_shown()
+    public async Task Node_options_are_rejected_without_their_values_if_the_tracker_runs_in_the_actor_system()
     {
-        using var host = BuildHost(ByName, after: services => services.AddPresenceTracker(options =>
+        using var host = BuildHost(WithIntegration, after: services => services.AddPresenceTracker(options =>
             {
                 options.NodePort = 5000;
                 options.Token = "sixteen bytes and more";
                 options.Seeds.Add("10.0.0.4:4053");
             }));
 
-        var refused = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
+        var rejected = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
 
         Assert.Equal(
             ["PresenceTrackerOptions.NodePort", "PresenceTrackerOptions.Seeds", "PresenceTrackerOptions.Token"],
-            refused.Faults.Select(fault => fault.Key).Order(StringComparer.Ordinal)
+            rejected.Faults.Select(fault => fault.Key).Order(StringComparer.Ordinal)
         );
-        Assert.DoesNotContain("sixteen", refused.Message, StringComparison.Ordinal);
-        Assert.Contains(".WithPresenceTracker(options => ...)", refused.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("sixteen", rejected.Message, StringComparison.Ordinal);
+        Assert.Contains(".WithPresenceTracker(options => ...)", rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task An_application_whose_actor_system_has_no_tracker_keeps_a_node_of_its_own()
+    public async Task A_separate_node_starts_if_the_actor_system_has_no_tracker()
     {
         using var host = BuildHost(_ => { }, after: services => services.AddPresenceTracker(options => options.NodePort = 0));
         await host.StartAsync().InTime();
@@ -100,7 +100,7 @@ public sealed class OneTrackerTests
         await host.StopAsync().InTime();
     }
 
-    /// <summary>Such an application had a node of its own before the tracker could run in its actor system.</summary>
+    /// <summary>Applications written for earlier releases do this, and get a separate node.</summary>
     [Theory]
     [InlineData(true, true)]
     [InlineData(true, false)]
@@ -112,7 +112,7 @@ public sealed class OneTrackerTests
     )
     {
         var (calls, greeter) = (0, new TaskCompletionSource<Tracker>());
-        using var host = BuildAskingHost(isAkkaFirst, (akka, services) =>
+        using var host = BuildHostWithAkkaCallback(isAkkaFirst, (akka, services) =>
         {
             calls++;
             Tracker? known = null;
@@ -135,33 +135,33 @@ public sealed class OneTrackerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Unless_that_system_has_a_tracker_too(bool isAkkaFirst)
+    public async Task Resolving_the_tracker_in_AddAkka_fails_if_the_actor_system_has_one_too(bool isAkkaFirst)
     {
-        using var host = BuildAskingHost(isAkkaFirst, (akka, services) =>
+        using var host = BuildHostWithAkkaCallback(isAkkaFirst, (akka, services) =>
         {
             services.GetRequiredService<Tracker>();
             akka.WithPresenceTracker();
         });
 
-        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
+        var rejected = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
 
-        Assert.Contains("Resolve Tracker in WithActors(...)", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Resolve Tracker in WithActors(...)", rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_system_that_the_code_makes_and_does_not_register_is_asked_for_in_the_log_of_the_host()
+    public async Task An_unregistered_actor_system_with_a_tracker_causes_a_warning_until_it_is_registered()
     {
         using var system = ActorSystem.Create("mine", Quiet + "\npresence.cluster-name = unregistered");
         var tracker = PresenceTrackerExtension.For(system).Tracker;
 
-        // A test with an actor system of its own, beside the application that it starts, looks the same.
+        // This is not an error, because a test with its own actor system and a host looks the same.
         var log = new RecordingLoggerProvider(typeof(PresenceTrackerExtension).FullName!);
-        using var apart = BuildPlainHost("unregistered", services => services.AddSingleton<ILoggerProvider>(log));
-        await apart.StartAsync().InTime();
+        using var separateHost = BuildPlainHost("unregistered", services => services.AddSingleton<ILoggerProvider>(log));
+        await separateHost.StartAsync().InTime();
         var (level, text) = await log.NextAsync();
         Assert.Equal(LogLevel.Warning, level);
         Assert.Contains("call services.AddSingleton(system)", text, StringComparison.Ordinal);
-        await apart.StopAsync().InTime();
+        await separateHost.StopAsync().InTime();
 
         using var host = BuildPlainHost(cluster: null, services => services.AddSingleton(system));
         await host.StartAsync().InTime();
@@ -189,29 +189,29 @@ public sealed class OneTrackerTests
     [Fact]
     public async Task A_second_tracker_that_a_BackgroundService_starts_causes_a_warning()
     {
-        var told = new TaskCompletionSource<string>();
-        using var background = new Background(() =>
+        var warned = new TaskCompletionSource<string>();
+        using var background = new BackgroundAkkaService(() =>
         {
             var system = ActorSystem.Create("mine", $"{Warnings}, presence.cluster-name = background");
             system.EventStream.Subscribe(
-                system.ActorOf(dsl => dsl.Receive<Akka.Event.Warning>((warning, _) => told.TrySetResult($"{warning.Message}"))),
+                system.ActorOf(dsl => dsl.Receive<Akka.Event.Warning>((warning, _) => warned.TrySetResult($"{warning.Message}"))),
                 typeof(Akka.Event.Warning)
             );
             PresenceTrackerExtension.For(system);
             return system;
         });
         using var host = BuildPlainHost("background", services =>
-            services.AddHostedService(_ => background).AddHostedService(_ => new Waiting(background.Started))
+            services.AddHostedService(_ => background).AddHostedService(_ => new StartupDelay(background.Started))
         );
 
         await host.StartAsync().InTime();
 
-        Assert.Contains("call services.AddSingleton(system)", await told.Task.InTime(), StringComparison.Ordinal);
+        Assert.Contains("call services.AddSingleton(system)", await warned.Task.InTime(), StringComparison.Ordinal);
         await host.StopAsync().InTime();
     }
 
     [Fact]
-    public async Task A_test_can_have_a_host_and_an_actor_system_that_is_not_of_it()
+    public async Task A_host_and_an_unrelated_actor_system_have_separate_trackers()
     {
         using var host = BuildPlainHost("several");
         var tracker = host.Services.GetRequiredService<Tracker>();
@@ -225,7 +225,7 @@ public sealed class OneTrackerTests
     }
 
     [Fact]
-    public async Task An_application_can_register_the_tracker_itself_and_another_cluster_can_be_beside_it()
+    public async Task An_application_can_register_its_own_tracker_while_another_cluster_runs_in_the_process()
     {
         using var system = ActorSystem.Create("mine", Quiet + "\npresence.cluster-name = own");
         var tracker = PresenceTrackerExtension.For(system).Tracker;
@@ -239,36 +239,36 @@ public sealed class OneTrackerTests
         await Task.WhenAll(host.StopAsync(), other.StopAsync()).InTime();
     }
 
-    /// <summary>In a test run applications start beside each other, so that this is no reason to refuse one.</summary>
+    /// <summary>This is only a warning, because a test run starts several applications in one process.</summary>
     [Fact]
-    public async Task A_tracker_that_other_code_starts_beside_that_of_a_host_is_told_in_the_log()
+    public async Task A_second_tracker_started_after_the_host_causes_a_warning()
     {
         using var host = BuildPlainHost("beside");
         await host.StartAsync().InTime();
         using var system = ActorSystem.Create("mine", $"{Warnings}, presence.cluster-name = beside");
-        var told = new TaskCompletionSource<string>();
+        var warned = new TaskCompletionSource<string>();
         system.EventStream.Subscribe(
-            system.ActorOf(dsl => dsl.Receive<Akka.Event.Warning>((warning, _) => told.TrySetResult($"{warning.Message}"))),
+            system.ActorOf(dsl => dsl.Receive<Akka.Event.Warning>((warning, _) => warned.TrySetResult($"{warning.Message}"))),
             typeof(Akka.Event.Warning)
         );
 
         system.ActorOf(dsl => dsl.OnPreStart = actor => PresenceTrackerExtension.For(actor.System));
 
-        Assert.Contains("call services.AddSingleton(system)", await told.Task.InTime(), StringComparison.Ordinal);
+        Assert.Contains("call services.AddSingleton(system)", await warned.Task.InTime(), StringComparison.Ordinal);
         await host.StopAsync().InTime();
     }
 
-    private static IHost BuildPlainHost(string? cluster, Action<IServiceCollection>? more = null)
+    private static IHost BuildPlainHost(string? cluster, Action<IServiceCollection>? addServices = null)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSignalR().AddPresence();
         if (cluster is not null)
             builder.Services.AddPresenceTracker(options => (options.NodePort, options.ClusterName) = (0, cluster));
-        more?.Invoke(builder.Services);
+        addServices?.Invoke(builder.Services);
         return builder.Build();
     }
 
-    private static IHost BuildAskingHost(bool isAkkaFirst, Action<AkkaConfigurationBuilder, IServiceProvider> configure)
+    private static IHost BuildHostWithAkkaCallback(bool isAkkaFirst, Action<AkkaConfigurationBuilder, IServiceProvider> configure)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         if (isAkkaFirst)
@@ -282,15 +282,15 @@ public sealed class OneTrackerTests
             builder.Services.AddAkka("mine", (akka, services) => configure(akka.AddHocon(Quiet, HoconAddMode.Prepend), services));
     }
 
-    // As Akka.NET's own documentation had it before Akka.Hosting.
-    private sealed class AkkaService(Action<ActorSystem> ask) : IHostedService, IDisposable
+    // The pattern that Akka.NET's documentation recommended before Akka.Hosting.
+    private sealed class AkkaService(Action<ActorSystem> onStarted) : IHostedService, IDisposable
     {
         private ActorSystem? _system;
 
         public Task StartAsync(CancellationToken cancellationToken)
         {
             _system = ActorSystem.Create("mine", $"{Warnings}, presence.cluster-name = late");
-            ask(_system);
+            onStarted(_system);
             return Task.CompletedTask;
         }
 
@@ -299,7 +299,7 @@ public sealed class OneTrackerTests
         public void Dispose() => _system?.Dispose();
     }
 
-    private sealed class Background(Func<ActorSystem> start) : BackgroundService
+    private sealed class BackgroundAkkaService(Func<ActorSystem> start) : BackgroundService
     {
         private readonly TaskCompletionSource _started = new();
 
@@ -314,22 +314,22 @@ public sealed class OneTrackerTests
                 _started.SetResult();
                 await new TaskCompletionSource().Task.WaitAsync(stoppingToken);
             }
-            catch (InvalidOperationException refused)
+            catch (InvalidOperationException rejected)
             {
-                _started.SetException(refused);
+                _started.SetException(rejected);
             }
         }
     }
 
-    /// <summary>The host has not started before the task is done.</summary>
-    private sealed class Waiting(Task task) : IHostedService
+    /// <summary>Delays the host's startup until the task completes.</summary>
+    private sealed class StartupDelay(Task task) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken) => task;
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
-    private sealed class Early(Tracker tracker) : IHostedService
+    private sealed class EarlyTrackerUser(Tracker tracker) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken) => tracker.Ready;
 

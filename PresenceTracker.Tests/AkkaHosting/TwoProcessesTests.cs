@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.AkkaHosting;
 
-/// <summary>The program of the page on Akka.NET, on two nodes, in each way in which an application may start the tracker.</summary>
+/// <summary>Runs the example of the Akka.NET guide as two processes, for each way to start the tracker.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class TwoProcessesTests
@@ -9,21 +9,25 @@ public sealed class TwoProcessesTests
     private const string Tracker = ".WithPresenceTracker()";
 
     [Fact]
-    public Task As_members_of_an_Akka_Cluster_both_list_both() => BothListBothAsync();
+    public Task Two_Akka_Cluster_members_list_both_users() => AssertBothNodesListBothUsersAsync();
 
     [Fact]
-    public Task With_remoting_alone_and_a_seed_both_list_both() =>
-        BothListBothAsync((Clustering, ""), (Tracker, ".WithPresenceTracker(presence => presence.Seeds.Add($\"127.0.0.1:{seed}\"))"));
+    public Task Two_nodes_with_only_remoting_and_a_seed_list_both_users() =>
+        AssertBothNodesListBothUsersAsync(
+            (Clustering, ""),
+            (Tracker, ".WithPresenceTracker(presence => presence.Seeds.Add($\"127.0.0.1:{seed}\"))")
+        );
 
     [Theory]
     [InlineData(".WithExtension<PresenceTrackerExtensionProvider>()")]
     [InlineData(
         ".AddHocon(\"akka.extensions = [\\\"PresenceTracker.PresenceTrackerExtensionProvider, PresenceTracker\\\"]\", HoconAddMode.Prepend)"
     )]
-    public Task With_the_extension_alone_both_list_both(string extension) => BothListBothAsync((Tracker, extension));
+    public Task Two_nodes_that_load_only_the_extension_list_both_users(string extension) =>
+        AssertBothNodesListBothUsersAsync((Tracker, extension));
 
     [Fact]
-    public async Task The_program_of_the_package_lists_whom_it_has_tracked()
+    public async Task The_example_in_the_package_README_lists_the_tracked_user()
     {
         using var program = new CompiledProgram(CompiledProgram.SourceIn("PresenceTracker.AkkaHosting", "README.md"));
         await using var process = program.Start();
@@ -32,10 +36,10 @@ public sealed class TwoProcessesTests
         await process.EndsWellAsync();
     }
 
-    private static async Task BothListBothAsync(params (string Old, string New)[] replaced)
+    private static async Task AssertBothNodesListBothUsersAsync(params (string Old, string New)[] replaced)
     {
         var source = CompiledProgram.SourceIn("docs", "guides", "akka-net.md");
-        foreach (var (old, with) in replaced.Append(("await host.WaitForShutdownAsync();", Follow)))
+        foreach (var (old, with) in replaced.Append(("await host.WaitForShutdownAsync();", PrintChanges)))
         {
             Assert.Contains(old, source, StringComparison.Ordinal);
             source = source.Replace(old, with, StringComparison.Ordinal);
@@ -55,8 +59,8 @@ public sealed class TwoProcessesTests
         await a.PrintsAsync($"^Now: user-{first}$");
     }
 
-    // The page's program tells only who is there when it starts.
-    private const string Follow = """
+    // The example prints the list only at startup. This code prints it after each change.
+    private const string PrintChanges = """
         await using var lobby = await tracker.SubscribeAsync("lobby");
         try { await foreach (var diff in lobby.Diffs()) Console.WriteLine($"Now: {string.Join(", ", diff.After.Keys)}"); }
         catch (PresenceTracker.Errors.TrackerStoppedException) { }

@@ -14,7 +14,7 @@ public sealed class WithPresenceTrackerTests
     internal const string Quiet = "akka { loglevel = OFF, stdout-loglevel = OFF }";
 
     [Fact]
-    public async Task The_options_rule_over_the_section_presence_and_leave_the_rest_of_it()
+    public async Task Options_override_only_the_HOCON_settings_that_they_set()
     {
         using var host = BuildHost(akka =>
             akka.AddHocon("presence { cluster-name = grey, flush-window = 7 ms }", HoconAddMode.Prepend)
@@ -40,7 +40,7 @@ public sealed class WithPresenceTrackerTests
     }
 
     [Fact]
-    public async Task Actors_find_the_tracker_whichever_line_comes_first()
+    public async Task The_tracker_is_in_the_actor_registry_regardless_of_call_order()
     {
         IActorRef? found = null;
         using var host = BuildHost(akka => akka.WithActors((_, registry) => found = registry.Get<Tracker>()).WithPresenceTracker());
@@ -52,7 +52,7 @@ public sealed class WithPresenceTrackerTests
     }
 
     [Fact]
-    public async Task A_section_of_the_configuration_may_have_any_spelling()
+    public async Task Configuration_keys_are_accepted_in_any_spelling()
     {
         var configuration = new ConfigurationBuilder()
             .AddInMemoryCollection(
@@ -76,13 +76,15 @@ public sealed class WithPresenceTrackerTests
         await host.StopAsync().InTime();
 
         configuration["Presence:NodePort"] = "4055";
-        var refused = Assert.Throws<PresenceConfigurationException>(() => PresenceConfig.FromSection(configuration.GetSection("Presence")));
-        Assert.Equal("Presence:NodePort", Assert.Single(refused.Faults).Key);
+        var rejected = Assert.Throws<PresenceConfigurationException>(() =>
+            PresenceConfig.FromSection(configuration.GetSection("Presence"))
+        );
+        Assert.Equal("Presence:NodePort", Assert.Single(rejected.Faults).Key);
     }
 
-    /// <summary>Akka.Hosting makes <c>flushwindow</c> of <c>FlushWindow</c>.</summary>
+    /// <summary>Akka.Hosting converts <c>FlushWindow</c> to <c>flushwindow</c>.</summary>
     [Fact]
-    public async Task Settings_can_come_with_the_configuration_that_Akka_Hosting_reads()
+    public async Task Settings_are_read_from_configuration_passed_to_AddHocon()
     {
         var configuration = new ConfigurationBuilder()
             .AddInMemoryCollection(
@@ -108,7 +110,7 @@ public sealed class WithPresenceTrackerTests
     }
 
     [Fact]
-    public async Task Everything_that_cannot_be_used_is_named_by_the_start()
+    public async Task Startup_reports_every_invalid_option()
     {
         using var host = BuildHost(akka =>
             akka.WithPresenceTracker(options =>
@@ -122,7 +124,7 @@ public sealed class WithPresenceTrackerTests
             })
         );
 
-        var refused = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
+        var rejected = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
 
         Assert.Empty(
             new[]
@@ -133,12 +135,12 @@ public sealed class WithPresenceTrackerTests
                 "presence.seeds",
                 "presence.discovery.dns",
                 "presence.discovery.akka.port",
-            }.Except(refused.Faults.Select(fault => fault.Key))
+            }.Except(rejected.Faults.Select(fault => fault.Key))
         );
     }
 
     [Fact]
-    public async Task The_health_check_is_healthy_once_the_node_lists_what_others_list_and_not_after_it_has_left()
+    public async Task The_health_check_is_healthy_when_ready_and_unhealthy_after_leaving()
     {
         using var host = BuildHost(akka => akka.WithPresenceTracker());
         await host.StartAsync();
@@ -172,7 +174,7 @@ public sealed class WithPresenceTrackerTests
             ((ExtendedActorSystem)remote).Provider.DefaultAddress,
             AddressUidExtension.Uid(remote)
         );
-        await Expect.UntilAsync(() => tracker.Nodes.Any(node => node.IsQuarantined), "the quarantine to be told");
+        await Expect.UntilAsync(() => tracker.Nodes.Any(node => node.IsQuarantined), "the quarantine to be reported");
 
         var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         Assert.All([report.Entries["presence"], report.Entries["akka.presence"]], check =>

@@ -5,13 +5,13 @@ using PresenceTracker.Tests.Actors;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>What a program outside the cluster makes of what it hears, and does not hear; the test is the cluster.</summary>
+/// <summary>The subscriptions of a <see cref="PresenceClient"/>. The test plays the gateway.</summary>
 public sealed class FollowingActorTests : VirtualTimeTest
 {
     private readonly Recorder _cluster;
     private readonly IActorRef _following;
     private ulong _session;
-    private ulong _reading;
+    private ulong _subscriptionId;
     private ulong _lastNumber;
     private ulong _lastDot;
 
@@ -22,17 +22,17 @@ public sealed class FollowingActorTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_state_in_parts_and_then_each_change_in_order()
+    public async Task A_snapshot_in_parts_is_assembled_and_followed_by_changes()
     {
-        var (alice, bob) = (Someone("alice"), Someone("bob"));
+        var (alice, bob) = (NewPresence("alice"), NewPresence("bob"));
         var subscribing = SubscribeAsync();
-        await IsFollowedAnewAsync();
+        await ExpectNewSessionAsync();
         Tell(NewsKind.PartOfState, PresenceEvent.Joined(alice));
         Tell(NewsKind.EndOfState, PresenceEvent.Joined(bob));
         await using var subscription = await subscribing.InTime();
         Assert.Equal(["alice", "bob"], subscription.Snapshot.Keys);
 
-        var later = Someone("bob");
+        var later = NewPresence("bob");
         Tell(NewsKind.Change, PresenceEvent.Updated(bob, later), PresenceEvent.Left(alice, LeaveReason.LeaseExpired));
         var diff = await subscription.NextAsync();
         Assert.Equal([LeaveReason.LeaseExpired], diff.Leaves.Select(leave => leave.Reason));
@@ -40,86 +40,86 @@ public sealed class FollowingActorTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task After_a_gap_or_a_change_that_does_not_fit_it_begins_anew_and_readers_get_one_diff_to_what_is()
+    public async Task A_gap_or_an_inconsistent_change_starts_a_new_session_and_yields_one_diff()
     {
-        await using var subscription = await FollowAsync(Someone("alice"));
+        await using var subscription = await FollowAsync(NewPresence("alice"));
         _lastNumber++;
-        Tell(NewsKind.Change, PresenceEvent.Joined(Someone("bob")));
+        Tell(NewsKind.Change, PresenceEvent.Joined(NewPresence("bob")));
 
-        await IsFollowedAnewAsync();
-        Tell(NewsKind.EndOfState, PresenceEvent.Joined(Someone("carol")));
+        await ExpectNewSessionAsync();
+        Tell(NewsKind.EndOfState, PresenceEvent.Joined(NewPresence("carol")));
         var diff = await subscription.NextAsync();
         Assert.Equal(["carol"], diff.KeysJoined);
         Assert.Equal(["alice"], diff.KeysLeft);
 
-        Tell(NewsKind.Change, PresenceEvent.Left(Someone("nobody"), LeaveReason.Untracked));
-        await IsFollowedAnewAsync();
+        Tell(NewsKind.Change, PresenceEvent.Left(NewPresence("nobody"), LeaveReason.Untracked));
+        await ExpectNewSessionAsync();
     }
 
     [Fact]
-    public async Task It_says_each_second_what_it_has_heard_and_begins_anew_when_nothing_comes_for_five()
+    public async Task The_client_acknowledges_every_second_and_resubscribes_after_five_silent_seconds()
     {
-        await using var subscription = await FollowAsync(Someone("alice"));
+        await using var subscription = await FollowAsync(NewPresence("alice"));
         await AdvanceAsync(TimeSpan.FromSeconds(1));
-        Assert.Equal(new ClientMessage.Heard(_session, 1), Assert.Single(await SaidAsync<ClientMessage.Heard>()));
+        Assert.Equal(new ClientMessage.Heard(_session, 1), Assert.Single(await TakeSentAsync<ClientMessage.Heard>()));
 
         for (var second = 0; second < 5; second++)
         {
             await AdvanceAsync(_following, TimeSpan.FromSeconds(1));
         }
 
-        await IsFollowedAnewAsync();
+        await ExpectNewSessionAsync();
     }
 
     [Fact]
-    public async Task A_topic_whose_state_does_not_come_is_asked_for_again_though_others_go_on()
+    public async Task A_missing_snapshot_is_requested_again_while_other_topics_keep_flowing()
     {
-        await using var lively = await FollowAsync(Someone("alice"));
+        await using var active = await FollowAsync(NewPresence("alice"));
         var other = NewSubscription("room:2");
         var subscribing = other.BeginAsync(CancellationToken.None);
-        var lost = Assert.Single(await SaidAsync<ClientMessage.Follow>());
+        var lost = Assert.Single(await TakeSentAsync<ClientMessage.Follow>());
 
-        Tell(NewsKind.Change, PresenceEvent.Joined(Someone("bob")));
+        Tell(NewsKind.Change, PresenceEvent.Joined(NewPresence("bob")));
         await AdvanceAsync(TimeSpan.FromSeconds(1));
-        Assert.Equal(lost, Assert.Single(await SaidAsync<ClientMessage.Follow>()));
-        _reading = lost.SubscriptionId;
+        Assert.Equal(lost, Assert.Single(await TakeSentAsync<ClientMessage.Follow>()));
+        _subscriptionId = lost.SubscriptionId;
         Tell(NewsKind.EndOfState);
         await subscribing.InTime();
 
         await AdvanceAsync(TimeSpan.FromSeconds(1));
-        Assert.Empty(await SaidAsync<ClientMessage.Follow>());
+        Assert.Empty(await TakeSentAsync<ClientMessage.Follow>());
         await other.DisposeAsync();
     }
 
     /// <summary>The cluster client logs a line for each message that it cannot send.</summary>
     [Fact]
-    public async Task While_no_node_answers_it_asks_for_one_topic_and_then_for_all()
+    public async Task Only_one_topic_is_retried_until_a_gateway_responds()
     {
         var topics = Enumerable.Range(0, 50).Select(number => $"room:{number}").ToList();
         var subscriptions = topics.ConvertAll(NewSubscription);
         var subscribing = subscriptions.ConvertAll(subscription => subscription.BeginAsync(CancellationToken.None));
-        Assert.Equal(topics, (await SaidAsync<ClientMessage.Follow>()).Select(follow => follow.Topic));
+        Assert.Equal(topics, (await TakeSentAsync<ClientMessage.Follow>()).Select(follow => follow.Topic));
 
         for (var second = 0; second < 20; second++)
         {
             await AdvanceAsync(TimeSpan.FromSeconds(1));
-            var asked = Assert.Single(await SaidAsync<ClientMessage.Follow>());
-            (_session, _reading) = (asked.Session, asked.SubscriptionId);
+            var request = Assert.Single(await TakeSentAsync<ClientMessage.Follow>());
+            (_session, _subscriptionId) = (request.Session, request.SubscriptionId);
         }
 
         Tell(NewsKind.EndOfState);
         await subscribing[0].InTime();
         await AdvanceAsync(TimeSpan.FromSeconds(1));
-        Assert.Equal(topics[1..], (await SaidAsync<ClientMessage.Follow>()).Select(follow => follow.Topic));
+        Assert.Equal(topics[1..], (await TakeSentAsync<ClientMessage.Follow>()).Select(follow => follow.Topic));
     }
 
     [Fact]
-    public async Task Who_lags_gets_one_diff_and_who_has_gone_is_not_followed_any_more()
+    public async Task A_lagging_reader_catches_up_and_disposing_it_unsubscribes()
     {
         await using var slow = await FollowAsync();
         for (var number = 0; number < 9; number++)
         {
-            Tell(NewsKind.Change, PresenceEvent.Joined(Someone($"key-{number}")));
+            Tell(NewsKind.Change, PresenceEvent.Joined(NewPresence($"key-{number}")));
         }
 
         // The queue overflows only if nothing is read until the actor has handled all changes.
@@ -133,15 +133,17 @@ public sealed class FollowingActorTests : VirtualTimeTest
         Assert.Empty(fold.Faults);
         Assert.InRange(fold.Diffs, 5, 6);
         await slow.DisposeAsync();
-        Assert.Equal(new ClientMessage.Unfollow(_session, _reading), Assert.Single(await SaidAsync<ClientMessage.Unfollow>()));
+        Assert.Equal(new ClientMessage.Unfollow(_session, _subscriptionId), Assert.Single(await TakeSentAsync<ClientMessage.Unfollow>()));
     }
 
     [Fact]
-    public async Task A_refusal_is_told_to_whoever_subscribes()
+    public async Task A_rejected_subscription_throws_with_the_reason()
     {
         var subscribing = SubscribeAsync();
-        await IsFollowedAnewAsync();
-        _following.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_lastNumber, _reading, NewsKind.Change, [], "too many")));
+        await ExpectNewSessionAsync();
+        _following.Tell(
+            new ClientEnvelope(new ClientMessage.News(_session, ++_lastNumber, _subscriptionId, NewsKind.Change, [], "too many"))
+        );
 
         Assert.Equal("too many", (await Assert.ThrowsAsync<RefusedByClusterException>(() => subscribing.InTime())).Reason);
     }
@@ -149,7 +151,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
     private async Task<Subscription> FollowAsync(params PresenceEvent[] state)
     {
         var subscribing = SubscribeAsync();
-        await IsFollowedAnewAsync();
+        await ExpectNewSessionAsync();
         Tell(NewsKind.EndOfState, [.. state]);
         return await subscribing.InTime();
     }
@@ -166,25 +168,25 @@ public sealed class FollowingActorTests : VirtualTimeTest
     private Subscription NewSubscription(string topic) =>
         new(topic, new SubscriptionSource(_following, QueueDiffsMax: 4, _ => default, () => false), _following);
 
-    private async Task IsFollowedAnewAsync()
+    private async Task ExpectNewSessionAsync()
     {
-        var follow = Assert.Single(await SaidAsync<ClientMessage.Follow>());
+        var follow = Assert.Single(await TakeSentAsync<ClientMessage.Follow>());
         Assert.Equal(Room, follow.Topic);
         Assert.NotEqual(_session, follow.Session);
-        (_session, _reading, _lastNumber) = (follow.Session, follow.SubscriptionId, 0);
+        (_session, _subscriptionId, _lastNumber) = (follow.Session, follow.SubscriptionId, 0);
     }
 
     private void Tell(NewsKind kind, params ImmutableArray<PresenceEvent> events) =>
-        _following.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_lastNumber, _reading, kind, events)));
+        _following.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_lastNumber, _subscriptionId, kind, events)));
 
-    private async Task<List<TMessage>> SaidAsync<TMessage>()
+    private async Task<List<TMessage>> TakeSentAsync<TMessage>()
     {
-        // Answered behind all that it was told.
+        // Wait until the actor has processed all earlier messages.
         await _following.Ask<ActorIdentity>(new Identify(null)).InTime();
         return [.. _cluster.Take<ClusterClient.Send>().Select(send => ((ClientEnvelope)send.Message).Message).OfType<TMessage>()];
     }
 
-    private Presence Someone(string key) =>
+    private Presence NewPresence(string key) =>
         new(
             new ReplicaId(new NodeId("127.0.0.1:1", new Incarnation(1, 1)), 0, 0),
             ++_lastDot,

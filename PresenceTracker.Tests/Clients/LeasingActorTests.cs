@@ -6,7 +6,7 @@ using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>When a program outside the cluster says what about its leases; the test is the cluster.</summary>
+/// <summary>How a <see cref="PresenceClient"/> sends and renews its leases. The test plays the gateway.</summary>
 public sealed class LeasingActorTests : VirtualTimeTest
 {
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
@@ -22,22 +22,22 @@ public sealed class LeasingActorTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task What_is_not_answered_is_said_again_and_what_comes_meanwhile_waits_for_the_answer()
+    public async Task An_unanswered_batch_is_resent_and_new_calls_wait_for_its_response()
     {
         var first = Renew("alice");
-        var said = Assert.Single(await SaidAsync());
+        var sent = Assert.Single(await TakeSentAsync());
         var second = Renew("bob");
         var third = End("alice");
-        Assert.Empty(await SaidAsync());
+        Assert.Empty(await TakeSentAsync());
 
         await AdvanceAsync(TimeSpan.FromSeconds(2.5));
-        Assert.Same(said, Assert.Single(await SaidAsync()));
-        Answer(said, TrackStatus.Tracked);
+        Assert.Same(sent, Assert.Single(await TakeSentAsync()));
+        Answer(sent, TrackStatus.Tracked);
         Assert.Equal(TrackStatus.Tracked, (await first.Completion.Task.InTime()).Status);
 
-        // A late answer to what was said twice.
-        Answer(said, TrackStatus.Unchanged);
-        var next = Assert.Single(await SaidAsync());
+        // A duplicate response to the resent batch.
+        Answer(sent, TrackStatus.Unchanged);
+        var next = Assert.Single(await TakeSentAsync());
         Assert.Equal(["bob", "alice"], next.Leases.Select(call => call.Id.Key));
         Answer(next, TrackStatus.Tracked, TrackStatus.Untracked);
         Assert.Equal(TrackStatus.Tracked, (await second.Completion.Task.InTime()).Status);
@@ -45,156 +45,155 @@ public sealed class LeasingActorTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task The_log_says_that_nobody_answers()
+    public async Task A_silent_gateway_causes_a_warning()
     {
         using var log = new WarningLog(Sys);
         Renew("alice");
 
         for (var second = 0; second < 15; second++)
         {
-            await SaidAsync();
+            await TakeSentAsync();
             await AdvanceAsync(TimeSpan.FromSeconds(1));
         }
 
-        await log.SaidAsync("No gateway is responding: no contact point is up, or none has presence.cluster.gateway = on");
+        await log.WaitForAsync("No gateway is responding: no contact point is up, or none has presence.cluster.gateway = on");
     }
 
     [Fact]
-    public async Task Leases_are_renewed_three_times_in_their_duration_until_they_are_ended_or_refused()
+    public async Task Leases_are_renewed_three_times_per_duration_until_ended_or_rejected()
     {
         Renew("alice");
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
         for (var renewals = 0; renewals < 3; renewals++)
         {
             await AdvanceAsync(TimeSpan.FromSeconds(9.5));
-            Assert.Empty(await SaidAsync());
+            Assert.Empty(await TakeSentAsync());
             await AdvanceAsync(TimeSpan.FromSeconds(0.5));
-            var renewal = Assert.Single(await SaidAsync());
+            var renewal = Assert.Single(await TakeSentAsync());
             Assert.Equal(Lease, Assert.Single(renewal.Leases).Duration);
             Answer(renewal, TrackStatus.Unchanged);
         }
 
         End("alice");
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Untracked);
-        var refused = Renew("bob");
-        Refuse(Assert.Single(await SaidAsync()));
-        await Assert.ThrowsAsync<RefusedByClusterException>(() => refused.Completion.Task.InTime());
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Untracked);
+        var rejected = Renew("bob");
+        Reject(Assert.Single(await TakeSentAsync()));
+        await Assert.ThrowsAsync<RefusedByClusterException>(() => rejected.Completion.Task.InTime());
 
         await AdvanceAsync(Lease);
-        Assert.Empty(await SaidAsync());
+        Assert.Empty(await TakeSentAsync());
     }
 
     [Fact]
-    public async Task After_a_refused_update_the_presence_is_renewed_as_it_was_unless_another_update_was_taken()
+    public async Task Renewals_use_the_last_meta_that_was_not_rejected()
     {
-        var (first, refused, last) = (Metas.From(new { n = 1 }), Metas.From(new { n = 2 }), Metas.From(new { n = 3 }));
+        var (first, rejected, last) = (Metas.From(new { n = 1 }), Metas.From(new { n = 2 }), Metas.From(new { n = 3 }));
         Renew("alice", first);
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
-        Renew("alice", refused);
-        Refuse(Assert.Single(await SaidAsync()));
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
+        Renew("alice", rejected);
+        Reject(Assert.Single(await TakeSentAsync()));
         await AdvanceAsync(Lease / 3);
-        var renewal = Assert.Single(await SaidAsync());
+        var renewal = Assert.Single(await TakeSentAsync());
         Assert.Equal(first, Assert.Single(renewal.Leases).Meta);
         Answer(renewal, TrackStatus.Unchanged);
 
-        Renew("alice", refused);
+        Renew("alice", rejected);
         Renew("alice", last);
-        Refuse(Assert.Single(await SaidAsync()));
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Updated);
+        Reject(Assert.Single(await TakeSentAsync()));
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Updated);
         await AdvanceAsync(Lease / 3);
-        Assert.Equal(last, Assert.Single(Assert.Single(await SaidAsync()).Leases).Meta);
+        Assert.Equal(last, Assert.Single(Assert.Single(await TakeSentAsync()).Leases).Meta);
     }
 
     [Fact]
-    public async Task What_its_only_caller_has_given_up_is_not_said_or_is_ended_once_it_is_answered()
+    public async Task An_abandoned_track_is_not_sent_or_is_undone_after_its_response()
     {
-        var said = Renew("alice");
-        var unsaid = Renew("bob");
-        Abandon(said);
-        Abandon(unsaid);
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
-        var end = Assert.Single(await SaidAsync());
+        var sent = Renew("alice");
+        var unsent = Renew("bob");
+        Abandon(sent);
+        Abandon(unsent);
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
+        var end = Assert.Single(await TakeSentAsync());
         Assert.Equal(("alice", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0].IsEnd));
         Answer(end, TrackStatus.Untracked);
 
-        // The token was cancelled while the answer came.
+        // The caller cancels just as the response arrives.
         var answered = Renew("cleo");
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
         Abandon(answered);
-        end = Assert.Single(await SaidAsync());
+        end = Assert.Single(await TakeSentAsync());
         Assert.Equal(("cleo", true), (Assert.Single(end.Leases).Id.Key, end.Leases[0].IsEnd));
         Answer(end, TrackStatus.Untracked);
 
         await AdvanceAsync(Lease);
-        Assert.Empty(await SaidAsync());
+        Assert.Empty(await TakeSentAsync());
     }
 
     [Fact]
-    public async Task What_another_caller_wants_or_has_is_kept_when_one_gives_up()
+    public async Task Abandoning_one_call_keeps_a_lease_that_another_call_tracks()
     {
         var first = Renew("alice");
         var second = Renew("alice");
         Abandon(first);
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Unchanged);
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Unchanged);
         Assert.Equal(TrackStatus.Unchanged, (await second.Completion.Task.InTime()).Status);
 
         var third = Renew("alice");
         Abandon(third);
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Unchanged);
-        Assert.Empty(await SaidAsync());
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Unchanged);
+        Assert.Empty(await TakeSentAsync());
 
         await AdvanceAsync(Lease / 3);
-        Assert.False(Assert.Single(Assert.Single(await SaidAsync()).Leases).IsEnd);
+        Assert.False(Assert.Single(Assert.Single(await TakeSentAsync()).Leases).IsEnd);
     }
 
     [Fact]
-    public async Task Who_is_banned_is_back_after_the_ban_and_the_log_says_why()
+    public async Task A_rejected_renewal_is_logged_and_retried()
     {
         using var log = new WarningLog(Sys);
         Renew("alice");
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
         await AdvanceAsync(Lease / 3);
 
-        Refuse(Assert.Single(await SaidAsync()));
+        Reject(Assert.Single(await TakeSentAsync()));
 
-        await log.SaidAsync($"Failed to renew the lease of alice in {Room}: no");
+        await log.WaitForAsync($"Failed to renew the lease of alice in {Room}: no");
         await AdvanceAsync(Lease / 3);
-        Assert.False(Assert.Single(Assert.Single(await SaidAsync()).Leases).IsEnd);
+        Assert.False(Assert.Single(Assert.Single(await TakeSentAsync()).Leases).IsEnd);
     }
 
     /// <summary>A node that was full has room a moment later.</summary>
     [Fact]
-    public async Task What_is_taken_after_a_refusal_of_the_same_is_renewed()
+    public async Task A_lease_accepted_after_a_rejection_is_renewed()
     {
         Renew("alice");
         Renew("alice");
-        Refuse(Assert.Single(await SaidAsync()));
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
+        Reject(Assert.Single(await TakeSentAsync()));
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
 
         await AdvanceAsync(Lease / 3);
-        Assert.Single(Assert.Single(await SaidAsync()).Leases);
+        Assert.Single(Assert.Single(await TakeSentAsync()).Leases);
     }
 
-    /// <summary>The one that was refused wants it no more than the one that has given up.</summary>
     [Fact]
-    public async Task What_one_caller_was_refused_and_the_other_has_given_up_is_forgotten()
+    public async Task A_lease_with_only_rejected_and_abandoned_calls_is_forgotten()
     {
         Renew("alice", Metas.From(new { n = 1 }));
         var second = Renew("alice", Metas.From(new { n = 2 }));
         Abandon(second);
-        Refuse(Assert.Single(await SaidAsync()));
+        Reject(Assert.Single(await TakeSentAsync()));
 
         await AdvanceAsync(Lease);
-        Assert.Empty(await SaidAsync());
+        Assert.Empty(await TakeSentAsync());
     }
 
     [Fact]
-    public async Task All_leases_are_ended_in_messages_that_fit_and_more_calls_than_may_wait_are_refused()
+    public async Task Batches_respect_the_size_limit_and_excess_calls_are_rejected()
     {
         var calls = Enumerable.Range(0, LeasingActor.WaitingMax + 2).Select(number => Renew($"key-{number}")).ToList();
-        var refused = await Assert.ThrowsAsync<LimitExceededException>(() => calls[^1].Completion.Task.InTime());
-        Assert.True(refused.IsTemporary);
+        var rejected = await Assert.ThrowsAsync<LimitExceededException>(() => calls[^1].Completion.Task.InTime());
+        Assert.True(rejected.IsTemporary);
         var renewed = await AnswerAllAsync();
         Assert.Equal(LeasingActor.WaitingMax + 1, renewed);
 
@@ -204,34 +203,34 @@ public sealed class LeasingActorTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Calls_that_come_after_the_goodbye_has_begun_fail_so_that_nothing_outlives_the_program()
+    public async Task Calls_fail_once_shutdown_has_begun()
     {
         Renew("alice");
-        Answer(Assert.Single(await SaidAsync()), TrackStatus.Tracked);
+        Answer(Assert.Single(await TakeSentAsync()), TrackStatus.Tracked);
 
         var ended = _leasing.Ask<Done>(new LeasingActor.EndAll());
         var late = Renew("bob");
 
         await Assert.ThrowsAsync<TrackerStoppedException>(() => late.Completion.Task.InTime());
-        var goodbye = Assert.Single(await SaidAsync());
-        Assert.Equal("alice", Assert.Single(goodbye.Leases).Id.Key);
-        Answer(goodbye, TrackStatus.Untracked);
+        var finalBatch = Assert.Single(await TakeSentAsync());
+        Assert.Equal("alice", Assert.Single(finalBatch.Leases).Id.Key);
+        Answer(finalBatch, TrackStatus.Untracked);
         await ended.InTime();
-        Assert.Empty(await SaidAsync());
+        Assert.Empty(await TakeSentAsync());
     }
 
     private async Task<int> AnswerAllAsync()
     {
         var leases = 0;
-        while (await SaidAsync() is [var said])
+        while (await TakeSentAsync() is [var sent])
         {
             Assert.InRange(
-                PresenceSerializer.Of((ExtendedActorSystem)Sys).ToBinary(new ClientEnvelope(said)).Length,
+                PresenceSerializer.Of((ExtendedActorSystem)Sys).ToBinary(new ClientEnvelope(sent)).Length,
                 1,
                 WireLimits.MessageBytesMax
             );
-            leases += said.Leases.Length;
-            Answer(said, [.. said.Leases.Select(_ => TrackStatus.Tracked)]);
+            leases += sent.Leases.Length;
+            Answer(sent, [.. sent.Leases.Select(_ => TrackStatus.Tracked)]);
         }
 
         return leases;
@@ -250,23 +249,23 @@ public sealed class LeasingActorTests : VirtualTimeTest
         return call;
     }
 
-    private void Answer(ClientMessage.ClientCalls said, params TrackStatus[] results) =>
+    private void Answer(ClientMessage.ClientCalls sent, params TrackStatus[] results) =>
         _leasing.Tell(
             new ClientEnvelope(
                 new ClientMessage.ClientResults(
-                    said.Token,
+                    sent.Token,
                     [.. results.Select(status => new ClientResult(new TrackResult(status, null)))],
                     []
                 )
             )
         );
 
-    private void Refuse(ClientMessage.ClientCalls said) =>
-        _leasing.Tell(new ClientEnvelope(new ClientMessage.ClientResults(said.Token, [new ClientResult(default, "no")], [])));
+    private void Reject(ClientMessage.ClientCalls sent) =>
+        _leasing.Tell(new ClientEnvelope(new ClientMessage.ClientResults(sent.Token, [new ClientResult(default, "no")], [])));
 
-    private async Task<List<ClientMessage.ClientCalls>> SaidAsync()
+    private async Task<List<ClientMessage.ClientCalls>> TakeSentAsync()
     {
-        // Answered behind all that it was told.
+        // Wait until the actor has processed all earlier messages.
         await _leasing.Ask<ActorIdentity>(new Identify(null)).InTime();
         return [.. _cluster.Take<ClusterClient.Send>().Select(send => (ClientMessage.ClientCalls)((ClientEnvelope)send.Message).Message)];
     }

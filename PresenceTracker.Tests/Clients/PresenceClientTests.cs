@@ -5,9 +5,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>
-/// A program outside the cluster, by what it can call. How it fails over is shown by <see cref="Cluster.ClusterClientTests"/>.
-/// </summary>
+/// <summary>The public API of <see cref="PresenceClient"/>. Failover is tested in <see cref="Cluster.ClusterClientTests"/>.</summary>
 public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {
     private readonly string _topic = cluster.NewTopic();
@@ -15,7 +13,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     private PresenceClient Client => cluster.Client;
 
     [Fact]
-    public async Task What_it_tracks_updates_and_untracks_the_nodes_list()
+    public async Task Track_update_and_untrack_take_effect_on_the_node()
     {
         Assert.Equal(TrackStatus.Tracked, (await Client.TrackOrUpdateAsync(_topic, "alice", new { level = 1 }).InTime()).Status);
         Assert.Equal("""{"level":1}""", Assert.Single(cluster.Tracker.List(_topic)).Meta.ToString());
@@ -28,7 +26,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task It_lists_counts_and_follows_what_others_track()
+    public async Task List_count_and_subscribe_show_presences_tracked_by_others()
     {
         const int presences = 1_000;
         var meta = new { text = new string('x', 300) };
@@ -53,7 +51,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task Its_presences_are_its_own_and_end_with_it()
+    public async Task Disposing_a_client_removes_only_its_own_presences()
     {
         await Client.TrackOrUpdateAsync(_topic, "alice").InTime();
         await using var watcher = await cluster.Tracker.SubscribeAsync(_topic);
@@ -69,54 +67,57 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task Who_is_tracked_by_a_cancelled_call_is_not_there()
+    public async Task A_cancelled_track_leaves_no_presence()
     {
         using var cancelled = new CancellationTokenSource();
         var ann = Client.TrackOrUpdateAsync(_topic, "ann", cancellationToken: cancelled.Token);
         await cancelled.CancelAsync();
         var ben = Client.TrackOrUpdateAsync(_topic, "ben", cancellationToken: cancelled.Token);
 
-        var isThere = !await IsCancelledAsync(ann);
+        var isTracked = !await IsCancelledAsync(ann);
         Assert.True(await IsCancelledAsync(ben));
         await Client.TrackOrUpdateAsync(_topic, "cleo").InTime();
 
-        // The end of a presence is asked for all the same.
-        await Expect.UntilAsync(() => cluster.Tracker.List(_topic).Contains("ann") == isThere, "ann to be there only if the call says so");
+        // Ann's call may have completed before it was cancelled. An untrack is sent even with a cancelled token.
+        await Expect.UntilAsync(
+            () => cluster.Tracker.List(_topic).Contains("ann") == isTracked,
+            "ann to be there only if the call says so"
+        );
         Assert.True(await IsCancelledAsync(Client.UntrackAsync(_topic, "cleo", cancelled.Token)));
         await Expect.UntilAsync(() => !cluster.Tracker.List(_topic).Contains("cleo"), "cleo to go");
         Assert.DoesNotContain("ben", cluster.Tracker.List(_topic).Keys);
     }
 
     [Fact]
-    public async Task What_is_beyond_a_limit_is_refused_here_or_by_the_node_and_keeps_nothing_else_from_being_done()
+    public async Task A_call_over_a_client_or_node_limit_fails_without_affecting_others()
     {
         await Assert.ThrowsAsync<LimitExceededException>(() => Client.TrackOrUpdateAsync(new string('t', 513), "alice"));
         await Assert.ThrowsAsync<LimitExceededException>(() => Client.UntrackAsync(_topic, "__proto__"));
 
         var tooLong = new string('t', 101);
         var calls = (Client.TrackOrUpdateAsync(tooLong, "alice"), Client.TrackOrUpdateAsync(_topic, "alice"));
-        var refused = await Assert.ThrowsAsync<RefusedByClusterException>(() => calls.Item1.InTime());
-        Assert.Contains("presence.limits.topic", refused.Reason, StringComparison.Ordinal);
+        var rejected = await Assert.ThrowsAsync<RefusedByClusterException>(() => calls.Item1.InTime());
+        Assert.Contains("presence.limits.topic", rejected.Reason, StringComparison.Ordinal);
         Assert.Equal(TrackStatus.Tracked, (await calls.Item2.InTime()).Status);
         await Assert.ThrowsAsync<RefusedByClusterException>(() => Client.SubscribeAsync(tooLong).InTime());
     }
 
     [Fact]
-    public async Task What_is_refused_here_fails_the_task_and_not_the_call()
+    public async Task A_validation_error_fails_the_task_instead_of_throwing()
     {
-        var lost = Client.TrackOrUpdateAsync(_topic, "alice", new { X = float.NaN });
+        var invalid = Client.TrackOrUpdateAsync(_topic, "alice", new { X = float.NaN });
         Task[] tooLong = [Client.TrackOrUpdateAsync(new string('t', 513), "alice"), Client.UntrackAsync(new string('t', 513), "alice")];
 
-        await Assert.ThrowsAsync<InvalidMetaException>(() => lost);
+        await Assert.ThrowsAsync<InvalidMetaException>(() => invalid);
         foreach (var call in tooLong)
         {
             await Assert.ThrowsAsync<LimitExceededException>(() => call);
         }
     }
 
-    /// <summary>An answer that does not fit into a message is never heard, and the client asks again for ever.</summary>
+    /// <summary>An oversized response would never arrive, and the client would retry forever.</summary>
     [Fact]
-    public async Task A_thousand_refused_calls_are_answered_in_one_message()
+    public async Task A_thousand_rejections_fit_in_one_response()
     {
         var tooLong = LeaseCall.Renewal(
             new PresenceId(new string('t', 101), "alice", Backend("a").Id),
@@ -137,7 +138,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     }
 
     [Fact]
-    public async Task After_it_was_disposed_every_call_and_subscription_says_so()
+    public async Task Calls_and_subscriptions_fail_after_disposal()
     {
         var client = cluster.NewClient();
         var subscription = await client.SubscribeAsync(_topic).InTime();
@@ -149,7 +150,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
     }
 
     [Fact]
-    public void Options_that_cannot_be_used_are_named_together()
+    public void All_invalid_options_are_reported_together()
     {
         var options = new PresenceClientOptions
         {
@@ -158,23 +159,23 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
             Hocon = "presence.subscriber-queue = 0",
         };
 
-        var refused = Assert.Throws<PresenceConfigurationException>(() => PresenceClient.Start(options));
+        var rejected = Assert.Throws<PresenceConfigurationException>(() => PresenceClient.Start(options));
 
         Assert.Equal(
             ["ContactPoints", "ContactPoints", "SystemName", "presence.subscriber-queue"],
-            refused.Faults.Select(fault => fault.Key)
+            rejected.Faults.Select(fault => fault.Key)
         );
         Assert.Throws<PresenceConfigurationException>(() => PresenceClient.Start(new PresenceClientOptions()));
     }
 
     [Fact]
     public Task A_node_whose_tracker_has_stopped_sends_its_clients_to_others() =>
-        SendsClientsAwayAsync(node => node.Tracker.LeaveAsync().InTime());
+        AssertRedirectsClientsAsync(node => node.Tracker.LeaveAsync().InTime());
 
     /// <summary>A call that needs the shard would never be answered, and all others of the client would wait behind it.</summary>
     [Fact]
-    public Task A_node_of_which_a_shard_stays_down_sends_its_clients_to_others() =>
-        SendsClientsAwayAsync(async node =>
+    public Task A_node_with_a_permanently_failed_shard_sends_its_clients_to_others() =>
+        AssertRedirectsClientsAsync(async node =>
         {
             var shards = node.System.ActorSelection($"{ActorPaths.Root}/shard-*");
             for (var crash = 0; crash < 10; crash++)
@@ -191,7 +192,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
         return call.IsCanceled;
     }
 
-    private async Task SendsClientsAwayAsync(Func<ClusterOfOne, Task> breakAsync)
+    private async Task AssertRedirectsClientsAsync(Func<ClusterOfOne, Task> breakAsync)
     {
         var node = new ClusterOfOne();
         await node.InitializeAsync();
@@ -206,7 +207,7 @@ public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<Cl
 
     private static Owner Backend(string name) => Owner.Lease(TimeSpan.FromHours(1), name);
 
-    private static (PresenceEventKind, string) KindAndKey(PresenceEvent told) => (told.Kind, told.Presence.Key);
+    private static (PresenceEventKind, string) KindAndKey(PresenceEvent change) => (change.Kind, change.Presence.Key);
 
     private static IEnumerable<string> Listed(TopicView view) => view.Select(presence => $"{presence} {presence.Meta}");
 }

@@ -111,7 +111,7 @@ public sealed class TlsTests : IAsyncLifetime
             tls: new DotNettySslSetup(certificate, suppressValidation: true)
         );
 
-        await warnings.SaidAsync("TLS handshake fail");
+        await warnings.WaitForAsync("TLS handshake fail");
 
         Assert.Single(a.Nodes);
         Assert.Single(b.Nodes);
@@ -129,7 +129,7 @@ public sealed class TlsTests : IAsyncLifetime
             : Start("", out _);
         var a = Start(_authority.Settings(), out var warnings, seed: untrusted.Self.Address);
 
-        await warnings.SaidAsync("TLS handshake failed");
+        await warnings.WaitForAsync("TLS handshake failed");
         var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
 
@@ -149,7 +149,7 @@ public sealed class TlsTests : IAsyncLifetime
         var distrustful = Start(_other.Settings(), out _);
         var a = Start(_authority.Settings(trusted: both), out var warnings, seed: distrustful.Self.Address);
 
-        await warnings.SaidAsync("does not trust the certificate of this node: CN=node, signed by CN=authority");
+        await warnings.WaitForAsync("does not trust the certificate of this node: CN=node, signed by CN=authority");
 
         var b = Start(_authority.Settings(trusted: both), out _, seed: a.Self.Address);
         await b.Ready.InTime();
@@ -167,7 +167,7 @@ public sealed class TlsTests : IAsyncLifetime
         );
         Start(_authority.Settings(), out var warnings, seed: untrusted.Self.Address);
 
-        await warnings.SaidAsync(": NotTimeValid");
+        await warnings.WaitForAsync(": NotTimeValid");
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public sealed class TlsTests : IAsyncLifetime
 
         Logging.GetLogger(_systems[0], this).Warning("the end");
 
-        await warnings.SaidFirstAsync("the end");
+        await warnings.ExpectNextAsync("the end");
     }
 
     /// <summary>Each node's certificate file includes the intermediate certificate. The authority file contains only the root.</summary>
@@ -201,7 +201,7 @@ public sealed class TlsTests : IAsyncLifetime
         var a = Start(_authority.Settings(), out var warnings);
         var b = Start("", out _, seed: a.Self.Address);
 
-        await warnings.SaidAsync("TLS handshake fail");
+        await warnings.WaitForAsync("TLS handshake fail");
 
         Assert.Single(a.Nodes);
         Assert.Single(b.Nodes);

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Configuration;
 
-/// <summary>Settings with which a node would start, and be alone or speak in clear.</summary>
+/// <summary>Conflicting settings with which a node would start isolated or unencrypted.</summary>
 public sealed class ContradictionTests
 {
     [Theory]
@@ -9,14 +9,14 @@ public sealed class ContradictionTests
     [InlineData("10.0.0.5", "10.0.0.4:4053", false)]
     [InlineData("127.0.0.1", "127.0.0.1:4054", false)]
     [InlineData("127.0.0.1", "a.example:4053", false)]
-    public void A_node_that_calls_itself_by_a_loopback_address_can_have_no_seed_on_another_machine(string host, string seed, bool isRefused)
+    public void A_node_that_advertises_a_loopback_address_rejects_a_remote_seed(string host, string seed, bool isRejected)
     {
         var faults = new PresenceTrackerOptions { NodeHost = host, Seeds = { "127.0.0.1:4055", seed } }
             .Faults()
             .Select(fault => $"{fault}");
 
         Assert.Equal(
-            isRefused
+            isRejected
                 ?
                 [
                     $"akka.remote.dot-netty.tcp.public-hostname = {host}: expected an address of this machine that the seed "
@@ -28,7 +28,7 @@ public sealed class ContradictionTests
     }
 
     [Fact]
-    public void The_address_by_which_others_know_the_node_counts_wherever_it_is_set()
+    public void The_loopback_check_uses_the_advertised_host_from_any_source()
     {
         Assert.Empty(new PresenceTrackerOptions { NodePublicHost = "10.0.0.5", Seeds = { "10.0.0.4:4053" } }.Faults());
         Assert.Empty(
@@ -52,7 +52,7 @@ public sealed class ContradictionTests
     }
 
     [Fact]
-    public void A_node_of_an_Akka_Cluster_has_seed_nodes_or_an_extension_that_may_have_it_join()
+    public void An_Akka_Cluster_node_requires_seed_nodes_or_an_extension()
     {
         Assert.Empty(
             new PresenceTrackerOptions { Hocon = "akka { actor.provider = cluster, extensions = [\"Some.Bootstrap, Some\"] }" }.Faults()
@@ -63,7 +63,7 @@ public sealed class ContradictionTests
     }
 
     [Fact]
-    public void A_file_does_not_silently_move_the_node_from_the_port_that_was_given()
+    public void A_file_that_conflicts_with_the_configured_port_is_rejected()
     {
         var file = Path.GetTempFileName();
         try
@@ -82,7 +82,7 @@ public sealed class ContradictionTests
     }
 
     [Fact]
-    public void TLS_that_is_asked_for_and_switched_off_is_refused()
+    public void A_TLS_certificate_with_TLS_disabled_is_rejected()
     {
         const string tls = "presence.tls { certificate = /none, key = /none, authority = /none }";
 

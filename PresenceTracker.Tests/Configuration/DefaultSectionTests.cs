@@ -6,10 +6,11 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Tests.Configuration;
 
-/// <summary>How a hosted node starts when the application has added only one line.</summary>
+/// <summary>How a hosted node reads the <c>Presence</c> section when the application passes no section itself.</summary>
 public sealed class DefaultSectionTests : IAsyncLifetime
 {
-    // Other tests use 127.0.0.1:4053 as a seed, and must not find these nodes. Nor must other test runs. macOS has only that address.
+    // A private loopback address keeps other tests and test runs, which use 127.0.0.1:4053 as a seed, away from these nodes. macOS has
+    // only 127.0.0.1.
     private static readonly string OwnLoopback = OperatingSystem.IsMacOS()
         ? "127.0.0.1"
         : $"127.40.{Environment.ProcessId / 250 % 250}.{(Environment.ProcessId % 250) + 1}";

@@ -3,19 +3,19 @@ using Akka.Serialization;
 
 namespace PresenceTracker.Tests.Configuration;
 
-/// <summary>Which threads run the actors. Neither a blocked thread pool nor a long turn of an actor may hold up probes.</summary>
+/// <summary>Which threads run the actors. Neither a blocked thread pool nor a busy actor may delay failure detection.</summary>
 public sealed class DispatcherTests : IAsyncLifetime
 {
-    private const string OfRemoting = "akka.remote.default-remote-dispatcher";
-    private const string OfTracker = "presence.dispatcher";
+    private const string RemotingDispatcher = "akka.remote.default-remote-dispatcher";
+    private const string TrackerDispatcher = "presence.dispatcher";
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     // Lets the idle threads go to sleep, so that they have to be woken.
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    private readonly ActorSystem _one = ActorSystem.Create("node", Ours());
-    private readonly ActorSystem _other = ActorSystem.Create("node", Ours());
+    private readonly ActorSystem _one = ActorSystem.Create("node", NodeConfig());
+    private readonly ActorSystem _other = ActorSystem.Create("node", NodeConfig());
 
     public Task InitializeAsync()
     {
@@ -35,10 +35,10 @@ public sealed class DispatcherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task No_thread_of_the_pool_carries_a_message_from_one_node_to_another()
+    public async Task Messages_between_nodes_never_use_the_thread_pool()
     {
         var arrived = Channel.CreateUnbounded<Threads>();
-        _other.ActorOf(Props.Create(() => new Arrival(arrived.Writer)).WithDispatcher(OfTracker), "arrival");
+        _other.ActorOf(Props.Create(() => new RecordingActor(arrived.Writer)).WithDispatcher(TrackerDispatcher), "arrival");
         var address = ((ExtendedActorSystem)_other).Provider.DefaultAddress;
         var remote = ((ExtendedActorSystem)_one).Provider.ResolveActorRef($"{address}/user/arrival");
 
@@ -49,13 +49,13 @@ public sealed class DispatcherTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(OfTracker)]
-    [InlineData(OfRemoting)]
+    [InlineData(TrackerDispatcher)]
+    [InlineData(RemotingDispatcher)]
     public async Task An_actor_that_blocks_does_not_delay_the_actor_that_it_has_woken(string dispatcherOfSender)
     {
         var result = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         var handled = new TaskCompletionSource();
-        var receiver = Start(OfTracker, _ => handled.SetResult());
+        var receiver = Start(TrackerDispatcher, _ => handled.SetResult());
         var sender = Start(dispatcherOfSender, message =>
         {
             receiver.Tell(message);
@@ -82,22 +82,22 @@ public sealed class DispatcherTests : IAsyncLifetime
         var thread = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
         Action<object> receive = _ => thread.SetResult(Thread.CurrentThread.Name);
 
-        system.ActorOf(Props.Create(() => new Doing(receive)).WithDispatcher("mine")).Tell("go");
+        system.ActorOf(Props.Create(() => new CallbackActor(receive)).WithDispatcher("mine")).Tell("go");
 
         Assert.Equal("mine_1", await thread.Task.WaitAsync(WaitTimeout));
         await system.Terminate();
     }
 
     private IActorRef Start(string dispatcher, Action<object> receive) =>
-        _one.ActorOf(Props.Create(() => new Doing(receive)).WithDispatcher(dispatcher));
+        _one.ActorOf(Props.Create(() => new CallbackActor(receive)).WithDispatcher(dispatcher));
 
-    private static Config Ours() =>
+    private static Config NodeConfig() =>
         PresenceConfig.ForNewSystem(
             new RemotingAddress("127.0.0.1", 0),
             ConfigurationFactory.ParseString("akka { stdout-loglevel = OFF, loggers = [] }")
         );
 
-    /// <summary>Whether a thread of the pool wrote, read and handled this message.</summary>
+    /// <summary>Whether a thread pool thread serialized, deserialized and handled this message.</summary>
     private sealed record Threads(bool? Written, bool? Read, bool? Handled);
 
     private sealed class ThreadSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
@@ -112,12 +112,12 @@ public sealed class DispatcherTests : IAsyncLifetime
             new Threads(Convert.ToBoolean(bytes[0]), Thread.CurrentThread.IsThreadPoolThread, null);
     }
 
-    private sealed class Doing(Action<object> receive) : UntypedActor
+    private sealed class CallbackActor(Action<object> receive) : UntypedActor
     {
         protected override void OnReceive(object message) => receive(message);
     }
 
-    private sealed class Arrival(ChannelWriter<Threads> arrived) : UntypedActor
+    private sealed class RecordingActor(ChannelWriter<Threads> arrived) : UntypedActor
     {
         protected override void OnReceive(object message) =>
             arrived.TryWrite((Threads)message with { Handled = Thread.CurrentThread.IsThreadPoolThread });

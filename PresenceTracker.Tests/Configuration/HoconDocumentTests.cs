@@ -13,14 +13,13 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <summary>What Akka's parser reads as it is meant is read alike.</summary>
     [Theory]
     [MemberData(nameof(Texts))]
-    public void It_reads_what_Akka_reads(string name)
+    public void Valid_HOCON_yields_the_same_values_as_in_Akka(string name)
     {
         var text = Files()[name];
 
-        // Of a section that is set by a name and then by braces, Akka drops the first.
+        // We may return more values: Akka.NET drops a substituted section that is followed by one in braces.
         Assert.Equal([], ValuesOf(ConfigurationFactory.ParseString(text).Root, "").Except(ValuesOf(Read(text).Root, "")));
     }
 
@@ -44,10 +43,11 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
         "akka.e=2"
     )]
     [InlineData("akka.\"/user/*\".router = x, akka.b { c = 1 } akka.d = 2", "akka./user/*.router=x", "akka.b.c=1", "akka.d=2")]
-    public void It_reads_HOCON(string text, params string[] values) => Assert.Equal(values, ValuesOf(Read(text).Root, ""));
+    public void Concatenations_merges_and_substitutions_are_parsed(string text, params string[] values) =>
+        Assert.Equal(values, ValuesOf(Read(text).Root, ""));
 
     [Fact]
-    public void Text_that_needs_quotes_and_has_single_ones_is_named_with_its_line()
+    public void Single_quotes_around_special_characters_are_reported_with_their_line()
     {
         List<ConfigurationFault> faults = [];
         HoconDocument.Parse(
@@ -74,7 +74,7 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void A_file_includes_those_beside_it()
+    public void Includes_are_relative_to_the_file_and_must_not_be_circular()
     {
         var (first, second) = (Path.Combine(_folder, "a.conf"), Path.Combine(_folder, "b.conf"));
         File.WriteAllText(first, "include \"b.conf\"\npresence { limits { include file(\"b.conf\") }, shards = 5 }");
@@ -95,7 +95,7 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void A_name_in_an_included_file_is_looked_for_in_the_section_that_includes_it_and_then_in_the_whole()
+    public void A_substitution_in_an_included_file_searches_its_section_and_then_the_root()
     {
         var file = Path.Combine(_folder, "a.conf");
         File.WriteAllText(file, "shards = 4, akka.name = blue, presence { include \"b.conf\" }");
@@ -133,7 +133,7 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public void Another_section_is_refused_unless_something_refers_to_it()
+    public void A_top_level_key_is_rejected_only_if_it_looks_like_a_mistake()
     {
         Assert.Equal([], FaultsOf("mine { a = 1 }, presence.shards = 8"));
         Assert.Equal(["aka", "limits", "mine"], FaultsOf("mine { shards = 1 }, limits { a = 1 }, aka.loglevel = DEBUG").Order());
@@ -142,14 +142,12 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
         Assert.Equal([], FaultsOf("mine { a = 1 }, akka.extensions = [\"Mine, Mine\"]"));
     }
 
-    /// <summary>
-    /// In a user's own actor system the other sections are those of the application; only what is almost ours is refused.
-    /// </summary>
+    /// <summary>An application's actor system can have any other section.</summary>
     [Theory]
     [InlineData("chat { a = 1 }\npresents { b = 1 }\nPetabridge.cmd.port = 1")]
     [InlineData("Presence.shards = 4", "Presence")]
     [InlineData("presense.shards = 4", "presense")]
-    public void In_a_system_of_a_user_only_near_misses_are_refused(string hocon, params string[] keys)
+    public void An_application_system_rejects_only_misspellings_of_the_presence_section(string hocon, params string[] keys)
     {
         List<ConfigurationFault> faults = [];
         PresenceSettings.Read(ConfigurationFactory.ParseString(hocon), faults);
@@ -157,9 +155,9 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(keys, faults.Select(fault => fault.Key));
     }
 
-    // Names that stand for ten others, sections in a thousand others, and a file of nothing but braces.
+    // Exponential substitutions, extreme nesting, self-references and unclosed quotes.
     [Fact]
-    public void What_is_made_to_be_endless_is_refused_in_few_lines()
+    public void Pathological_input_is_rejected_with_a_bounded_number_of_errors()
     {
         var names =
             string.Join(
@@ -169,7 +167,7 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
         var texts =
             string.Join('\n', Enumerable.Range(0, 60).Select(i => $"akka.a{i} = ${{akka.a{i + 1}}}${{akka.a{i + 1}}}"))
             + "\nakka.a60 = xxxxxxxxxxx";
-        string[] endless =
+        string[] inputs =
         [
             names,
             texts,
@@ -181,11 +179,11 @@ public sealed class HoconDocumentTests(ITestOutputHelper output) : IDisposable
             string.Concat(Enumerable.Repeat("akka.a = \"x\n", 10_000)),
         ];
 
-        Assert.All(endless, text => Assert.InRange(FaultsOf(text).Length, 1, 50));
+        Assert.All(inputs, text => Assert.InRange(FaultsOf(text).Length, 1, 50));
     }
 
     [Fact]
-    public void A_file_that_is_longer_than_allowed_is_refused_without_being_read_whole()
+    public void An_oversized_file_is_rejected_without_being_read_in_full()
     {
         var file = Path.Combine(_folder, "long.conf");
         File.WriteAllText(file, new string('#', HoconDocument.LengthMax));

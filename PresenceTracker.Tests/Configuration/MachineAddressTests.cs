@@ -12,7 +12,7 @@ public sealed class MachineAddressTests
     [InlineData("fd00::5 gateway, 10.0.0.5 gateway", "10.0.0.5")]
     [InlineData("fd00::5 gateway, fd00::6 gateway", null)]
     [InlineData("", null)]
-    public void It_is_the_one_that_leads_to_other_networks(string addresses, string? expected) =>
+    public void The_preferred_address_is_chosen_only_if_it_is_unambiguous(string addresses, string? expected) =>
         Assert.Equal(
             expected,
             MachineAddress.Choose(
@@ -23,17 +23,17 @@ public sealed class MachineAddressTests
         );
 
     [Fact]
-    public void A_node_that_listens_for_its_own_machine_alone_cannot_be_reached_by_that_address()
+    public void An_automatic_public_host_is_rejected_for_a_node_that_listens_on_loopback()
     {
-        var refused = Assert.Throws<PresenceConfigurationException>(() =>
+        var rejected = Assert.Throws<PresenceConfigurationException>(() =>
             PresenceNode.Start(new PresenceTrackerOptions { NodePublicHost = "auto" })
         );
 
-        Assert.Contains("0.0.0.0, because", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("0.0.0.0, because", rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Replicas_with_the_same_settings_each_call_themselves_by_their_own_address_or_say_why_not()
+    public async Task An_automatic_public_host_uses_the_machine_address_or_explains_why_it_cannot()
     {
         var options = new PresenceTrackerOptions
         {

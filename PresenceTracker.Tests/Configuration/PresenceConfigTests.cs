@@ -17,7 +17,7 @@ public sealed class PresenceConfigTests : IDisposable
         )
     );
 
-    private readonly ActorSystem _ours = ActorSystem.Create("ours", Ours());
+    private readonly ActorSystem _ours = ActorSystem.Create("ours", NodeConfig());
 
     public static TheoryData<RemotingAddress, string> BadAddresses =>
         new()
@@ -47,17 +47,17 @@ public sealed class PresenceConfigTests : IDisposable
     }
 
     [Fact]
-    public void Every_setting_of_Akka_that_we_change_is_one_that_Akka_has()
+    public void Every_Akka_setting_that_we_override_exists()
     {
         var akka = _defaults.Settings.Config;
-        Assert.All(KeysOf(Ours()).Where(key => key.StartsWith("akka.", StringComparison.Ordinal)), key =>
+        Assert.All(KeysOf(NodeConfig()).Where(key => key.StartsWith("akka.", StringComparison.Ordinal)), key =>
             Assert.True(akka.HasPath(key), key)
         );
         Assert.All(RemotingSetting.All, setting => Assert.True(akka.HasPath(setting.Key), setting.Key));
     }
 
     [Fact]
-    public void Akka_Remote_reads_our_settings_as_they_are_meant()
+    public void Akka_Remote_parses_our_settings_as_intended()
     {
         var remote = new RemoteSettings(_ours.Settings.Config);
         Assert.Equal(TimeSpan.FromMilliseconds(200), remote.RetryGateClosedFor);
@@ -73,7 +73,7 @@ public sealed class PresenceConfigTests : IDisposable
     }
 
     [Fact]
-    public void What_differs_in_a_system_of_a_user_is_listed_with_what_follows()
+    public void Akka_defaults_that_differ_from_our_recommendations_are_listed_with_their_effects()
     {
         var differences = PresenceConfig.DifferencesFrom(_defaults.Settings.Config);
 
@@ -95,7 +95,7 @@ public sealed class PresenceConfigTests : IDisposable
     }
 
     [Fact]
-    public void Nothing_differs_in_a_system_of_ours_and_nothing_where_a_user_has_done_better()
+    public void Recommended_or_better_values_cause_no_differences()
     {
         Assert.Empty(PresenceConfig.DifferencesFrom(_ours.Settings.Config));
         var better = ConfigurationFactory.ParseString(
@@ -112,15 +112,15 @@ public sealed class PresenceConfigTests : IDisposable
     }
 
     [Fact]
-    public void Only_systems_of_ours_refuse_system_messages()
+    public void Only_our_own_actor_systems_reject_system_messages()
     {
         Assert.True(PresenceConfig.RefusesSystemMessages(_ours.Settings.Config));
         Assert.False(PresenceConfig.RefusesSystemMessages(_defaults.Settings.Config));
     }
 
-    // Else no member would ever hear of another: Akka.Cluster sends to selections, and system messages.
+    // Akka.Cluster cannot work without actor selections and system messages.
     [Fact]
-    public void What_Akka_Cluster_needs_is_left_on_for_it_and_what_builds_what_a_peer_names_is_not()
+    public void Akka_Cluster_keeps_its_serializers_while_the_unsafe_ones_stay_disabled()
     {
         var file = ConfigurationFactory.ParseString(File.ReadAllText(Path.Combine(Repository.Root, "config", "cluster.conf")));
         var config = PresenceConfig.ForNewSystem(new RemotingAddress("127.0.0.1", 1), file);
@@ -139,7 +139,7 @@ public sealed class PresenceConfigTests : IDisposable
     }
 
     [Fact]
-    public void What_the_owner_of_a_node_sets_rules()
+    public void User_settings_override_ours()
     {
         var own = ConfigurationFactory.ParseString("presence.shards = 3, akka { loglevel = DEBUG, remote.retry-gate-closed-for = 1 s }");
         var config = PresenceConfig.ForNewSystem(new RemotingAddress("a", 1), own);
@@ -150,7 +150,7 @@ public sealed class PresenceConfigTests : IDisposable
     }
 
     [Fact]
-    public void Bound_and_advertised_address_are_apart()
+    public void The_bind_address_and_the_advertised_address_can_differ()
     {
         var address = new RemotingAddress("0.0.0.0", 4053) { PublicHost = "node-1.example", PublicPort = 14_053 };
         var tcp = PresenceConfig.ForNewSystem(address).GetConfig("akka.remote.dot-netty.tcp");
@@ -171,7 +171,7 @@ public sealed class PresenceConfigTests : IDisposable
 
     [Theory]
     [MemberData(nameof(BadAddresses))]
-    public void An_address_that_cannot_be_used_is_named(RemotingAddress address, string fault)
+    public void An_invalid_address_is_reported_with_its_key(RemotingAddress address, string fault)
     {
         var refusal = Assert.Throws<PresenceConfigurationException>(() => PresenceConfig.ForNewSystem(address));
         Assert.Contains(refusal.Faults, found =>
@@ -179,7 +179,7 @@ public sealed class PresenceConfigTests : IDisposable
         );
     }
 
-    private static Config Ours() =>
+    private static Config NodeConfig() =>
         PresenceConfig.ForNewSystem(new RemotingAddress("127.0.0.1", 0), ConfigurationFactory.ParseString(Quiet));
 
     private static IEnumerable<string> KeysOf(Config config) => KeysOf(config.Root, "");

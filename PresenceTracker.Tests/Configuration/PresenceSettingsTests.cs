@@ -10,14 +10,14 @@ public sealed class PresenceSettingsTests
 
     private const string Groups = "an IPv4 address from 224.0.0.0 to 239.255.255.255 with a port from 1 to 65535";
 
-    private const string InClusterAlone = "no value, unless akka.actor.provider is cluster and presence.membership.kind is not own";
+    private const string RequiresCluster = "no value, unless akka.actor.provider is cluster and presence.membership.kind is not own";
 
     private static PresenceSettings Read(string hocon) => PresenceSettings.From(ConfigurationFactory.ParseString(hocon));
 
     private static IEnumerable<string> FaultsOf(string hocon) =>
         Assert.Throws<PresenceConfigurationException>(() => Read(hocon)).Faults.Select(fault => fault.ToString());
 
-    /// <summary>Each property with its default, a line below <c>presence</c> that sets it, and what it is then.</summary>
+    /// <summary>Each row has a property, its default, the HOCON under <c>presence</c> that sets it, and the resulting value.</summary>
     public static TheoryData<string, string, string, string> Properties =>
         new()
         {
@@ -117,7 +117,7 @@ public sealed class PresenceSettingsTests
 
     [Theory]
     [MemberData(nameof(Properties))]
-    public void What_is_not_set_has_its_default_and_everything_can_be_set(string property, string byDefault, string line, string set)
+    public void Each_setting_has_its_default_and_can_be_overridden(string property, string byDefault, string line, string set)
     {
         Assert.Equal((byDefault, set), (ValueIn(""), ValueIn($"presence.{line}")));
 
@@ -141,7 +141,7 @@ public sealed class PresenceSettingsTests
     }
 
     [Fact]
-    public void No_property_is_left_out() =>
+    public void The_property_table_covers_every_setting() =>
         Assert.Equal(
             typeof(PresenceSettings).GetProperties().Select(property => property.Name).Order(),
             Properties.Select(row => (string)row[0]).Order()
@@ -170,9 +170,9 @@ public sealed class PresenceSettingsTests
         "membership.kind = akka-cluster",
         "presence.membership.kind = akka-cluster: expected auto or own, unless akka.actor.provider is cluster"
     )]
-    [InlineData("cluster.role = chat", "presence.cluster.role = chat: expected " + InClusterAlone)]
-    [InlineData("cluster.gateway = on", "presence.cluster.gateway = on: expected " + InClusterAlone)]
-    [InlineData("cluster.diffs = on", "presence.cluster.diffs = on: expected " + InClusterAlone)]
+    [InlineData("cluster.role = chat", "presence.cluster.role = chat: expected " + RequiresCluster)]
+    [InlineData("cluster.gateway = on", "presence.cluster.gateway = on: expected " + RequiresCluster)]
+    [InlineData("cluster.diffs = on", "presence.cluster.diffs = on: expected " + RequiresCluster)]
     [InlineData(
         "membership.suspicion-alpha = 0",
         "presence.membership.suspicion-alpha = 0: expected a whole number from 1 to 100 or preset"
@@ -205,14 +205,14 @@ public sealed class PresenceSettingsTests
     )]
     [InlineData("shards = null", "presence.shards = null: expected a whole number from 1 to 256")]
     [InlineData("limits.topic = \"\"", "presence.limits.topic = : expected 1 b to 512 b, such as 512 b or 4 KiB")]
-    public void A_setting_that_cannot_be_used_is_named_with_its_value_and_what_is_allowed(string line, string fault) =>
+    public void An_invalid_setting_is_reported_with_its_value_and_the_allowed_values(string line, string fault) =>
         Assert.Equal([fault], FaultsOf("presence { " + line + " }"));
 
     [Theory]
     [InlineData("cluster", "auto")]
     [InlineData("cluster", "akka-cluster")]
     [InlineData("\"Akka.Cluster.ClusterActorRefProvider, Akka.Cluster\"", "auto")]
-    public void In_Akka_Cluster_its_settings_can_be_set_and_ways_to_find_nodes_are_faults(string provider, string kind)
+    public void Akka_Cluster_accepts_cluster_settings_and_rejects_seeds_and_discovery(string provider, string kind)
     {
         var hocon = $"akka.actor.provider = {provider}, presence.membership.kind = {kind}\n";
 
@@ -225,7 +225,7 @@ public sealed class PresenceSettingsTests
     }
 
     [Fact]
-    public void Seed_nodes_of_Akka_Cluster_that_are_no_addresses_are_named_together() =>
+    public void All_invalid_Akka_Cluster_seed_nodes_are_reported() =>
         Assert.Equal(
             ["10.0.0.4:4053", "akka.tcp://presence@a b:1", "akka.tcp://presence@a"],
             FaultsOf(
@@ -244,9 +244,9 @@ public sealed class PresenceSettingsTests
                 )
         );
 
-    /// <summary>So a node finds itself among them, and knows which of them has answered.</summary>
+    /// <summary>Seeds must match the advertised form, so that a node can recognize itself and the seeds that responded.</summary>
     [Fact]
-    public async Task Seeds_in_capitals_are_the_addresses_that_such_nodes_advertise()
+    public async Task Uppercase_seeds_are_normalized_to_the_advertised_address()
     {
         var port = Cluster.Processes.FreePorts.Take();
         await using var node = PresenceNode.Start(
@@ -263,12 +263,12 @@ public sealed class PresenceSettingsTests
     }
 
     [Fact]
-    public void A_name_may_have_its_final_dot() =>
+    public void A_DNS_name_can_have_a_trailing_dot() =>
         Assert.Equal(["nodes.example.:4053"], Read("presence.discovery.dns = [\"nodes.example.:4053\"]").DiscoveryDns.AsEnumerable());
 
-    /// <summary>To HOCON they are part of every text.</summary>
+    /// <summary>HOCON treats single quotes as ordinary characters.</summary>
     [Fact]
-    public void Single_quotes_are_quotes_where_they_cannot_belong_to_the_value()
+    public void Single_quotes_are_stripped_unless_they_can_be_part_of_the_value()
     {
         var settings = Read(
             """
@@ -292,7 +292,7 @@ public sealed class PresenceSettingsTests
             )
         );
 
-        // Nodes of the release before read it so.
+        // Earlier releases keep these quotes, and all nodes must agree on the cluster name.
         Assert.Equal("'tis", settings.ClusterName);
         Assert.Equal("'tis", Read("presence.cluster-name = 'tis // note: it's ours").ClusterName);
         Assert.Equal("'chat'", Read("presence.cluster-name = 'chat'").ClusterName);
@@ -300,10 +300,10 @@ public sealed class PresenceSettingsTests
     }
 
     [Fact]
-    public void A_comment_behind_an_empty_token_is_no_token() => Assert.Null(Read("presence.token = \"\" # none").Token);
+    public void An_empty_token_followed_by_a_comment_is_not_set() => Assert.Null(Read("presence.token = \"\" # none").Token);
 
     [Fact]
-    public void TLS_that_is_neither_on_nor_off_is_named_with_all_else() =>
+    public void An_invalid_TLS_switch_is_reported_with_the_other_errors() =>
         Assert.Equal(
             [
                 "presence.shards = 0: expected a whole number from 1 to 256",
@@ -313,7 +313,7 @@ public sealed class PresenceSettingsTests
         );
 
     [Fact]
-    public void A_role_that_the_node_does_not_have_is_named() =>
+    public void A_role_that_the_node_lacks_is_reported() =>
         Assert.Equal(
             ["presence.cluster.role = chat: expected no value, or one of akka.cluster.roles of this node"],
             FaultsOf("akka.actor.provider = cluster, akka.cluster.roles = [web], presence.cluster.role = chat")
@@ -322,7 +322,7 @@ public sealed class PresenceSettingsTests
     [Theory]
     [InlineData("presence.tls { certificate = /c, key = /k, authority = /a }")]
     [InlineData("akka.remote.dot-netty.tcp.enable-ssl = on")]
-    public void With_TLS_the_seed_nodes_of_Akka_Cluster_are_named_so(string tls)
+    public void With_TLS_the_Akka_Cluster_seed_nodes_must_use_the_ssl_scheme(string tls)
     {
         var hocon = $"akka.actor.provider = cluster\n{tls}\nakka.cluster.seed-nodes = ";
 
@@ -333,12 +333,12 @@ public sealed class PresenceSettingsTests
     }
 
     [Fact]
-    public void With_a_membership_of_its_own_a_tracker_in_Akka_Cluster_has_seeds()
+    public void Own_membership_in_an_Akka_Cluster_accepts_seeds_and_rejects_the_gateway()
     {
         const string hocon = "akka.actor.provider = cluster, presence.membership.kind = own\n";
 
         Assert.Equal(["a:1"], Read(hocon + "presence.seeds = [\"a:1\"]").Seeds.ToArray());
-        Assert.Equal([$"presence.cluster.gateway = on: expected {InClusterAlone}"], FaultsOf(hocon + "presence.cluster.gateway = on"));
+        Assert.Equal([$"presence.cluster.gateway = on: expected {RequiresCluster}"], FaultsOf(hocon + "presence.cluster.gateway = on"));
     }
 
     [Theory]
@@ -353,7 +353,7 @@ public sealed class PresenceSettingsTests
     [InlineData("a/b:1")]
     [InlineData("user@a:1")]
     [InlineData("akka.tcp://system@a:1")]
-    public void A_seed_that_is_no_address_is_named(string seed) =>
+    public void An_invalid_seed_is_reported(string seed) =>
         Assert.StartsWith(
             $"presence.seeds = {seed}: ",
             Assert.Single(FaultsOf($"presence.seeds = [\"good:1\", \"{seed}\"]")),
@@ -361,7 +361,7 @@ public sealed class PresenceSettingsTests
         );
 
     [Fact]
-    public void All_faults_are_found_at_once() =>
+    public void All_errors_are_reported_together() =>
         Assert.Equal(
             [
                 "presence.tokn",

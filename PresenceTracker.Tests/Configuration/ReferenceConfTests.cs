@@ -23,7 +23,7 @@ public sealed partial class ReferenceConfTests
             }
         });
 
-    // Akka would give nothing for all that belongs below it: a node with "presence.tls = on" spoke in clear.
+    // Akka.NET would hide all settings of the section, so a node with "presence.tls = on" would run without TLS.
     [Theory]
     [InlineData("presence = on", "presence.cluster-name")]
     [InlineData("presence.tls = on", "presence.tls.certificate")]
@@ -34,11 +34,11 @@ public sealed partial class ReferenceConfTests
     [InlineData("presence.gossip = null", "presence.gossip.interval")]
     [InlineData("presence.overlay = 8", "presence.overlay.full-mesh-limit")]
     [InlineData("presence.limits = 5", "presence.limits.topic")]
-    public void A_value_in_the_place_of_a_section_is_named_with_a_key_that_belongs_there(string line, string key) =>
+    public void A_value_instead_of_a_section_is_reported_with_an_example_key(string line, string key) =>
         Assert.Equal([$"{line}: expected a section, with keys such as {key}"], FaultsOf(line));
 
     [Fact]
-    public void A_section_or_a_list_in_the_place_of_a_value_is_named() => Assert.All(Keys, key =>
+    public void A_section_or_list_instead_of_a_value_is_reported() => Assert.All(Keys, key =>
         {
             Assert.StartsWith($"{key} = (", FaultsOf($"{key} {{ a = 1 }}")[0], StringComparison.Ordinal);
             Assert.StartsWith($"{key} = ", FaultsOf($"{key} = [{{ a = 1 }}]")[0], StringComparison.Ordinal);
@@ -47,27 +47,27 @@ public sealed partial class ReferenceConfTests
     [Theory]
     [InlineData("presence.discovery.akka.port-name = remoting")]
     [InlineData("presence.discovery.akka.port = 4053")]
-    public void A_setting_that_does_nothing_without_another_is_named(string line) =>
+    public void A_setting_without_its_prerequisite_is_reported(string line) =>
         Assert.Equal([$"{line}: expected no value, unless presence.discovery.akka.service-name is set"], FaultsOf(line));
 
-    // It may be the token, so what stands there is in no log.
+    // The value may be a secret under a misspelled key.
     [Theory]
     [InlineData("presence.tokn = \"a secret, sixteen bytes and more\"", "presence.tokn", "; did you mean presence.token?")]
     [InlineData("presence.full-mesh-limit = 8", "presence.full-mesh-limit", "; did you mean presence.overlay.full-mesh-limit?")]
     [InlineData("presence.limits.keys = 8 b", "presence.limits.keys", "; did you mean presence.limits.key?")]
     [InlineData("presence.tsl { certificate = /c }", "presence.tsl", "; did you mean presence.tls?")]
     [InlineData("presence.colour = blue", "presence.colour", "")]
-    public void A_key_that_does_not_exist_is_named_without_its_value(string line, string key, string hint) =>
+    public void An_unknown_key_is_reported_without_its_value(string line, string key, string hint) =>
         Assert.Equal([$"{key} = (hidden): expected a known key{hint}"], FaultsOf(line));
 
     [Theory]
     [InlineData("presence.dispatcher { executor = thread-pool-executor, thread-pool-executor.max-pool-size = 4 }")]
     [InlineData("presence.dispatcher = akka.actor.internal-dispatcher")]
-    public void The_dispatcher_can_be_whatever_Akka_takes_for_one(string line) =>
+    public void The_dispatcher_accepts_any_Akka_dispatcher_configuration(string line) =>
         PresenceSettings.From(ConfigurationFactory.ParseString(line));
 
     [Fact]
-    public void Every_file_that_comes_with_the_tracker_can_be_used() =>
+    public void Every_example_configuration_file_is_valid() =>
         Assert.All(Directory.GetFiles(Path.Combine(Repository.Root, "config"), "*.conf"), file =>
             PresenceSettings.From(ConfigurationFactory.ParseString(File.ReadAllText(file)))
         );
@@ -90,7 +90,7 @@ public sealed partial class ReferenceConfTests
     }
 
     [Fact]
-    public void The_defaults_are_those_of_the_cores()
+    public void The_defaults_match_those_of_the_protocol_options()
     {
         var settings = PresenceSettings.From(ConfigurationFactory.Empty);
         var membership = new MembershipOptions { ClusterName = settings.ClusterName, ShardCount = settings.ShardCount };
@@ -106,7 +106,7 @@ public sealed partial class ReferenceConfTests
     }
 
     [Fact]
-    public void The_presets_are_as_the_table_says()
+    public void The_membership_presets_match_their_documented_table()
     {
         var rows = Text()
             .Split('\n')

@@ -4,7 +4,7 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Tests.Diagnostics;
 
 /// <summary>
-/// Listens to the meter of one node, as an exporter does: counters are summed up, and the rest is asked for at each look.
+/// Collects the metrics of one node as an exporter does: it sums counters, and polls observable instruments on each read.
 /// </summary>
 internal sealed class MeterProbe : IDisposable
 {
@@ -12,7 +12,7 @@ internal sealed class MeterProbe : IDisposable
     private readonly ConcurrentDictionary<string, Instrument> _instruments = new();
     private readonly ConcurrentDictionary<(Instrument Instrument, string Tags), double> _values = new();
 
-    /// <param name="node">Its address. Other nodes of this process have meters of the same name.</param>
+    /// <param name="node">The node's address, which distinguishes its meter from the others in this process.</param>
     public MeterProbe(string node)
     {
         _listener.InstrumentPublished = (instrument, listener) =>
@@ -23,9 +23,9 @@ internal sealed class MeterProbe : IDisposable
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => Take(instrument, value, tags));
-        _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Take(instrument, value, tags));
-        _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Take(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => Record(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Record(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Record(instrument, value, tags));
         _listener.Start();
     }
 
@@ -64,7 +64,7 @@ internal sealed class MeterProbe : IDisposable
         _listener.RecordObservableInstruments();
     }
 
-    private void Take(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var text = string.Concat(tags.ToArray().Select(tag => $"[{tag.Key}={tag.Value}]"));
         _values.AddOrUpdate((instrument, text), value, (_, before) => instrument.IsObservable ? value : before + value);

@@ -5,19 +5,19 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Diagnostics;
 
-/// <summary>Two nodes with one shard each, and an ear at the meter of each.</summary>
+/// <summary>Two nodes with one shard each, and a probe on each node's meter.</summary>
 public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF, presence.shards = 1, presence.subscriber-queue = 4")
 {
     private readonly Owner _owner = Owner.Connection("c1");
     private readonly List<MeterProbe> _probes = [];
 
-    private string OfA => $"peer={A.Self.Address}";
+    private string PeerTagA => $"peer={A.Self.Address}";
 
-    private string OfB => $"peer={B.Self.Address}";
+    private string PeerTagB => $"peer={B.Self.Address}";
 
-    private MeterProbe AtA => _probes[0];
+    private MeterProbe MetricsOfA => _probes[0];
 
-    private MeterProbe AtB => _probes[1];
+    private MeterProbe MetricsOfB => _probes[1];
 
     public override async Task DisposeAsync()
     {
@@ -28,13 +28,13 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
     protected override void Started(PresenceNode node) => _probes.Add(new MeterProbe(node.Tracker.Self.Address));
 
     [Fact]
-    public void Every_instrument_has_a_unit_and_says_what_it_is()
+    public void Every_instrument_has_a_unit_and_a_description()
     {
-        Assert.All(AtA.Instruments, instrument => Assert.False(string.IsNullOrEmpty(instrument.Unit), instrument.Name));
-        Assert.All(AtA.Instruments, instrument => Assert.EndsWith(".", instrument.Description, StringComparison.Ordinal));
+        Assert.All(MetricsOfA.Instruments, instrument => Assert.False(string.IsNullOrEmpty(instrument.Unit), instrument.Name));
+        Assert.All(MetricsOfA.Instruments, instrument => Assert.EndsWith(".", instrument.Description, StringComparison.Ordinal));
         Assert.Equal(
-            AtA.Instruments.Select(instrument => instrument.Name).Order(),
-            AtB.Instruments.Select(instrument => instrument.Name).Order()
+            MetricsOfA.Instruments.Select(instrument => instrument.Name).Order(),
+            MetricsOfB.Instruments.Select(instrument => instrument.Name).Order()
         );
     }
 
@@ -62,20 +62,20 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
             selection.Tell(new ClientEnvelope(new ClientMessage.Unfollow(Session: 1, SubscriptionId: 1)));
         }
 
-        await EqualAsync(AtA, 3 * actors.Length, "presence.violations", "kind=Misaddressed");
+        await WaitForValueAsync(MetricsOfA, 3 * actors.Length, "presence.violations", "kind=Misaddressed");
         await A.TrackAsync(Room, "ann", _owner);
         await Expect.UntilAsync(() => B.List(Room).Contains("ann"), "the node still replicates");
     }
 
     [Fact]
-    public async Task What_is_listed_and_what_changed_is_told_on_both_nodes()
+    public async Task Presences_and_changes_are_counted_on_both_nodes()
     {
         await A.TrackManyAsync([
             .. Enumerable.Range(0, 5).Select(i => new TrackRequest(i < 3 ? Room : "room:2", $"user {i}", _owner, Meta.Empty)),
         ]);
 
         // B counts a leave only for a presence that it has listed.
-        await EqualAsync(AtB, 5, "presence.presences");
+        await WaitForValueAsync(MetricsOfB, 5, "presence.presences");
         await A.UpdateAsync(Room, "user 0", _owner, new { n = 1 });
         await A.UntrackAsync(Room, "user 1", _owner);
         await A.UntrackManyAsync([("room:2", "user 3", _owner), ("room:2", "user 4", _owner)]);
@@ -83,124 +83,130 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
 
         foreach (var probe in _probes)
         {
-            await EqualAsync(probe, 3, "presence.presences");
-            await EqualAsync(probe, 1, "presence.topics");
-            await EqualAsync(probe, 3, "presence.changes", "change=Left", "reason=Untracked");
-            await EqualAsync(probe, 0, "presence.changes", "change=Left", "reason=NodeDown");
+            await WaitForValueAsync(probe, 3, "presence.presences");
+            await WaitForValueAsync(probe, 1, "presence.topics");
+            await WaitForValueAsync(probe, 3, "presence.changes", "change=Left", "reason=Untracked");
+            await WaitForValueAsync(probe, 0, "presence.changes", "change=Left", "reason=NodeDown");
         }
 
-        // What one window brings together, a peer may see in fewer steps.
-        await EqualAsync(AtA, 6, "presence.changes", "change=Joined");
-        Assert.Equal(1, AtA.Read("presence.changes", "change=Updated"));
+        // Check only A, because batching can merge these changes before they reach B.
+        await WaitForValueAsync(MetricsOfA, 6, "presence.changes", "change=Joined");
+        Assert.Equal(1, MetricsOfA.Read("presence.changes", "change=Updated"));
 
         await B.LeaveAsync().InTime();
-        await EqualAsync(AtA, 1, "presence.changes", "change=Left", "reason=NodeLeft");
-        await EqualAsync(AtA, 0, "presence.nodes", "state=Up");
-        await EqualAsync(AtA, 1, "presence.nodes", "state=Removed");
+        await WaitForValueAsync(MetricsOfA, 1, "presence.changes", "change=Left", "reason=NodeLeft");
+        await WaitForValueAsync(MetricsOfA, 0, "presence.nodes", "state=Up");
+        await WaitForValueAsync(MetricsOfA, 1, "presence.nodes", "state=Removed");
     }
 
     [Fact]
-    public async Task Messages_and_bytes_are_told_by_peer()
+    public async Task Messages_and_bytes_are_counted_by_peer()
     {
-        var before = AtB.Read("presence.bytes.received", OfA);
+        var before = MetricsOfB.Read("presence.bytes.received", PeerTagA);
         await A.TrackAsync(Room, "alice", _owner, new { text = new string('x', 3_000) });
         await Expect.UntilAsync(
-            () => AtB.Read("presence.bytes.received", OfA) > before + 3_000 && AtA.Read("presence.bytes.sent", OfB) > 3_000,
+            () =>
+                MetricsOfB.Read("presence.bytes.received", PeerTagA) > before + 3_000
+                && MetricsOfA.Read("presence.bytes.sent", PeerTagB) > 3_000,
             "the bytes of the change at both ends"
         );
 
-        Assert.True(AtA.Read("presence.gossip.sent", "kind=Push", OfB) >= 1);
-        await Expect.UntilAsync(() => AtB.Read("presence.gossip.received", "kind=Push", OfA) >= 1, "B to count the push");
-        Assert.True(AtA.Read("presence.membership.received", "kind=Hello") >= 1);
-        Assert.InRange(AtB.Read("presence.messages.received", OfA), 2, AtB.Read("presence.bytes.received", OfA) / 4);
-        await EqualAsync(AtB, 1, "presence.dots.entries");
-        await Expect.UntilAsync(() => AtA.Read("presence.gossip.rounds") > 0, "a round of digests");
+        Assert.True(MetricsOfA.Read("presence.gossip.sent", "kind=Push", PeerTagB) >= 1);
+        await Expect.UntilAsync(() => MetricsOfB.Read("presence.gossip.received", "kind=Push", PeerTagA) >= 1, "B to count the push");
+        Assert.True(MetricsOfA.Read("presence.membership.received", "kind=Hello") >= 1);
+        Assert.InRange(
+            MetricsOfB.Read("presence.messages.received", PeerTagA),
+            2,
+            MetricsOfB.Read("presence.bytes.received", PeerTagA) / 4
+        );
+        await WaitForValueAsync(MetricsOfB, 1, "presence.dots.entries");
+        await Expect.UntilAsync(() => MetricsOfA.Read("presence.gossip.rounds") > 0, "a round of digests");
     }
 
     [Fact]
-    public async Task A_shard_that_stands_still_shows_as_lag_there_and_as_unacknowledged_pushes_here()
+    public async Task A_suspended_shard_shows_as_lag_on_its_node_and_as_unacknowledged_pushes_on_its_peer()
     {
         var shard = (ActorRefWithCell)await Nodes[1].System.ActorSelection("/system/presence/shard-0").ResolveOne(Expect.WaitTimeout);
         await A.TrackAsync(Room, "alice", _owner);
         await Expect.UntilAsync(() => B.List(Room).MetaCount == 1, "B to list it");
-        await EqualAsync(AtB, 0, "presence.lag.operations", OfA);
+        await WaitForValueAsync(MetricsOfB, 0, "presence.lag.operations", PeerTagA);
 
         shard.Suspend();
         await A.TrackManyAsync([.. Enumerable.Range(0, 7).Select(i => new TrackRequest(Room, $"user {i}", _owner, Meta.Empty))]);
-        await EqualAsync(AtB, 7, "presence.lag.operations", OfA);
-        await Expect.UntilAsync(() => AtB.Read("presence.lag.time", OfA) > 0.5, "the lag to last for half a second");
-        await EqualAsync(AtA, 1, "presence.peers.blocked");
-        Assert.True(AtB.Read("presence.shards.queued", "shard=0") >= 1);
-        Assert.True(AtA.Read("presence.pushes.unacknowledged", OfB) >= 1);
-        Assert.True(AtA.Read("presence.pushes.unacknowledged.bytes", OfB) >= 1);
+        await WaitForValueAsync(MetricsOfB, 7, "presence.lag.operations", PeerTagA);
+        await Expect.UntilAsync(() => MetricsOfB.Read("presence.lag.time", PeerTagA) > 0.5, "the lag to last for half a second");
+        await WaitForValueAsync(MetricsOfA, 1, "presence.peers.blocked");
+        Assert.True(MetricsOfB.Read("presence.shards.queued", "shard=0") >= 1);
+        Assert.True(MetricsOfA.Read("presence.pushes.unacknowledged", PeerTagB) >= 1);
+        Assert.True(MetricsOfA.Read("presence.pushes.unacknowledged.bytes", PeerTagB) >= 1);
         Assert.Equal(7UL, B.Nodes.Single(node => !node.IsSelf).Lag);
 
         shard.Resume(null);
-        await EqualAsync(AtB, 0, "presence.lag.operations", OfA);
-        await EqualAsync(AtB, 0, "presence.lag.time", OfA);
-        await EqualAsync(AtA, 0, "presence.peers.blocked");
-        await EqualAsync(AtA, 0, "presence.pushes.unacknowledged", OfB);
-        await EqualAsync(AtB, 0, "presence.shards.queued");
+        await WaitForValueAsync(MetricsOfB, 0, "presence.lag.operations", PeerTagA);
+        await WaitForValueAsync(MetricsOfB, 0, "presence.lag.time", PeerTagA);
+        await WaitForValueAsync(MetricsOfA, 0, "presence.peers.blocked");
+        await WaitForValueAsync(MetricsOfA, 0, "presence.pushes.unacknowledged", PeerTagB);
+        await WaitForValueAsync(MetricsOfB, 0, "presence.shards.queued");
         Assert.Equal(8, B.List(Room).MetaCount);
     }
 
     [Fact]
-    public async Task The_queues_of_subscribers_and_those_that_were_full_are_told()
+    public async Task Subscriber_queue_lengths_and_overflows_are_measured()
     {
         await using var slow = await A.SubscribeAsync(Room);
         await using var slower = await A.SubscribeAsync(Room);
 
-        // One is the node's own: it follows the bans.
-        await EqualAsync(AtA, 3, "presence.subscriptions");
+        // The third is the node's own subscription to the bans topic.
+        await WaitForValueAsync(MetricsOfA, 3, "presence.subscriptions");
 
         await A.TrackAsync(Room, "alice", _owner);
         await A.TrackAsync(Room, "bob", _owner);
-        await EqualAsync(AtA, 4, "presence.subscriptions.queued");
+        await WaitForValueAsync(MetricsOfA, 4, "presence.subscriptions.queued");
         await slow.NextAsync();
-        await EqualAsync(AtA, 3, "presence.subscriptions.queued");
-        await EqualAsync(AtA, 2, "presence.subscriptions.queued.max");
+        await WaitForValueAsync(MetricsOfA, 3, "presence.subscriptions.queued");
+        await WaitForValueAsync(MetricsOfA, 2, "presence.subscriptions.queued.max");
 
         for (var i = 0; i < 4; i++)
         {
             await A.TrackAsync(Room, $"user {i}", _owner);
         }
 
-        await EqualAsync(AtA, 2, "presence.subscriptions.lagged");
-        await EqualAsync(AtA, 3, "presence.subscriptions");
-        await EqualAsync(AtA, 4, "presence.subscriptions.queued.max");
+        await WaitForValueAsync(MetricsOfA, 2, "presence.subscriptions.lagged");
+        await WaitForValueAsync(MetricsOfA, 3, "presence.subscriptions");
+        await WaitForValueAsync(MetricsOfA, 4, "presence.subscriptions.queued.max");
 
-        // Four diffs, and one that leads to the present.
+        // Four queued diffs, and one that catches up with the current state.
         for (var i = 0; i < 5; i++)
         {
             await slow.NextAsync();
         }
 
-        await EqualAsync(AtA, 3, "presence.subscriptions");
+        await WaitForValueAsync(MetricsOfA, 3, "presence.subscriptions");
         await slow.DisposeAsync();
         await slower.DisposeAsync();
-        await EqualAsync(AtA, 1, "presence.subscriptions");
+        await WaitForValueAsync(MetricsOfA, 1, "presence.subscriptions");
     }
 
     [Fact]
-    public async Task What_a_stranger_calls_itself_is_in_no_series()
+    public async Task The_address_of_an_unknown_sender_appears_in_no_metric_tag()
     {
-        var stranger = new NodeId("stranger:1", new Incarnation(1, 1));
+        var unknownNode = new NodeId("stranger:1", new Incarnation(1, 1));
         Nodes[0]
             .System.ActorSelection($"/system/presence/{HeartbeatActor.Name}")
             .Tell(
-                new GossipEnvelope(stranger, new GossipMessage.Push(1, new(new ReplicaId(stranger, 0, 0), 0, 1, 1, 1, [], [])))
+                new GossipEnvelope(unknownNode, new GossipMessage.Push(1, new(new ReplicaId(unknownNode, 0, 0), 0, 1, 1, 1, [], [])))
                 {
                     Bytes = 100,
                 }
             );
 
-        await EqualAsync(AtA, 1, "presence.violations", "kind=NotAPeer", "peer=unknown");
-        await EqualAsync(AtA, 1, "presence.gossip.received", "kind=Push", "peer=unknown");
-        Assert.True(AtA.Read("presence.bytes.received", "peer=unknown") >= 100);
-        Assert.DoesNotContain(AtA.Series, series => series.Contains("stranger", StringComparison.Ordinal));
+        await WaitForValueAsync(MetricsOfA, 1, "presence.violations", "kind=NotAPeer", "peer=unknown");
+        await WaitForValueAsync(MetricsOfA, 1, "presence.gossip.received", "kind=Push", "peer=unknown");
+        Assert.True(MetricsOfA.Read("presence.bytes.received", "peer=unknown") >= 100);
+        Assert.DoesNotContain(MetricsOfA.Series, series => series.Contains("stranger", StringComparison.Ordinal));
     }
 
-    private static Task EqualAsync(MeterProbe probe, double expected, string name, params string[] tags)
+    private static Task WaitForValueAsync(MeterProbe probe, double expected, string name, params string[] tags)
     {
         return Expect.UntilAsync(() => probe.Read(name, tags) == expected, $"{name} {string.Join(' ', tags)} to be {expected}", Seen);
 

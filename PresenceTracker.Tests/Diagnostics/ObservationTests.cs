@@ -2,7 +2,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace PresenceTracker.Tests.Diagnostics;
 
-/// <summary>What an application of one's own tells its orchestrator and its traces.</summary>
+/// <summary>The health check and the traces of an application that embeds the tracker.</summary>
 public sealed class ObservationTests
 {
     [Fact]

@@ -6,39 +6,39 @@ namespace PresenceTracker.Tests.Discovery;
 public sealed class AnnouncedNodesTests
 {
     private readonly FakeTimeProvider _clock = new();
-    private readonly AnnouncedNodes _heard;
+    private readonly AnnouncedNodes _nodes;
 
-    public AnnouncedNodesTests() => _heard = new AnnouncedNodes(countMax: 2, TimeSpan.FromMinutes(3), _clock);
+    public AnnouncedNodesTests() => _nodes = new AnnouncedNodes(countMax: 2, TimeSpan.FromMinutes(3), _clock);
 
     [Fact]
-    public void What_is_not_heard_of_again_is_forgotten()
+    public void An_address_expires_unless_it_is_announced_again()
     {
-        Assert.True(_heard.Record("b:1"));
+        Assert.True(_nodes.Record("b:1"));
         _clock.Advance(TimeSpan.FromMinutes(2));
-        Assert.True(_heard.Record("a:1"));
-        Assert.Equal(["a:1", "b:1"], _heard.GetAddresses().AsEnumerable());
+        Assert.True(_nodes.Record("a:1"));
+        Assert.Equal(["a:1", "b:1"], _nodes.GetAddresses().AsEnumerable());
 
         _clock.Advance(TimeSpan.FromMinutes(2));
-        Assert.Equal(["a:1"], _heard.GetAddresses().AsEnumerable());
+        Assert.Equal(["a:1"], _nodes.GetAddresses().AsEnumerable());
 
-        Assert.False(_heard.Record("a:1"));
+        Assert.False(_nodes.Record("a:1"));
         _clock.Advance(TimeSpan.FromMinutes(2));
-        Assert.Equal(["a:1"], _heard.GetAddresses().AsEnumerable());
+        Assert.Equal(["a:1"], _nodes.GetAddresses().AsEnumerable());
     }
 
     [Fact]
-    public void More_than_there_is_room_for_is_not_remembered_until_others_are_forgotten()
+    public void A_full_table_drops_new_addresses_until_others_expire()
     {
-        _heard.Record("a:1");
+        _nodes.Record("a:1");
         _clock.Advance(TimeSpan.FromMinutes(2));
-        _heard.Record("b:1");
+        _nodes.Record("b:1");
 
-        Assert.Null(_heard.Record("c:1"));
-        Assert.False(_heard.Record("b:1"));
-        Assert.Equal(["a:1", "b:1"], _heard.GetAddresses().AsEnumerable());
+        Assert.Null(_nodes.Record("c:1"));
+        Assert.False(_nodes.Record("b:1"));
+        Assert.Equal(["a:1", "b:1"], _nodes.GetAddresses().AsEnumerable());
 
         _clock.Advance(TimeSpan.FromMinutes(2));
-        Assert.Equal(["b:1"], _heard.GetAddresses().AsEnumerable());
-        Assert.True(_heard.Record("c:1"));
+        Assert.Equal(["b:1"], _nodes.GetAddresses().AsEnumerable());
+        Assert.True(_nodes.Record("c:1"));
     }
 }

@@ -9,30 +9,30 @@ public sealed class BeaconTests
 
     private static readonly SharedToken Token = new("a secret of the cluster");
 
-    public static TheoryData<string, byte[]> NoBeacons =>
+    public static TheoryData<string, byte[]> InvalidDatagrams =>
         new()
         {
             { "nothing", [] },
-            { "the head alone", "PTrk"u8.ToArray() },
+            { "only the magic bytes", "PTrk"u8.ToArray() },
             { "another program", "GET / HTTP/1.1\r\n\r\n"u8.ToArray() },
             { "no cluster", "PTrk\u0001"u8.ToArray() },
-            { "a cluster that is cut", "PTrk\u0001\u0009name"u8.ToArray() },
+            { "a truncated cluster name", "PTrk\u0001\u0009name"u8.ToArray() },
             { "no address", "PTrk\u0001\u0004name"u8.ToArray() },
-            { "an address that is none", "PTrk\u0001\u0006R\u00e4ume\u0004a b:"u8.ToArray() },
+            { "an invalid address", "PTrk\u0001\u0006R\u00e4ume\u0004a b:"u8.ToArray() },
             { "an address that is not UTF-8", [.. "PTrk\u0001\u0006R\u00e4ume\u0004"u8, 0xFF, 0xFE, (byte)':', (byte)'1'] },
-            { "something after it", [.. Beacon.Write(Cluster, Address, token: null), 1] },
+            { "trailing bytes", [.. Beacon.Write(Cluster, Address, token: null), 1] },
             { "too long", [.. Beacon.Write(Cluster, Address, Token), .. new byte[Beacon.BytesMax]] },
         };
 
     [Fact]
-    public void It_names_the_address_to_those_of_its_cluster()
+    public void A_beacon_of_the_same_cluster_yields_its_address()
     {
         Assert.Equal((Address, null), Read(Beacon.Write(Cluster, Address, token: null), token: null));
         Assert.Equal((Address, null), Read(Beacon.Write(Cluster, Address, Token), new SharedToken("a secret of the cluster")));
     }
 
     [Fact]
-    public void The_longest_one_is_taken()
+    public void The_largest_valid_beacon_is_accepted()
     {
         var (cluster, address) = (new string('c', 255), new string('h', 249) + ":65535");
         var rotating = new SharedToken("the first secret of the cluster");
@@ -44,8 +44,8 @@ public sealed class BeaconTests
     }
 
     [Theory]
-    [MemberData(nameof(NoBeacons))]
-    public void What_no_node_sends_is_malformed(string what, byte[] datagram)
+    [MemberData(nameof(InvalidDatagrams))]
+    public void An_invalid_datagram_is_reported_as_malformed(string what, byte[] datagram)
     {
         Assert.NotEmpty(what);
         Assert.Equal((null, DiscoveryFaultKind.Malformed), Read(datagram, token: null));
@@ -60,17 +60,17 @@ public sealed class BeaconTests
     }
 
     [Fact]
-    public void Without_the_token_it_is_not_heard_and_neither_is_one_with_a_token_where_there_is_none()
+    public void A_missing_wrong_or_unexpected_token_proof_is_rejected()
     {
         var proven = Beacon.Write(Cluster, Address, Token);
-        byte[] moved = [.. Beacon.Write(Cluster, "10.0.0.5:4053", token: null), .. proven[^SharedToken.ProofBytes..]];
+        byte[] forged = [.. Beacon.Write(Cluster, "10.0.0.5:4053", token: null), .. proven[^SharedToken.ProofBytes..]];
 
         Assert.Equal((null, DiscoveryFaultKind.WrongToken), Read(Beacon.Write(Cluster, Address, token: null), Token));
         Assert.Equal(
             (null, DiscoveryFaultKind.WrongToken),
             Read(Beacon.Write(Cluster, Address, new SharedToken("another secret, as long")), Token)
         );
-        Assert.Equal((null, DiscoveryFaultKind.WrongToken), Read(moved, Token));
+        Assert.Equal((null, DiscoveryFaultKind.WrongToken), Read(forged, Token));
         Assert.Equal((null, DiscoveryFaultKind.WrongToken), Read(proven, token: null));
     }
 

@@ -35,22 +35,22 @@ public sealed class CallbackDiscoveryTests
     {
         var discovery = new CallbackDiscovery((_, _) => throw new IOException("No database."), "127.0.0.1:1", 2, new FakeTimeProvider());
 
-        var finding = await discovery.PollAsync(CancellationToken.None).InTime();
+        var result = await discovery.PollAsync(CancellationToken.None).InTime();
 
-        Assert.Null(finding.Addresses);
-        Assert.Equal("it threw IOException: No database.", Assert.Single(finding.Faults).Detail);
+        Assert.Null(result.Addresses);
+        Assert.Equal("it threw IOException: No database.", Assert.Single(result.Faults).Detail);
     }
 
     [Fact]
-    public async Task An_endless_result_is_cut_at_the_limit()
+    public async Task An_endless_result_is_truncated_at_the_limit()
     {
         var endless = Enumerable.InfiniteSequence(1, 1).Select(port => $" LocalHost:{port} ");
         var discovery = new CallbackDiscovery((_, _) => Task.FromResult(endless), "127.0.0.1:1", 2, new FakeTimeProvider());
 
-        var finding = await discovery.PollAsync(CancellationToken.None).InTime();
+        var result = await discovery.PollAsync(CancellationToken.None).InTime();
 
-        Assert.Equal("localhost:1,localhost:2", string.Join(',', finding.Addresses!.Value));
-        Assert.Equal(DiscoveryFaultKind.TooMany, Assert.Single(finding.Faults).Kind);
+        Assert.Equal("localhost:1,localhost:2", string.Join(',', result.Addresses!.Value));
+        Assert.Equal(DiscoveryFaultKind.TooMany, Assert.Single(result.Faults).Kind);
     }
 
     [Fact]

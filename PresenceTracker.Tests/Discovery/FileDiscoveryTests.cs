@@ -21,34 +21,34 @@ public sealed class FileDiscoveryTests : IDisposable
     }
 
     [Fact]
-    public async Task Each_line_is_an_address_and_the_rest_of_it_a_comment()
+    public async Task Comments_blank_lines_duplicates_and_any_line_ending_are_accepted()
     {
         await File.WriteAllTextAsync(
             _path,
             "\uFEFF# the nodes\r\n\n  b.example:4053 # the second\r\n127.0.0.1:4054\n[::1]:1\rb.example:4053"
         );
 
-        var finding = await PollAsync();
+        var result = await PollAsync();
 
-        Assert.Equal(["127.0.0.1:4054", "[::1]:1", "b.example:4053"], finding.Addresses!.Value.AsEnumerable());
-        Assert.Empty(finding.Faults);
+        Assert.Equal(["127.0.0.1:4054", "[::1]:1", "b.example:4053"], result.Addresses!.Value.AsEnumerable());
+        Assert.Empty(result.Faults);
     }
 
     [Fact]
-    public async Task What_is_no_address_is_told_by_its_line_and_counted_and_the_rest_is_used()
+    public async Task Invalid_lines_are_reported_by_number_and_the_others_are_used()
     {
         await File.WriteAllTextAsync(_path, $"a:1\nnowhere\nb:0\nc d:1\n{new string('x', 300)}\nb:1\n");
 
-        var finding = await PollAsync();
+        var result = await PollAsync();
 
-        Assert.Equal(["a:1", "b:1"], finding.Addresses!.Value.AsEnumerable());
-        var fault = Assert.Single(finding.Faults);
+        Assert.Equal(["a:1", "b:1"], result.Addresses!.Value.AsEnumerable());
+        var fault = Assert.Single(result.Faults);
         Assert.Equal((DiscoveryFaultKind.BadLine, 4), (fault.Kind, fault.Count));
         Assert.EndsWith("line 2, nowhere; line 3, b:0; line 4, c d:1, and 1 more", fault.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task An_empty_file_says_that_there_is_nobody_and_a_missing_one_says_nothing()
+    public async Task An_empty_file_yields_no_addresses_and_an_unreadable_one_yields_an_error()
     {
         var missing = await PollAsync();
         Assert.Null(missing.Addresses);
@@ -64,60 +64,60 @@ public sealed class FileDiscoveryTests : IDisposable
     }
 
     [Fact]
-    public async Task No_more_is_taken_than_there_is_room_for_and_no_more_read_than_that_needs()
+    public async Task The_address_limit_and_the_file_size_limit_are_enforced()
     {
         await File.WriteAllLinesAsync(
             _path,
             Enumerable.Range(1, 6).Select(port => $"a:{port}").Append(new string('#', FileDiscovery.BytesMax))
         );
 
-        var finding = await PollAsync();
+        var result = await PollAsync();
 
-        Assert.Equal(["a:1", "a:2", "a:3", "a:4"], finding.Addresses!.Value.AsEnumerable());
+        Assert.Equal(["a:1", "a:2", "a:3", "a:4"], result.Addresses!.Value.AsEnumerable());
         Assert.Equal(
             [(DiscoveryFaultKind.TooMany, 2), (DiscoveryFaultKind.TooMany, 1)],
-            finding.Faults.Select(fault => (fault.Kind, fault.Count))
+            result.Faults.Select(fault => (fault.Kind, fault.Count))
         );
     }
 
     [Fact]
-    public async Task A_change_and_a_replacement_are_told_at_once()
+    public async Task Changing_or_replacing_the_file_raises_a_notification()
     {
         await File.WriteAllTextAsync(_path, "a:1");
-        using var told = new SemaphoreSlim(0);
-        _discovery.Begin(() => told.Release());
+        using var notified = new SemaphoreSlim(0);
+        _discovery.Begin(() => notified.Release());
         await PollAsync();
 
         await File.AppendAllTextAsync(_path, "\nb:1");
-        Assert.True(await told.WaitAsync(Expect.WaitTimeout), "a change was not told");
+        Assert.True(await notified.WaitAsync(Expect.WaitTimeout), "a change raised no notification");
         Assert.Equal(2, (await PollAsync()).Addresses!.Value.Length);
 
         var next = Path.Combine(_folder.FullName, "next");
         await File.WriteAllTextAsync(next, "c:1");
-        while (await told.WaitAsync(TimeSpan.Zero))
+        while (await notified.WaitAsync(TimeSpan.Zero))
         {
-            // Of the change before.
+            // Discard the notifications of the earlier change.
         }
 
         File.Move(next, _path, overwrite: true);
-        Assert.True(await told.WaitAsync(Expect.WaitTimeout), "a replacement was not told");
+        Assert.True(await notified.WaitAsync(Expect.WaitTimeout), "a replacement raised no notification");
         Assert.Equal(["c:1"], (await PollAsync()).Addresses!.Value.AsEnumerable());
     }
 
     [Fact]
-    public async Task A_folder_that_comes_later_is_watched_from_the_next_look_on()
+    public async Task A_directory_created_later_is_watched_after_the_next_poll()
     {
         var path = Path.Combine(_folder.FullName, "later", "nodes");
         using var discovery = new FileDiscovery(path, countMax: 4);
-        using var told = new SemaphoreSlim(0);
-        discovery.Begin(() => told.Release());
+        using var notified = new SemaphoreSlim(0);
+        discovery.Begin(() => notified.Release());
         await discovery.PollAsync(CancellationToken.None);
 
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         await discovery.PollAsync(CancellationToken.None);
         await File.WriteAllTextAsync(path, "a:1");
 
-        Assert.True(await told.WaitAsync(Expect.WaitTimeout), "a new file was not told");
+        Assert.True(await notified.WaitAsync(Expect.WaitTimeout), "a new file raised no notification");
     }
 
     private Task<DiscoveryResult> PollAsync() => _discovery.PollAsync(CancellationToken.None).InTime();

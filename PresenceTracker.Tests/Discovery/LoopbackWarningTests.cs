@@ -6,10 +6,10 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Discovery;
 
-/// <summary>What the log says where nodes of other machines are looked for, and none of them can reach this one.</summary>
+/// <summary>The warning for a node that discovers other machines but advertises a loopback address.</summary>
 public sealed class LoopbackWarningTests : TestKit
 {
-    private const string End = "all has been said";
+    private const string EndMarker = "end of the log";
 
     private static readonly Config Quiet = ConfigurationFactory.ParseString(
         """
@@ -33,11 +33,7 @@ public sealed class LoopbackWarningTests : TestKit
     [InlineData("[::1]:1", "192.0.2.4:1", true)]
     [InlineData("127.0.0.1:1", "127.0.0.1:2", false)]
     [InlineData("192.0.2.5:1", "192.0.2.4:1", false)]
-    public async Task A_node_that_calls_itself_by_a_loopback_address_warns_once_when_it_finds_another_machine(
-        string self,
-        string found,
-        bool warns
-    )
+    public async Task A_loopback_node_warns_once_when_it_discovers_another_machine(string self, string found, bool warns)
     {
         var discovery = new ScriptedDiscovery();
         var monitor = Start(self, discovery);
@@ -46,25 +42,25 @@ public sealed class LoopbackWarningTests : TestKit
         discovery.Changed();
         await FindAsync(discovery, monitor, found, $"{found}0");
 
-        var said = await WarningsAsync();
+        var logged = await WarningsAsync();
         if (warns)
         {
             Assert.Contains(
                 $"Discovered a node at {found}, but no other machine can reach this node, because it advertises {self}",
-                Assert.Single(said),
+                Assert.Single(logged),
                 StringComparison.Ordinal
             );
         }
         else
         {
-            Assert.Empty(said);
+            Assert.Empty(logged);
         }
     }
 
     [Theory]
     [InlineData("127.0.0.1:1", 1)]
     [InlineData("192.0.2.5:1", 0)]
-    public async Task With_multicast_it_warns_at_the_start_because_it_will_hear_of_no_other_machine(string self, int warnings)
+    public async Task A_loopback_node_with_multicast_warns_at_startup(string self, int warnings)
     {
         var discovery = new ScriptedDiscovery { Source = DiscoverySource.Multicast };
         var monitor = Start(self, discovery);
@@ -80,10 +76,10 @@ public sealed class LoopbackWarningTests : TestKit
     [Theory]
     [InlineData("127.0.0.1:1", 1)]
     [InlineData("192.0.2.5:1", 0)]
-    public async Task It_warns_too_when_the_name_of_a_seed_leads_to_another_machine(string self, int warnings)
+    public async Task A_loopback_node_warns_when_a_seed_resolves_to_another_machine(string self, int warnings)
     {
         var seeds = new SeedAliases(["seed:1"], self, countMax: 10);
-        var lookUps = new SeedResolver(
+        var resolver = new SeedResolver(
             seeds,
             Dns.GetHostAddressesAsync,
             Sys.Log.AsLogger(),
@@ -91,8 +87,8 @@ public sealed class LoopbackWarningTests : TestKit
             System.Net.Sockets.AddressFamily.InterNetwork
         );
 
-        lookUps.OnResolved(new SeedResolver.Resolved("seed:1", [IPAddress.Loopback]));
-        lookUps.OnResolved(new SeedResolver.Resolved("seed:1", [IPAddress.Loopback, IPAddress.Parse("192.0.2.4")]));
+        resolver.OnResolved(new SeedResolver.Resolved("seed:1", [IPAddress.Loopback]));
+        resolver.OnResolved(new SeedResolver.Resolved("seed:1", [IPAddress.Loopback, IPAddress.Parse("192.0.2.4")]));
 
         Assert.Equal(
             warnings,
@@ -102,7 +98,7 @@ public sealed class LoopbackWarningTests : TestKit
 
     private static async Task FindAsync(ScriptedDiscovery discovery, TestProbe monitor, params string[] addresses)
     {
-        await ScriptedDiscovery.AnswerAsync(await discovery.NextLookAsync(), DiscoveryResult.Of([.. addresses]));
+        await ScriptedDiscovery.AnswerAsync(await discovery.NextPollAsync(), DiscoveryResult.Of([.. addresses]));
         await monitor.ExpectMsgAsync<Discovered>(Expect.WaitTimeout);
     }
 
@@ -113,16 +109,16 @@ public sealed class LoopbackWarningTests : TestKit
         return monitor;
     }
 
-    /// <summary>All that were logged before this call.</summary>
+    /// <summary>Returns all warnings that were logged before this call.</summary>
     private async Task<List<string>> WarningsAsync()
     {
-        Sys.EventStream.Publish(new Warning(null, nameof(LoopbackWarningTests), GetType(), End));
-        List<string> said = [];
-        while ($"{(await _log.ExpectMsgAsync<Warning>(Expect.WaitTimeout)).Message}" is var text && text != End)
+        Sys.EventStream.Publish(new Warning(null, nameof(LoopbackWarningTests), GetType(), EndMarker));
+        List<string> logged = [];
+        while ($"{(await _log.ExpectMsgAsync<Warning>(Expect.WaitTimeout)).Message}" is var text && text != EndMarker)
         {
-            said.Add(text);
+            logged.Add(text);
         }
 
-        return said;
+        return logged;
     }
 }

@@ -15,33 +15,33 @@ public sealed class MulticastDiscoveryTests : IDisposable
     public void Dispose() => _disposables.ForEach(disposable => disposable.Dispose());
 
     [Fact]
-    public async Task Nodes_of_one_cluster_hear_each_other_and_not_themselves()
+    public async Task Nodes_of_one_cluster_discover_each_other_but_not_themselves()
     {
         var (a, b) = (Join("mine", "a:1"), Join("mine", "b:1"));
-        using var toldA = new SemaphoreSlim(0);
-        a.Begin(() => toldA.Release());
+        using var notifiedA = new SemaphoreSlim(0);
+        a.Begin(() => notifiedA.Release());
         Assert.Null((await a.PollAsync(CancellationToken.None)).Addresses);
 
-        // It hears its own beacon too, which is none to tell of; then that of b, once however often it comes.
+        // Node a ignores its own beacon, and raises one notification for the two beacons of b.
         await b.PollAsync(CancellationToken.None);
         await b.PollAsync(CancellationToken.None);
 
-        Assert.True(await toldA.WaitAsync(Expect.WaitTimeout), "b was not heard");
+        Assert.True(await notifiedA.WaitAsync(Expect.WaitTimeout), "b was not discovered");
         Assert.Equal(["b:1"], (await a.PollAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
         await Expect.UntilAsync(
             () => b.PollAsync(CancellationToken.None).Result.Addresses is { } found && found.SequenceEqual(["a:1"]),
-            "b hears a"
+            "b to discover a"
         );
-        Assert.Equal(0, toldA.CurrentCount);
+        Assert.Equal(0, notifiedA.CurrentCount);
     }
 
     [Fact]
-    public async Task What_is_foreign_or_malformed_is_counted_and_touches_nothing()
+    public async Task Foreign_and_malformed_datagrams_are_counted_and_ignored()
     {
         var token = new SharedToken("a secret of the cluster");
         var a = Join("mine", "a:1", token);
         await a.PollAsync(CancellationToken.None);
-        using var stranger = Stranger();
+        using var sender = CreateSender();
         byte[][] datagrams =
         [
             "nonsense"u8.ToArray(),
@@ -53,24 +53,24 @@ public sealed class MulticastDiscoveryTests : IDisposable
         ];
         foreach (var datagram in datagrams)
         {
-            await stranger.SendToAsync(datagram, SocketFlags.None, _group);
+            await sender.SendToAsync(datagram, SocketFlags.None, _group);
         }
 
-        await stranger.SendToAsync(Beacon.Write("mine", "b:1", token), SocketFlags.None, _group);
+        await sender.SendToAsync(Beacon.Write("mine", "b:1", token), SocketFlags.None, _group);
         var counts = new SortedDictionary<DiscoveryFaultKind, long>();
         await Expect.UntilAsync(
             () =>
             {
-                var finding = a.PollAsync(CancellationToken.None).Result;
-                foreach (var fault in finding.Faults)
+                var result = a.PollAsync(CancellationToken.None).Result;
+                foreach (var fault in result.Faults)
                 {
                     Assert.Null(fault.Detail);
                     counts[fault.Kind] = counts.GetValueOrDefault(fault.Kind) + fault.Count;
                 }
 
-                return finding.Addresses is not null;
+                return result.Addresses is not null;
             },
-            "b is heard after all the others"
+            "b to be discovered after the invalid datagrams"
         );
 
         Assert.Equal(["b:1"], (await a.PollAsync(CancellationToken.None)).Addresses!.Value.AsEnumerable());
@@ -81,17 +81,17 @@ public sealed class MulticastDiscoveryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_group_that_cannot_be_joined_is_a_fault_each_time_and_no_more()
+    public async Task A_group_that_cannot_be_joined_reports_one_error_per_poll()
     {
-        // An address of documentation (RFC 5737), which no machine has.
-        var lost = new MulticastDiscovery(_group, "192.0.2.77", "mine", "a:1", token: null, countMax: 9, TimeProvider.System);
-        _disposables.Add(lost);
+        // An address reserved for documentation (RFC 5737), which no machine has.
+        var discovery = new MulticastDiscovery(_group, "192.0.2.77", "mine", "a:1", token: null, countMax: 9, TimeProvider.System);
+        _disposables.Add(discovery);
 
-        for (var looks = 0; looks < 2; looks++)
+        for (var polls = 0; polls < 2; polls++)
         {
-            var finding = await lost.PollAsync(CancellationToken.None);
-            Assert.Null(finding.Addresses);
-            Assert.Equal((DiscoveryFaultKind.Unreachable, 1L), Assert.Single(finding.Faults.Select(fault => (fault.Kind, fault.Count))));
+            var result = await discovery.PollAsync(CancellationToken.None);
+            Assert.Null(result.Addresses);
+            Assert.Equal((DiscoveryFaultKind.Unreachable, 1L), Assert.Single(result.Faults.Select(fault => (fault.Kind, fault.Count))));
         }
     }
 
@@ -102,7 +102,7 @@ public sealed class MulticastDiscoveryTests : IDisposable
         return discovery;
     }
 
-    private static Socket Stranger()
+    private static Socket CreateSender()
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.MulticastInterface, IPAddress.Loopback.GetAddressBytes());

@@ -5,10 +5,10 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Discovery;
 
-/// <summary>A way to find nodes that finds what a test says, when it says so.</summary>
+/// <summary>A discovery source whose polls the test completes.</summary>
 internal sealed class ScriptedDiscovery : IDiscovery
 {
-    private readonly Channel<TaskCompletionSource<DiscoveryResult>> _looks = Channel.CreateUnbounded<
+    private readonly Channel<TaskCompletionSource<DiscoveryResult>> _polls = Channel.CreateUnbounded<
         TaskCompletionSource<DiscoveryResult>
     >();
 
@@ -16,7 +16,7 @@ internal sealed class ScriptedDiscovery : IDiscovery
 
     public DiscoverySource Source { get; init; } = DiscoverySource.Dns;
 
-    /// <summary>Starts an actor that looks by these, and tells <paramref name="monitor"/>.</summary>
+    /// <summary>Starts a discovery actor for these sources, as a child of <paramref name="monitor"/>.</summary>
     /// <param name="self">The address of its node.</param>
     public static IActorRef StartActor(TestProbe monitor, string self, params ScriptedDiscovery[] discoveries)
     {
@@ -26,29 +26,29 @@ internal sealed class ScriptedDiscovery : IDiscovery
         return monitor.ChildActorOf(Props.Create(() => new DiscoveryActor(metrics, options)));
     }
 
-    /// <summary>Tells that it is worth while to look.</summary>
+    /// <summary>Raises the source's change notification.</summary>
     public Action Changed { get; private set; } = () => { };
 
     public bool IsDisposed { get; private set; }
 
-    /// <summary>Whether it is being looked at, and nobody has answered.</summary>
-    public bool HasLook => _looks.Reader.TryPeek(out _);
+    /// <summary>Whether a poll has started that the test has not picked up yet.</summary>
+    public bool HasPendingPoll => _polls.Reader.TryPeek(out _);
 
     public void Begin(Action changed) => Changed = changed;
 
     public Task<DiscoveryResult> PollAsync(CancellationToken cancellation)
     {
-        var look = new TaskCompletionSource<DiscoveryResult>();
-        _looks.Writer.TryWrite(look);
-        return look.Task;
+        var poll = new TaskCompletionSource<DiscoveryResult>();
+        _polls.Writer.TryWrite(poll);
+        return poll.Task;
     }
 
-    /// <summary>Waits for the next look.</summary>
-    public Task<TaskCompletionSource<DiscoveryResult>> NextLookAsync() => _looks.Reader.ReadAsync().AsTask().InTime();
+    /// <summary>Waits for the next poll.</summary>
+    public Task<TaskCompletionSource<DiscoveryResult>> NextPollAsync() => _polls.Reader.ReadAsync().AsTask().InTime();
 
-    /// <summary>Answers a look. What was found has been told to whoever looked when this completes.</summary>
-    public static Task AnswerAsync(TaskCompletionSource<DiscoveryResult> look, DiscoveryResult finding) =>
-        Task.Run(() => look.SetResult(finding));
+    /// <summary>Completes a poll. When the task completes, the result is in the actor's mailbox.</summary>
+    public static Task AnswerAsync(TaskCompletionSource<DiscoveryResult> poll, DiscoveryResult result) =>
+        Task.Run(() => poll.SetResult(result));
 
     public void Dispose() => IsDisposed = true;
 }

@@ -4,118 +4,118 @@ namespace PresenceTracker.Tests.Discovery;
 
 public sealed class SeedAliasesTests
 {
-    private const string Named = "chat.example:4053";
-    private const string Numbered = "10.0.0.4:4053";
+    private const string NamedSeed = "chat.example:4053";
+    private const string IpSeed = "10.0.0.4:4053";
     private const string Self = "10.0.0.5:4053";
 
-    private readonly SeedAliases _seeds = new([Named, Numbered, Self], Self, countMax: 100);
+    private readonly SeedAliases _seeds = new([NamedSeed, IpSeed, Self], Self, countMax: 100);
 
     [Fact]
-    public void A_host_name_is_greeted_under_the_addresses_that_it_resolves_to_as_well()
+    public void A_host_name_is_also_contacted_at_its_resolved_addresses()
     {
-        Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
+        Assert.Equal([(NamedSeed, "chat.example")], _seeds.PendingLookups);
 
-        Assert.True(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7"), IPAddress.IPv6Loopback]));
+        Assert.True(_seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7"), IPAddress.IPv6Loopback]));
 
-        Assert.Equal([Numbered, Named, "10.0.0.7:4053", "[::1]:4053"], _seeds.All.AsEnumerable());
-        Assert.False(_seeds.Resolved(Named, [IPAddress.IPv6Loopback, IPAddress.Parse("10.0.0.7")]));
+        Assert.Equal([IpSeed, NamedSeed, "10.0.0.7:4053", "[::1]:4053"], _seeds.All.AsEnumerable());
+        Assert.False(_seeds.Resolved(NamedSeed, [IPAddress.IPv6Loopback, IPAddress.Parse("10.0.0.7")]));
     }
 
     [Fact]
-    public void A_host_name_that_a_discovery_finds_is_a_seed_until_it_finds_another()
+    public void A_discovered_host_name_is_a_seed_until_discovery_drops_it()
     {
         Assert.Equal(["10.0.0.8:4053"], _seeds.SetDiscovered(["file.example:4053", "10.0.0.8:4053"]).AsEnumerable());
         Assert.True(_seeds.Resolved("file.example:4053", [IPAddress.Parse("10.0.0.7")]));
-        Assert.Equal([Numbered, Named, "file.example:4053", "10.0.0.7:4053"], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed, NamedSeed, "file.example:4053", "10.0.0.7:4053"], _seeds.All.AsEnumerable());
 
         _seeds.SetDiscovered(["other.example:4053"]);
 
         Assert.False(_seeds.Resolved("file.example:4053", [IPAddress.Parse("10.0.0.9")]));
-        Assert.Equal([Numbered, Named, "other.example:4053"], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed, NamedSeed, "other.example:4053"], _seeds.All.AsEnumerable());
     }
 
-    /// <summary>Its machine may have started later than this one, or anew.</summary>
+    /// <summary>The seed's machine may have started later than this one, or been replaced.</summary>
     [Fact]
-    public void A_host_name_that_resolves_to_another_address_later_is_greeted_there()
+    public void A_host_name_that_resolves_to_a_new_address_is_contacted_there()
     {
-        _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
+        _seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]);
 
-        Assert.True(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.8")]));
+        Assert.True(_seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.8")]));
 
-        Assert.Equal([Numbered, Named, "10.0.0.8:4053"], _seeds.All.AsEnumerable());
-        Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
+        Assert.Equal([IpSeed, NamedSeed, "10.0.0.8:4053"], _seeds.All.AsEnumerable());
+        Assert.Equal([(NamedSeed, "chat.example")], _seeds.PendingLookups);
     }
 
     [Fact]
-    public void Once_a_node_lives_under_a_spelling_the_others_are_given_up()
+    public void Other_aliases_are_dropped_once_a_node_is_live_at_one()
     {
-        _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
+        _seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]);
 
         Assert.True(SetLiveNodes("10.0.0.7:4053"));
 
-        Assert.Equal([Numbered, "10.0.0.7:4053"], _seeds.All.AsEnumerable());
-        Assert.Equal([Numbered], _seeds.Silent);
+        Assert.Equal([IpSeed, "10.0.0.7:4053"], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed], _seeds.Silent);
         Assert.Empty(_seeds.PendingLookups);
-        Assert.False(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.8")]));
+        Assert.False(_seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.8")]));
     }
 
-    /// <summary>Else a node that has outlived its seed never finds the next one, and there are two clusters.</summary>
+    /// <summary>Otherwise a node that outlives its seed would never find the replacement, and the cluster would split.</summary>
     [Fact]
-    public void When_its_node_is_gone_the_name_of_a_seed_is_looked_up_and_followed_again_each_time()
+    public void A_seed_is_resolved_again_each_time_its_node_is_gone()
     {
-        _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
+        _seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]);
         SetLiveNodes("10.0.0.7:4053");
 
         foreach (var next in (string[])["10.0.0.8", "10.0.0.9"])
         {
             SetLiveNodes();
-            Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
-            Assert.True(_seeds.Resolved(Named, [IPAddress.Parse(next)]));
-            Assert.Equal([Numbered, $"{next}:4053"], _seeds.All.AsEnumerable());
+            Assert.Equal([(NamedSeed, "chat.example")], _seeds.PendingLookups);
+            Assert.True(_seeds.Resolved(NamedSeed, [IPAddress.Parse(next)]));
+            Assert.Equal([IpSeed, $"{next}:4053"], _seeds.All.AsEnumerable());
             SetLiveNodes($"{next}:4053");
             Assert.Empty(_seeds.PendingLookups);
         }
     }
 
-    /// <summary>Two connections to one node end each other, so that it would take long to be heard after a cut.</summary>
+    /// <summary>Two connections to one node keep replacing each other, which would delay recovery from a partition.</summary>
     [Fact]
-    public void A_seed_that_is_gone_and_still_has_its_address_is_greeted_there_alone()
+    public void A_lost_seed_with_an_unchanged_address_is_contacted_only_at_that_address()
     {
-        _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
+        _seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]);
         SetLiveNodes("10.0.0.7:4053");
         SetLiveNodes();
 
-        Assert.False(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]));
-        Assert.False(_seeds.Resolved(Named, []));
+        Assert.False(_seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]));
+        Assert.False(_seeds.Resolved(NamedSeed, []));
 
-        Assert.Equal([Numbered, "10.0.0.7:4053"], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed, "10.0.0.7:4053"], _seeds.All.AsEnumerable());
     }
 
     [Fact]
-    public void A_seed_that_advertises_its_name_is_greeted_by_that_alone_and_never_looked_up_again()
+    public void A_seed_that_advertises_its_name_is_never_resolved_again()
     {
-        SetLiveNodes(Named);
+        SetLiveNodes(NamedSeed);
         SetLiveNodes();
 
         Assert.Empty(_seeds.PendingLookups);
-        Assert.False(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]));
+        Assert.False(_seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]));
     }
 
     [Fact]
-    public void Of_many_machines_behind_one_name_all_are_greeted_again_when_the_one_that_was_met_is_gone()
+    public void All_addresses_of_a_name_are_contacted_again_when_the_live_one_is_gone()
     {
         IPAddress[] machines = [IPAddress.Parse("10.0.0.7"), IPAddress.Parse("10.0.0.8")];
-        _seeds.Resolved(Named, machines);
+        _seeds.Resolved(NamedSeed, machines);
         SetLiveNodes("10.0.0.7:4053");
         SetLiveNodes();
 
-        Assert.True(_seeds.Resolved(Named, machines));
+        Assert.True(_seeds.Resolved(NamedSeed, machines));
 
-        Assert.Equal([Numbered, "10.0.0.7:4053", "10.0.0.8:4053"], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed, "10.0.0.7:4053", "10.0.0.8:4053"], _seeds.All.AsEnumerable());
     }
 
     [Fact]
-    public void No_more_is_greeted_than_there_is_room_for_and_each_seed_comes_before_its_other_spellings()
+    public void The_address_limit_keeps_one_alias_of_every_seed_before_any_others()
     {
         var named = Enumerable.Range(0, 10).Select(i => $"host-{i}.example:4053").ToImmutableArray();
         var seeds = new SeedAliases(named, "10.1.0.1:4053", countMax: 12);
@@ -131,27 +131,27 @@ public sealed class SeedAliasesTests
         Assert.Equal(["10.0.0.1:4053", .. named[1..], "10.0.1.0:4053", "10.0.1.1:4053"], seeds.All.AsEnumerable());
     }
 
-    /// <summary>All nodes can be given the same seeds, each among them by its name.</summary>
+    /// <summary>All nodes can share one seed list, which then contains each node's own name.</summary>
     [Theory]
     [InlineData("10.0.0.5")]
     [InlineData("::1", "10.0.0.5")]
     [InlineData("127.0.1.1")]
-    public void A_name_that_leads_to_this_node_alone_is_greeted_only_when_it_leads_elsewhere(params string[] addresses)
+    public void A_name_that_resolves_only_to_this_node_is_not_contacted_until_it_moves(params string[] addresses)
     {
-        Assert.True(_seeds.Resolved(Named, addresses.Select(IPAddress.Parse)));
+        Assert.True(_seeds.Resolved(NamedSeed, addresses.Select(IPAddress.Parse)));
 
-        Assert.Equal([Numbered], _seeds.All.AsEnumerable());
-        Assert.Equal([Numbered], _seeds.Silent);
-        Assert.False(_seeds.Resolved(Named, addresses.Select(IPAddress.Parse)));
+        Assert.Equal([IpSeed], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed], _seeds.Silent);
+        Assert.False(_seeds.Resolved(NamedSeed, addresses.Select(IPAddress.Parse)));
 
-        // Its name was given to another machine, which knows nobody else.
-        Assert.Equal([(Named, "chat.example")], _seeds.PendingLookups);
-        Assert.True(_seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]));
+        // The name now belongs to another machine, which has no other seed.
+        Assert.Equal([(NamedSeed, "chat.example")], _seeds.PendingLookups);
+        Assert.True(_seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]));
         Assert.Contains("10.0.0.7:4053", _seeds.All);
     }
 
     [Fact]
-    public void On_one_machine_a_name_leads_to_the_nodes_at_other_ports()
+    public void Localhost_seeds_on_other_ports_are_contacted()
     {
         var seeds = new SeedAliases(["localhost:1", "localhost:2"], "127.0.0.1:1", countMax: 10);
         foreach (var seed in (string[])["localhost:1", "localhost:2"])
@@ -163,30 +163,30 @@ public sealed class SeedAliasesTests
     }
 
     [Fact]
-    public void A_name_that_leads_to_this_node_and_to_others_is_greeted_at_theirs()
+    public void A_name_shared_with_other_nodes_is_contacted_only_at_their_addresses()
     {
-        _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.5"), IPAddress.Parse("10.0.0.7"), IPAddress.IPv6Loopback]);
+        _seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.5"), IPAddress.Parse("10.0.0.7"), IPAddress.IPv6Loopback]);
 
-        Assert.Equal([Numbered, "10.0.0.7:4053"], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed, "10.0.0.7:4053"], _seeds.All.AsEnumerable());
     }
 
     [Fact]
-    public void An_address_that_no_node_can_advertise_is_not_greeted()
+    public void A_scoped_address_is_not_contacted()
     {
-        Assert.False(_seeds.Resolved(Named, [IPAddress.Parse("fe80::1%2")]));
+        Assert.False(_seeds.Resolved(NamedSeed, [IPAddress.Parse("fe80::1%2")]));
 
-        Assert.Equal([Numbered, Named], _seeds.All.AsEnumerable());
+        Assert.Equal([IpSeed, NamedSeed], _seeds.All.AsEnumerable());
     }
 
     [Fact]
-    public void A_seed_that_answers_nowhere_keeps_all_its_spellings()
+    public void A_seed_that_never_responds_keeps_all_its_aliases()
     {
-        _seeds.Resolved(Named, [IPAddress.Parse("10.0.0.7")]);
+        _seeds.Resolved(NamedSeed, [IPAddress.Parse("10.0.0.7")]);
 
         Assert.False(SetLiveNodes("10.0.0.6:4053"));
 
         Assert.Equal(3, _seeds.All.Length);
-        Assert.Equal([Numbered, Named], _seeds.Silent);
+        Assert.Equal([IpSeed, NamedSeed], _seeds.Silent);
     }
 
     private bool SetLiveNodes(params string[] live) => _seeds.SetLiveNodes(live.ToHashSet(StringComparer.Ordinal));

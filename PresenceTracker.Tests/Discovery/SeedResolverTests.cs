@@ -8,7 +8,7 @@ using PresenceTracker.Tests.Membership;
 
 namespace PresenceTracker.Tests.Discovery;
 
-/// <summary>When the monitor of a node looks up the name of its only seed, and whom it greets then, on virtual time.</summary>
+/// <summary>When the membership actor resolves its seed's name, and which addresses it then contacts. On virtual time.</summary>
 public sealed class SeedResolverTests : VirtualClockTest
 {
     private readonly Channel<TaskCompletionSource<IPAddress[]>> _lookUps = Channel.CreateUnbounded<TaskCompletionSource<IPAddress[]>>();
@@ -18,7 +18,7 @@ public sealed class SeedResolverTests : VirtualClockTest
     public SeedResolverTests()
         : base("presence.seeds = [\"a.example:4053\"]")
     {
-        // Without remoting, all that is said to other nodes ends there.
+        // Without remoting, messages to other nodes become dead letters.
         _network = CreateTestProbe();
         Sys.EventStream.Subscribe(_network.Ref, typeof(SuppressedDeadLetter));
 
@@ -30,10 +30,10 @@ public sealed class SeedResolverTests : VirtualClockTest
     }
 
     [Fact]
-    public async Task A_seed_that_was_replaced_is_greeted_at_the_address_that_its_name_has_now()
+    public async Task A_replaced_seed_is_contacted_at_its_new_address()
     {
         var first = CoreDriver.Node("10.0.0.7:4053", counter: 1);
-        await AnswerAsync(look => look.SetResult([IPAddress.Parse("10.0.0.7")]));
+        await AnswerAsync(lookup => lookup.SetResult([IPAddress.Parse("10.0.0.7")]));
         await ContactedAsync(first.Address);
         _monitor.Tell(new MembershipEnvelope(first.Address, CoreDriver.Welcome(first)));
         await AdvanceAsync(5);
@@ -41,13 +41,13 @@ public sealed class SeedResolverTests : VirtualClockTest
 
         _monitor.Tell(new MembershipEnvelope(first.Address, new MembershipMessage.Leaving(first)));
         await AdvanceAsync(5);
-        await AnswerAsync(look => look.SetResult([IPAddress.Parse("10.0.0.9")]));
+        await AnswerAsync(lookup => lookup.SetResult([IPAddress.Parse("10.0.0.9")]));
 
         await ContactedAsync("10.0.0.9:4053");
     }
 
     [Fact]
-    public async Task While_a_name_server_hangs_it_is_not_asked_again()
+    public async Task No_second_lookup_starts_while_one_is_pending()
     {
         for (var interval = 0; interval < 10; interval++)
         {
@@ -55,7 +55,7 @@ public sealed class SeedResolverTests : VirtualClockTest
         }
 
         Assert.Equal(1, _lookUps.Reader.Count);
-        await AnswerAsync(look => look.SetException(new SocketException((int)SocketError.TryAgain)));
+        await AnswerAsync(lookup => lookup.SetException(new SocketException((int)SocketError.TryAgain)));
         await AdvanceAsync(5);
         Assert.Equal(1, _lookUps.Reader.Count);
     }
@@ -63,25 +63,25 @@ public sealed class SeedResolverTests : VirtualClockTest
     private Task<IPAddress[]> LookUpAsync(string host)
     {
         Assert.Equal("a.example", host);
-        var look = new TaskCompletionSource<IPAddress[]>();
-        _lookUps.Writer.TryWrite(look);
-        return look.Task;
+        var lookup = new TaskCompletionSource<IPAddress[]>();
+        _lookUps.Writer.TryWrite(lookup);
+        return lookup.Task;
     }
 
-    /// <summary>The monitor has been told what came of the look-up when this completes, and greets where it leads.</summary>
+    /// <summary>Completes the next lookup, and advances the clock until the actor contacts the resolved addresses.</summary>
     private async Task AnswerAsync(Action<TaskCompletionSource<IPAddress[]>> answer)
     {
-        var look = await _lookUps.Reader.ReadAsync().AsTask().InTime();
+        var lookup = await _lookUps.Reader.ReadAsync().AsTask().InTime();
 
         // The monitor must await the result before it is set. Otherwise it could start its timer after the clock has advanced.
         await SettleAsync(_monitor);
-        await Task.Run(() => answer(look));
+        await Task.Run(() => answer(lookup));
         await AdvanceAsync(1);
     }
 
     private async Task ContactedAsync(string address) =>
         await _network.FishForMessageAsync<SuppressedDeadLetter>(
-            lost => lost.Message is MembershipEnvelope { Message: MembershipMessage.Hello hello } && hello.Target == address,
+            letter => letter.Message is MembershipEnvelope { Message: MembershipMessage.Hello hello } && hello.Target == address,
             Expect.WaitTimeout
         );
 

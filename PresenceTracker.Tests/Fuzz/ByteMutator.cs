@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.Fuzz;
 
-/// <summary>Changes bytes without regard to what they mean.</summary>
-/// <param name="words">What the decoder has a rule about; put in at random.</param>
+/// <summary>Mutates bytes randomly, without knowing their format.</summary>
+/// <param name="words">Byte sequences that are significant to the decoder, which are inserted at random.</param>
 internal sealed class ByteMutator(ImmutableArray<byte[]> words)
 {
     public byte[] Mutate(Prng prng, byte[] bytes, byte[] other)

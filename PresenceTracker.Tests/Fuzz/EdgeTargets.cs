@@ -11,20 +11,20 @@ using PresenceTracker.SignalR.Socket;
 namespace PresenceTracker.Tests.Fuzz;
 
 /// <summary>
-/// What reads the requests of clients, and datagrams. What the server or SignalR itself reads of them is not ours, and not here.
+/// The fuzz targets for our parsers of client requests and multicast datagrams. Kestrel's and SignalR's parsers are not included.
 /// </summary>
 internal sealed class EdgeTargets
 {
-    // What Kestrel takes of a request's first line.
+    // Kestrel's limit for the request line.
     private const int RequestLineBytesMax = 8 * 1024;
 
-    // What is taken of a request: its first line, Kestrel's 32 KiB of headers, and a line of the body at a time.
+    // The most that is in memory for one request: its request line, 32 KiB of headers, and one line of the body.
     private const int RequestBytesMax = RequestLineBytesMax + (32 * 1024) + JsonItems.ItemBytesMax;
 
-    // What SignalR takes as one message.
+    // SignalR's default message size limit.
     private const int HubMessageBytesMax = 32 * 1024;
 
-    // A context of ASP.NET Core, and its answer to the shortest of paths that is refused.
+    // What ASP.NET Core allocates for an HttpContext and an error response.
     private const int AspNetBytes = 64 * 1024;
 
     private static readonly ImmutableArray<byte[]> Json = Texts(
@@ -203,7 +203,7 @@ internal sealed class EdgeTargets
         return bytes.Length <= bytesMax ? bytes : bytes[..bytesMax];
     }
 
-    // As long as one line may be, so that what is allocated is compared with that.
+    // The whole body is limited to the size of one line, because the allocation budget assumes one line.
     private static byte[] Lines(Prng prng)
     {
         List<byte> body = [];
@@ -232,9 +232,9 @@ internal sealed class EdgeTargets
         }
     }
 
-    // What is taken must not fail when it is compared later.
+    // An accepted meta must not throw when it is compared later.
     private static void DecodeMeta(byte[] bytes) =>
-        FuzzRun.TakeOrRefuse<InvalidMetaException>(() =>
+        FuzzRun.AcceptOrReject<InvalidMetaException>(() =>
             Assert.True(Metas.Parse(bytes).StructurallyEquals(Metas.Parse([.. bytes, (byte)' '])))
         );
 
@@ -247,11 +247,11 @@ internal sealed class EdgeTargets
         }
         catch (JsonException)
         {
-            // SignalR would not have got so far.
+            // SignalR rejects invalid JSON before it calls the hub.
             return;
         }
 
-        FuzzRun.TakeOrRefuse<InvalidMetaException>(() => PresenceHub.MetaOf(argument));
+        FuzzRun.AcceptOrReject<InvalidMetaException>(() => PresenceHub.MetaOf(argument));
     }
 
     private static void DecodeFrame(byte[] bytes, SocketVersion version)
@@ -261,11 +261,11 @@ internal sealed class EdgeTargets
         _ = SocketFrame.FromStart(bytes);
         if (SocketFrame.Parse(bytes, version) is not { IsUnread: false } frame)
         {
-            // The connection is closed, or the frame left alone.
+            // The server would close the connection or ignore the frame.
             return;
         }
 
-        FuzzRun.TakeOrRefuse<PresenceException>(() =>
+        FuzzRun.AcceptOrReject<PresenceException>(() =>
         {
             _ = SocketJoin.Of(frame.Topic, frame.Payload);
             _ = SocketJoin.TextIn(frame.Payload, "event");
@@ -298,7 +298,7 @@ internal sealed class EdgeTargets
         }
         catch (Exception refused) when (refused is BadHttpRequestException or PresenceException)
         {
-            // The caller is told.
+            // These are the expected rejections.
         }
 
         return lines;
@@ -315,12 +315,12 @@ internal sealed class EdgeTargets
     private static void DecodeLease(byte[] bytes)
     {
         var text = Encoding.Latin1.GetString(bytes);
-        FuzzRun.TakeOrRefuse<PresenceException>(() => LeaseOwner.Parse(text, text));
+        FuzzRun.AcceptOrReject<PresenceException>(() => LeaseOwner.Parse(text, text));
     }
 
     private void DecodePath(byte[] bytes)
     {
-        // Kestrel lets no others into a target.
+        // Kestrel allows only these characters in a request target.
         var target = new string([.. bytes.Select(octet => (char)(octet & 0x7F)).Where(letter => letter > ' ')]);
         var context = new DefaultHttpContext { RequestServices = _services };
         context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = target;

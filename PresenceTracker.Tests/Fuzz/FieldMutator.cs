@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Fuzz;
 
 /// <summary>
-/// Changes one field of a Protobuf message, at any depth, and keeps what is around it well-formed: so the change reaches the rules about
-/// what fields mean, and does not end at the first wrong length.
+/// Mutates one field of a Protobuf message at any depth, and keeps the enclosing messages well-formed. The input then reaches the
+/// validation of values, instead of failing at the first wrong length.
 /// </summary>
 internal static class FieldMutator
 {
@@ -11,7 +11,7 @@ internal static class FieldMutator
     private const int Bytes = 2;
     private const int Fixed32 = 5;
 
-    // More copies than any list may have entries.
+    // Enough copies to exceed the limits of most repeated fields.
     private const int CopiesMax = 3_000;
 
     private static readonly ulong[] Boundaries =
@@ -36,7 +36,7 @@ internal static class FieldMutator
         ulong.MaxValue,
     ];
 
-    /// <returns>The message as it is if it is not well-formed.</returns>
+    /// <returns>The mutated message, or the original if it is not well-formed.</returns>
     public static byte[] Mutate(Prng prng, byte[] message, byte[] other, int lengthMax)
     {
         var fields = Parse(message);
@@ -74,7 +74,7 @@ internal static class FieldMutator
             case 6:
                 return Replaced(message, field, [.. Tag(field.Number, prng.Next(8)), .. field.Value]);
             case 7:
-                // A length that is not the one of what follows.
+                // A length prefix that does not match the content.
                 return Replaced(message, field, [.. Tag(field.Number, Bytes), .. VarintOf(Boundary(prng)), .. field.Value]);
             default:
                 return Replaced(message, field, [.. Tag(field.Number, Varint), .. VarintOf(Boundary(prng))]);
@@ -101,7 +101,7 @@ internal static class FieldMutator
         return [.. bytes];
     }
 
-    /// <returns>Empty unless the whole of it is fields.</returns>
+    /// <returns>The fields, or an empty list if the message is not well-formed.</returns>
     private static List<Field> Parse(byte[] message)
     {
         var fields = new List<Field>();

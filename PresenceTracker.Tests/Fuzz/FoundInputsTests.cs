@@ -4,18 +4,20 @@ using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.Tests.Fuzz;
 
-/// <summary>What random inputs have found at the edge. What they found at the node port is in <c>HostileBytesTests</c>.</summary>
+/// <summary>
+/// Regression tests for client inputs that fuzzing found. Those for node-to-node messages are in <c>HostileBytesTests</c>.
+/// </summary>
 public sealed class FoundInputsTests
 {
     [Fact]
-    public void An_argument_of_the_hub_that_is_not_valid_utf8_is_refused_as_a_meta() =>
+    public void A_hub_argument_with_invalid_UTF8_is_rejected_as_a_meta() =>
         Assert.Equal(
             "not valid UTF-8",
             Assert.Throws<InvalidMetaException>(() => PresenceHub.MetaOf(JsonElement.Parse([.. "{\"a\":\""u8, 0x9F, .. "\"}"u8]))).Fault
         );
 
     [Fact]
-    public void A_refusal_does_not_repeat_a_long_word()
+    public void An_error_message_does_not_repeat_a_long_invalid_token()
     {
         var word = new string('t', 4_000);
         Assert.Null(Meta.TryParse($$"""{"a":{{word}}}""", out var fault));
@@ -28,18 +30,18 @@ public sealed class FoundInputsTests
     [Theory]
     [InlineData("""["1","2","room:1","track",{"\ud800":1}]""", 2)]
     [InlineData("""{"join_ref":"1","ref":"2","topic":"room:1","event":"track","payload":{"\ud800":1}}""", 1)]
-    public void A_frame_whose_payload_names_a_member_by_half_of_a_pair_is_answered_and_not_read(string frame, int version)
+    public void A_frame_with_an_unpaired_surrogate_in_a_property_name_keeps_its_ref_and_reports_an_error(string frame, int version)
     {
         var parsed = SocketFrame.Parse(Encoding.UTF8.GetBytes(frame), version == 2 ? SocketVersion.V2 : SocketVersion.V1);
         Assert.Equal(("room:1", "\"2\""), (parsed?.Topic, parsed?.Ref));
         Assert.NotNull(parsed?.Fault);
     }
 
-    /// <summary>What the parser throws repeats the word and all that follows it, several times.</summary>
+    /// <summary>The JSON parser's exception would copy the invalid literal and all text after it several times.</summary>
     [Theory]
     [InlineData("[\"1\",null,\"room:1\",\"track\",{\"a\":nu")]
     [InlineData("[nul,\"")]
-    public void A_frame_with_a_wrong_word_costs_less_than_its_length_to_refuse(string start)
+    public void Rejecting_a_frame_with_an_invalid_literal_allocates_less_than_its_length(string start)
     {
         var frame = Encoding.UTF8.GetBytes(start + new string('m', 60_000));
         Assert.Null(SocketFrame.Parse(frame, SocketVersion.V2));
@@ -50,7 +52,7 @@ public sealed class FoundInputsTests
     }
 
     [Fact]
-    public void Numbers_of_any_length_and_text_that_looks_like_words_are_read()
+    public void Long_numbers_and_strings_that_resemble_literals_are_accepted()
     {
         const string Payload = "{\"a\":-1234567890.123e-123456,\"b\":\"\\\"nulllll: falsefalse\",\"c\":[true,false,null,1E+9999999]}";
         var frame = SocketFrame.Parse(Encoding.UTF8.GetBytes($"[null,\"1\",\"room:1\",\"track\",{Payload}]"), SocketVersion.V2);

@@ -2,22 +2,21 @@ using System.Globalization;
 
 namespace PresenceTracker.Tests.Fuzz;
 
-/// <summary>Sends inputs of consecutive seeds to a decoder, on every core.</summary>
+/// <summary>Runs a decoder on the inputs from a range of seeds, in parallel.</summary>
 internal static class FuzzRun
 {
-    // Whatever a decoder may take at most, little may cost only little: an exception with its trace, and for each byte what the smallest
-    // parts of a message take as objects.
-    private const long SmallestBytesMax = 64 * 1024;
+    // The allocation budget of an input: a base for one exception with its stack trace, plus an amount per input byte.
+    private const long BaseBytesMax = 64 * 1024;
     private const long BytesPerByteMax = 40;
     private const int TriesMax = 5;
 
-    /// <returns>What is wrong with one of the inputs; null if nothing is.</returns>
-    public static string? FaultOf(FuzzTarget target, ulong firstSeed, long inputs)
+    /// <returns>The description of a failing input, or null if all pass.</returns>
+    public static string? FindFailure(FuzzTarget target, ulong firstSeed, long inputs)
     {
         string? failure = null;
         Parallel.For(0, inputs, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, (i, run) =>
         {
-            if (FaultOf(target, firstSeed + (ulong)i) is not { } fault)
+            if (FindFailure(target, firstSeed + (ulong)i) is not { } fault)
                 return;
 
             Interlocked.CompareExchange(ref failure, fault, null);
@@ -26,41 +25,40 @@ internal static class FuzzRun
         return failure;
     }
 
-    /// <summary>Gives a decoder something that it may refuse by its own exception, which is as good as a result.</summary>
-    public static void TakeOrRefuse<TRefusal>(Action decode)
-        where TRefusal : Exception
+    /// <summary>Runs a decoder, and ignores the exception with which it rejects invalid input.</summary>
+    public static void AcceptOrReject<TRejection>(Action decode)
+        where TRejection : Exception
     {
         try
         {
             decode();
         }
-        catch (TRefusal)
+        catch (TRejection)
         {
-            // Whoever has sent it is told, or counted.
+            // A clean rejection is a valid outcome.
         }
     }
 
-    private static string? FaultOf(FuzzTarget target, ulong seed)
+    private static string? FindFailure(FuzzTarget target, ulong seed)
     {
         var input = target.Input(new Prng(seed));
-        var most = Math.Min(target.AllocatedBytesMax, SmallestBytesMax + (BytesPerByteMax * input.Length));
+        var budget = Math.Min(target.AllocatedBytesMax, BaseBytesMax + (BytesPerByteMax * input.Length));
         try
         {
             var allocated = AllocatedBy(target, input);
-            for (var tries = 1; allocated > most && tries < TriesMax; tries++)
+            for (var tries = 1; allocated > budget && tries < TriesMax; tries++)
             {
-                // Pools and tables that were filled on the way are there now, unless the garbage collector has emptied them again; what an
-                // input itself costs, it costs each time.
+                // Measure again, because the first run may have filled pools and caches. The input's own cost recurs on every run.
                 allocated = AllocatedBy(target, input);
             }
 
-            return allocated <= most ? null : Described(target, seed, input, $"{allocated} bytes were allocated, more than {most}");
+            return allocated <= budget ? null : Describe(target, seed, input, $"{allocated} bytes were allocated, more than {budget}");
         }
-#pragma warning disable CA1031 // Whatever comes out is the finding, and is reported.
-        catch (Exception foreign)
+#pragma warning disable CA1031 // Any exception is a finding.
+        catch (Exception unexpected)
 #pragma warning restore CA1031
         {
-            return Described(target, seed, input, foreign.ToString());
+            return Describe(target, seed, input, unexpected.ToString());
         }
     }
 
@@ -71,7 +69,7 @@ internal static class FuzzRun
         return GC.GetAllocatedBytesForCurrentThread() - before;
     }
 
-    private static string Described(FuzzTarget target, ulong seed, byte[] input, string fault) =>
+    private static string Describe(FuzzTarget target, ulong seed, byte[] input, string fault) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"""
@@ -82,13 +80,8 @@ internal static class FuzzRun
         );
 }
 
-/// <summary>One decoder of what strangers send.</summary>
-/// <param name="AllocatedBytesMax">
-/// Twice the longest input that reaches the decoder, and what many small parts take as objects; for short inputs <see cref="FuzzRun"/>
-/// allows less.
-/// </param>
-/// <param name="Input">Makes an input; the same one from the same seed.</param>
-/// <param name="Decode">
-/// Returns for what the decoder takes, and for what it refuses by its own exception; throws for everything else.
-/// </param>
+/// <summary>A decoder of untrusted input.</summary>
+/// <param name="AllocatedBytesMax">The allocation budget for the largest input. <see cref="FuzzRun"/> allows less for short inputs.</param>
+/// <param name="Input">Generates an input deterministically from a seed.</param>
+/// <param name="Decode">Returns normally if the input is accepted or cleanly rejected. Any exception is a failure.</param>
 internal sealed record FuzzTarget(string Name, long AllocatedBytesMax, Func<Prng, byte[]> Input, Action<byte[]> Decode);

@@ -4,17 +4,17 @@ using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Fuzz;
 
-/// <summary>The decoder of each kind of message that the node port takes.</summary>
+/// <summary>The fuzz targets for each kind of node-to-node message.</summary>
 internal sealed class WireTargets : IDisposable
 {
-    // What is built of a well-formed message is more than its bytes: objects, and texts of two bytes a letter.
+    // A decoded message is larger than its encoding, because of object headers and UTF-16 strings.
     private const long AllocatedBytesMax = 2 * WireLimits.MessageBytesMax;
 
     private const int MessagesPerKind = 40;
 
     private static readonly NodeId Origin = new("alpha:4053", new Incarnation(1_700_000_000, 0xA1));
 
-    // A little more than is taken.
+    // Slightly over the size limit.
     private const int InputBytesMax = WireLimits.MessageBytesMax + 1_000;
 
     private static readonly ByteMutator Bytes = new([
@@ -68,7 +68,7 @@ internal sealed class WireTargets : IDisposable
 
     public void Dispose() => _system.Dispose();
 
-    // Full of small things, a message costs what these are as objects beside their texts; as in HostileBytesTests.
+    // Messages with many small elements get an extra budget per element, as in HostileBytesTests.
     private static long AllocatedBytesMaxOf(Type message) =>
         message switch
         {
@@ -86,7 +86,7 @@ internal sealed class WireTargets : IDisposable
 
     private static IEnumerable<byte[]> Words(params string[] words) => words.Select(Encoding.UTF8.GetBytes);
 
-    private byte[] Input(Prng prng, List<byte[]> ofKind)
+    private byte[] Input(Prng prng, List<byte[]> corpus)
     {
         switch (prng.Next(16))
         {
@@ -96,7 +96,7 @@ internal sealed class WireTargets : IDisposable
                 return _messages[prng.Next(_messages.Length)];
         }
 
-        var bytes = ofKind[prng.Next(ofKind.Count)];
+        var bytes = corpus[prng.Next(corpus.Count)];
         for (var mutations = prng.Next(4); mutations >= 0; mutations--)
         {
             var other = _messages[prng.Next(_messages.Length)];
@@ -107,10 +107,10 @@ internal sealed class WireTargets : IDisposable
     }
 
     private void Decode(byte[] bytes, string manifest) =>
-        FuzzRun.TakeOrRefuse<WireFormatException>(() => Assert.NotNull(_serializer.FromBinary(bytes, manifest)));
+        FuzzRun.AcceptOrReject<WireFormatException>(() => Assert.NotNull(_serializer.FromBinary(bytes, manifest)));
 
     private static void DecodePayload(byte[] bytes) =>
-        FuzzRun.TakeOrRefuse<WireFormatException>(() => Assert.NotNull(PayloadCodec.Decode([.. bytes], Origin)));
+        FuzzRun.AcceptOrReject<WireFormatException>(() => Assert.NotNull(PayloadCodec.Decode([.. bytes], Origin)));
 
     private static List<byte[]> Payloads()
     {
@@ -121,8 +121,8 @@ internal sealed class WireTargets : IDisposable
             if (WireGen.Gossip.Generate(random, null, out _).Message is GossipMessage.Push push)
                 payloads.Add([.. PayloadCodec.Encode(push.Dots, Origin)]);
 
-            if (WireGen.Membership.Generate(random, null, out _).Message is MembershipMessage.Announcement told)
-                payloads.Add([.. PayloadCodec.Encode(told, Origin)]);
+            if (WireGen.Membership.Generate(random, null, out _).Message is MembershipMessage.Announcement announcement)
+                payloads.Add([.. PayloadCodec.Encode(announcement, Origin)]);
         }
 
         return payloads;

@@ -7,7 +7,7 @@ public sealed class DeliveryCoreTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public void Whatever_the_network_loses_or_repeats_everything_comes_once_and_in_order()
+    public void Messages_arrive_once_and_in_order_despite_loss_and_duplication()
     {
         ForSeeds(60, seed =>
         {
@@ -15,9 +15,9 @@ public sealed class DeliveryCoreTests
             var world = new DeliveryWorld(count: 4, seed, LongTimeouts)
             {
                 Loss = random.NextDouble() * 0.3,
-                Repetition = random.NextDouble() * 0.2,
+                Duplication = random.NextDouble() * 0.2,
             };
-            world.MeetAll();
+            world.ConnectAll();
             var sent = new int[4];
             for (var i = 0; i < 150; i++)
             {
@@ -37,7 +37,7 @@ public sealed class DeliveryCoreTests
     }
 
     [Fact]
-    public void Who_has_joined_a_group_gets_whatever_is_sent_to_it_after_that()
+    public void A_group_member_receives_every_message_sent_after_its_join_completes()
     {
         var all = 0;
         ForSeeds(60, seed =>
@@ -47,9 +47,9 @@ public sealed class DeliveryCoreTests
             var world = new DeliveryWorld(Nodes, seed, LongTimeouts)
             {
                 Loss = random.NextDouble() * 0.3,
-                Repetition = random.NextDouble() * 0.2,
+                Duplication = random.NextDouble() * 0.2,
             };
-            world.MeetAll();
+            world.ConnectAll();
             var joins = new Dictionary<(int Node, ulong Group), ulong>();
             var expected = new HashSet<(int, int, int)>();
             for (var i = 0; i < 300; i++)
@@ -85,16 +85,16 @@ public sealed class DeliveryCoreTests
         Assert.True(all > 1_000, $"{all} messages to members");
     }
 
-    /// <summary>Who has been told of a join is found by everybody, also by who has just met the others; nobody is asked for long.</summary>
+    /// <summary>This includes a node that has only just connected. A lookup does not wait long for a silent peer.</summary>
     [Fact]
-    public void Members_of_a_group_are_found_as_soon_as_their_join_counts()
+    public void Group_members_are_found_as_soon_as_their_join_completes()
     {
         ForSeeds(30, seed =>
         {
-            var world = new DeliveryWorld(count: 4, seed, LongTimeouts) { Loss = 0.2, Repetition = 0.1 };
+            var world = new DeliveryWorld(count: 4, seed, LongTimeouts) { Loss = 0.2, Duplication = 0.1 };
             foreach (var (node, peer) in world.Pairs().Where(pair => pair is { Node: < 3, Peer: < 3 }))
             {
-                world.Meet(node, peer);
+                world.AddPeer(node, peer);
             }
 
             world.Join(0, group: 7);
@@ -104,33 +104,33 @@ public sealed class DeliveryCoreTests
 
             foreach (var peer in (int[])[0, 1, 2])
             {
-                world.Meet(3, peer);
+                world.AddPeer(3, peer);
             }
 
             var late = world.Find(3, group: 7);
             Assert.DoesNotContain(late, world.Found);
             foreach (var peer in (int[])[0, 1, 2])
             {
-                world.Meet(peer, 3);
+                world.AddPeer(peer, 3);
             }
 
             world.Run();
             Assert.Equal([world.Nodes[0]], world.Found[late]);
         });
 
-        var lonely = new DeliveryWorld(count: 2, seed: 1);
-        lonely.Meet(0, 1);
-        var silent = lonely.Find(0, group: 7);
-        lonely.Run(TimeSpan.FromSeconds(1.5));
-        Assert.Empty(lonely.Found[silent]);
+        var oneSided = new DeliveryWorld(count: 2, seed: 1);
+        oneSided.AddPeer(0, 1);
+        var silent = oneSided.Find(0, group: 7);
+        oneSided.Run(TimeSpan.FromSeconds(1.5));
+        Assert.Empty(oneSided.Found[silent]);
     }
 
     [Fact]
-    public void A_peer_that_never_answers_holds_up_nobody_for_long()
+    public void A_silent_peer_blocks_joins_and_sends_only_briefly()
     {
         var world = new DeliveryWorld(count: 3, seed: 1, new DeliveryOptions { QueueBytesMax = 100_000 });
-        world.MeetAll();
-        world.Cut(0, 1);
+        world.ConnectAll();
+        world.Partition(0, 1);
         world.Join(0, group: 7);
         world.Run(TimeSpan.FromSeconds(0.9));
         Assert.Single(world.Waiting);
@@ -155,10 +155,10 @@ public sealed class DeliveryCoreTests
     }
 
     [Fact]
-    public void Of_50_nodes_only_those_with_members_of_a_group_are_sent_its_messages()
+    public void Group_messages_are_sent_only_to_nodes_with_members()
     {
         var world = new DeliveryWorld(count: 50, seed: 1);
-        world.MeetAll();
+        world.ConnectAll();
         foreach (var member in (int[])[3, 20, 41])
         {
             world.Join(member, group: 7);
@@ -180,19 +180,19 @@ public sealed class DeliveryCoreTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public void What_a_lost_peer_would_have_got_is_dropped_and_nothing_of_it_comes_twice_or_late()
+    public void Messages_for_a_lost_peer_are_dropped_and_never_arrive_twice_or_late()
     {
         var (dropped, interrupted) = (0, 0);
         ForSeeds(60, seed =>
         {
             var random = new Random(seed);
-            var world = new DeliveryWorld(count: 3, seed) { Loss = 0.05, Repetition = 0.05 };
-            world.MeetAll();
+            var world = new DeliveryWorld(count: 3, seed) { Loss = 0.05, Duplication = 0.05 };
+            world.ConnectAll();
             for (var round = 0; round < 12; round++)
             {
                 var (one, other) = (random.Next(2), 2);
                 var isGone = random.Next(3) == 0;
-                world.Cut(one, other);
+                world.Partition(one, other);
                 for (var i = 0; i < 10; i++)
                 {
                     world.Send(random.Next(3), random.Next(150_000));
@@ -208,7 +208,7 @@ public sealed class DeliveryCoreTests
                 world.Heal();
                 world.Run(TimeSpan.FromMilliseconds(random.Next(3_000)));
                 if (isGone)
-                    world.Meet(one, other);
+                    world.AddPeer(one, other);
                 else
                     world.Tell(one, new MembershipEffect.NodeTrusted(world.Nodes[other]));
                 world.Run(TimeSpan.FromMilliseconds(random.Next(3_000)));
@@ -225,13 +225,13 @@ public sealed class DeliveryCoreTests
                 Assert.Equal(before + 1, world.Arrived[node, peer]);
             }
 
-            // Also a peer that had forgotten the others finds who is in a group.
+            // Group lookups work again, even on a node that had removed its peer.
             for (var node = 0; node < 3; node++)
                 world.Join(node, group: 7);
             world.Run();
-            var questions = Enumerable.Range(0, 3).Select(node => world.Find(node, group: 7)).ToList();
+            var lookups = Enumerable.Range(0, 3).Select(node => world.Find(node, group: 7)).ToList();
             world.Run();
-            Assert.All(questions, question => Assert.Equal(2, world.Found[question].Length));
+            Assert.All(lookups, lookup => Assert.Equal(2, world.Found[lookup].Length));
             interrupted += world.Interrupted;
         });
 
@@ -239,11 +239,11 @@ public sealed class DeliveryCoreTests
     }
 
     [Fact]
-    public void A_doubt_that_was_wrong_loses_nothing()
+    public void A_false_suspicion_loses_no_messages()
     {
         var world = new DeliveryWorld(count: 2, seed: 1);
-        world.MeetAll();
-        world.Cut(0, 1);
+        world.ConnectAll();
+        world.Partition(0, 1);
         for (var i = 0; i < 100; i++)
         {
             if (i == 50)
@@ -261,25 +261,25 @@ public sealed class DeliveryCoreTests
     }
 
     [Fact]
-    public void Who_sends_waits_while_a_queue_is_full_and_goes_on_when_the_peer_is_doubted()
+    public void Senders_wait_on_a_full_queue_until_the_peer_is_suspected()
     {
         var options = new DeliveryOptions { QueueBytesMax = 100_000, WaitingBytesMax = 1_000_000 };
         var world = new DeliveryWorld(count: 3, seed: 1, options);
-        world.MeetAll();
-        world.Cut(0, 1);
+        world.ConnectAll();
+        world.Partition(0, 1);
         for (var i = 0; i < 100; i++)
         {
             world.Send(0, 10_000);
             world.Run(TimeSpan.FromMilliseconds(10));
         }
 
-        // The window and the queue are full, and 64 callers wait; the others get all that was accepted all the same.
+        // The window and the queue for node 1 are full, so about 64 senders wait. Node 2 still receives everything.
         Assert.InRange(world.Waiting.Count, 60, 68);
         Assert.Equal(100, world.Arrived[0, 2]);
 
         world.Tell(0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
 
-        // What the queue has room for is kept, in case that the doubt is wrong.
+        // The messages that fit in the queue are kept, in case the suspicion is false.
         Assert.Empty(world.Waiting);
         Assert.InRange(world.Dropped, 55, 68);
         Assert.InRange(world.QueuedBytes(0), 90_000, 111_000);
@@ -290,13 +290,13 @@ public sealed class DeliveryCoreTests
         Assert.Equal(0, world.QueuedBytes(0));
     }
 
-    /// <summary>Where others reach the peer, membership does not doubt it, though nothing passes between it and this node.</summary>
+    /// <summary>If other nodes can reach the peer, membership does not suspect it, although its link with this node is broken.</summary>
     [Fact]
-    public void Nobody_waits_for_long_for_a_peer_that_does_not_answer_until_it_does()
+    public void Joins_do_not_wait_for_a_peer_with_a_broken_link_and_delivery_resumes_when_it_heals()
     {
         var world = new DeliveryWorld(count: 3, seed: 1);
-        world.MeetAll();
-        world.Cut(0, 1);
+        world.ConnectAll();
+        world.Partition(0, 1);
         var joined = world.Join(0, group: 7);
         world.Run(TimeSpan.FromSeconds(0.5));
         Assert.Contains(joined, world.Waiting);
@@ -317,10 +317,10 @@ public sealed class DeliveryCoreTests
     }
 
     [Fact]
-    public void A_reader_that_takes_nothing_is_passed_over_before_anything_is_lost()
+    public void A_stalled_reader_stops_blocking_senders_before_any_message_is_dropped()
     {
-        var world = new DeliveryWorld(count: 2, seed: 1, new DeliveryOptions { BacklogBytesMax = 500_000 }) { IsStuck = true };
-        world.MeetAll();
+        var world = new DeliveryWorld(count: 2, seed: 1, new DeliveryOptions { BacklogBytesMax = 500_000 }) { AreReadersStalled = true };
+        world.ConnectAll();
         for (var i = 0; i < 300; i++)
         {
             world.Send(0, 10_000);
@@ -329,11 +329,11 @@ public sealed class DeliveryCoreTests
         world.Run();
 
         Assert.Equal((300, 0), (world.Arrived[0, 1], world.Dropped));
-        Assert.InRange(world.PassedOverAfter!.Value, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3));
+        Assert.InRange(world.BacklogReleasedAfter!.Value, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3));
     }
 
     [Fact]
-    public void Beyond_what_may_wait_the_message_is_refused_for_all()
+    public void A_message_over_the_waiting_limit_is_rejected_for_all_recipients()
     {
         var options = new DeliveryOptions
         {
@@ -342,8 +342,8 @@ public sealed class DeliveryCoreTests
             WaitingBytesMax = 50_000,
         };
         var world = new DeliveryWorld(count: 3, seed: 1, options);
-        world.MeetAll();
-        world.Cut(0, 1);
+        world.ConnectAll();
+        world.Partition(0, 1);
         for (var i = 0; i < 20; i++)
         {
             world.Send(0, 10_000);

@@ -5,8 +5,8 @@ using PresenceTracker.Simulator.Time;
 namespace PresenceTracker.Tests.Messages;
 
 /// <summary>
-/// Nodes that deliver messages to each other on virtual time, over a network that loses, repeats and delays what a seed says. Each message
-/// carries its sender and number, and whatever arrives is checked at once: nothing twice, nothing out of order, every byte as it was sent.
+/// Simulates message delivery between nodes on virtual time, over a seeded network that loses, duplicates and delays packets. Every
+/// delivered message is checked for duplication, order and content.
 /// </summary>
 internal sealed class DeliveryWorld
 {
@@ -16,7 +16,7 @@ internal sealed class DeliveryWorld
     private readonly EventQueue _events = new();
     private readonly Node[] _nodes;
     private readonly int[] _sent;
-    private readonly HashSet<(int From, int To)> _cut = [];
+    private readonly HashSet<(int From, int To)> _partitioned = [];
     private readonly Queue<Action> _buffered = [];
     private ulong _number;
 
@@ -32,50 +32,50 @@ internal sealed class DeliveryWorld
 
     public NodeId[] Nodes { get; }
 
-    /// <summary>The share of messages that the network loses, and that it brings twice.</summary>
+    /// <summary>The probability that a packet is lost. <see cref="Duplication"/> is the probability that it arrives twice.</summary>
     public double Loss { get; set; }
 
-    public double Repetition { get; set; }
+    public double Duplication { get; set; }
 
-    /// <summary>The number of the last message that came, by sender and receiver.</summary>
+    /// <summary>The number of the last delivered message, by sender and receiver.</summary>
     public int[,] Last { get; }
 
-    /// <summary>How many have come.</summary>
+    /// <summary>The count of delivered messages, by sender and receiver.</summary>
     public int[,] Arrived { get; }
 
     public int Dropped { get; private set; }
 
-    /// <summary>How often a node was told that it has missed something.</summary>
+    /// <summary>How often a node was notified that it missed messages.</summary>
     public int Interrupted { get; private set; }
 
     public int Frames { get; private set; }
 
-    /// <summary>What has come where: its sender, its number, the receiver.</summary>
+    /// <summary>Every delivery: the sender, the message number and the receiver.</summary>
     public HashSet<(int From, int Number, int At)> Received { get; } = [];
 
     public HashSet<ulong> Waiting { get; } = [];
 
-    /// <summary>Whether nobody handles what comes.</summary>
-    public bool IsStuck { get; set; }
+    /// <summary>Whether readers have stopped processing messages.</summary>
+    public bool AreReadersStalled { get; set; }
 
-    /// <summary>How long a node takes to handle a message, one after the other.</summary>
+    /// <summary>How long a reader takes for each message.</summary>
     public TimeSpan ReadTime { get; set; } = TimeSpan.FromMicroseconds(10);
 
     /// <summary>Whether a partition keeps what is sent, and delivers it in order when it heals, as TCP does.</summary>
-    public bool BuffersWhileCut { get; set; }
+    public bool BuffersWhilePartitioned { get; set; }
 
-    /// <summary>The number of messages that a drain has given up.</summary>
+    /// <summary>The number of messages that were unacknowledged when a drain timed out.</summary>
     public int Abandoned { get; private set; }
 
-    /// <summary>When who does not handle it was passed over first.</summary>
-    public TimeSpan? PassedOverAfter { get; private set; }
+    /// <summary>When a stalled reader's backlog was first released.</summary>
+    public TimeSpan? BacklogReleasedAfter { get; private set; }
 
-    /// <summary>Who has members of a group, by the number of the question.</summary>
+    /// <summary>The results of <see cref="Find"/>, by request number.</summary>
     public Dictionary<ulong, NodeId[]> Found { get; } = [];
 
     public long QueuedBytes(int node) => _nodes[node].Delivery.Core.QueuedBytes;
 
-    /// <summary>Whom a node can send to.</summary>
+    /// <summary>The peers that a node can send to.</summary>
     public IEnumerable<NodeId> ReachableFrom(int node) => _nodes[node].Delivery.Reachable;
 
     public IEnumerable<NodeId> BrokenLinksOf(int node) => _nodes[node].Delivery.Core.BrokenLinks;
@@ -90,22 +90,22 @@ internal sealed class DeliveryWorld
         return _number;
     }
 
-    public void MeetAll()
+    public void ConnectAll()
     {
         foreach (var (node, peer) in Pairs())
         {
-            // Nobody learns of all others at once.
-            After(_random.Next(20_000), () => Meet(node, peer));
+            // Nodes learn of their peers at different times.
+            After(_random.Next(20_000), () => AddPeer(node, peer));
         }
 
         Run();
     }
 
-    /// <summary>The membership of a node says that a peer is up.</summary>
-    public void Meet(int node, int peer) =>
+    /// <summary>Notifies a node that a peer is up.</summary>
+    public void AddPeer(int node, int peer) =>
         Tell(node, new MembershipEffect.NodeUp(new NodeRecord(Nodes[peer], 1, []) { TakesMessages = true }));
 
-    /// <summary>What the membership of a node says of others.</summary>
+    /// <summary>Passes a membership change to a node.</summary>
     public void Tell(int node, MembershipEffect effect) => _nodes[node].Deliver(effect);
 
     /// <returns>The number of the message among those of its sender.</returns>
@@ -122,7 +122,7 @@ internal sealed class DeliveryWorld
         return _sent[from];
     }
 
-    /// <returns>Gone from <see cref="Waiting"/> when every node knows.</returns>
+    /// <returns>A number that stays in <see cref="Waiting"/> until all peers have acknowledged the join.</returns>
     public ulong Join(int node, ulong group)
     {
         var number = ++_number;
@@ -140,21 +140,21 @@ internal sealed class DeliveryWorld
 
     public void Leave(int node, ulong group) => _nodes[node].Deliver(new DeliveryInput.Leave(group));
 
-    /// <summary>Nothing passes between them any more.</summary>
-    public void Cut(int one, int other)
+    /// <summary>Blocks the traffic between two nodes in both directions.</summary>
+    public void Partition(int one, int other)
     {
-        _cut.Add((one, other));
-        _cut.Add((other, one));
+        _partitioned.Add((one, other));
+        _partitioned.Add((other, one));
     }
 
     public void Heal()
     {
-        _cut.Clear();
+        _partitioned.Clear();
         while (_buffered.TryDequeue(out var arrive))
             arrive();
     }
 
-    /// <summary>Until nothing is left to happen, or that time has passed.</summary>
+    /// <summary>Runs for the given time, or until no event is left.</summary>
     public void Run(TimeSpan? atMost = null)
     {
         var start = _events.Now;
@@ -166,7 +166,7 @@ internal sealed class DeliveryWorld
 
         while (_events.RunNext())
         {
-            Assert.True(_events.Now - start <= TimeSpan.FromHours(1), "it does not come to rest");
+            Assert.True(_events.Now - start <= TimeSpan.FromHours(1), "The simulation is still busy after an hour.");
         }
     }
 
@@ -182,11 +182,11 @@ internal sealed class DeliveryWorld
             Frames++;
 
         var receiver = Array.IndexOf(Nodes, to);
-        for (var copies = _random.NextDouble() < Repetition ? 2 : 1; copies > 0; copies--)
+        for (var copies = _random.NextDouble() < Duplication ? 2 : 1; copies > 0; copies--)
         {
-            if (_cut.Contains((node, receiver)) && BuffersWhileCut)
+            if (_partitioned.Contains((node, receiver)) && BuffersWhilePartitioned)
                 _buffered.Enqueue(Arrive);
-            if (_cut.Contains((node, receiver)) || _random.NextDouble() < Loss)
+            if (_partitioned.Contains((node, receiver)) || _random.NextDouble() < Loss)
                 continue;
 
             After(100 + _random.Next(2_000), Arrive);
@@ -206,9 +206,9 @@ internal sealed class DeliveryWorld
         Received.Add((from, number, node));
     }
 
-    private void After(long microseconds, Action happens) => _events.After(TimeSpan.FromMicroseconds(microseconds), happens);
+    private void After(long microseconds, Action action) => _events.After(TimeSpan.FromMicroseconds(microseconds), action);
 
-    /// <summary>Runs the part of one node, whose mailbox is empty before anything else happens.</summary>
+    /// <summary>One node's delivery part. It handles its messages in zero virtual time.</summary>
     private sealed class Node(DeliveryWorld world, int index, DeliveryOptions options) : VirtualPart(world._events)
     {
         private int _unhandled;
@@ -231,7 +231,7 @@ internal sealed class DeliveryWorld
                     break;
                 case DeliveryEffect.Deliver(var from, var content):
                     world.Check(index, Array.IndexOf(world.Nodes, from), content.Span);
-                    if (world.IsStuck)
+                    if (world.AreReadersStalled)
                         _unhandled += content.Length;
                     else
                         Read(content.Length);
@@ -249,7 +249,7 @@ internal sealed class DeliveryWorld
                     Assert.True(world.Waiting.Remove(number));
                     break;
                 case DeliveryEffect.PassOver:
-                    world.PassedOverAfter ??= world._events.Elapsed;
+                    world.BacklogReleasedAfter ??= world._events.Elapsed;
                     Deliver(new DeliveryInput.Handled(_unhandled));
                     _unhandled = 0;
                     break;

@@ -6,9 +6,9 @@ public sealed class DrainAndBrokenLinkTests
     [Fact]
     public void A_broken_link_is_reported_within_seconds_and_nothing_arrives_late()
     {
-        var world = new DeliveryWorld(count: 3, seed: 1) { BuffersWhileCut = true };
-        world.MeetAll();
-        world.Cut(0, 1);
+        var world = new DeliveryWorld(count: 3, seed: 1) { BuffersWhilePartitioned = true };
+        world.ConnectAll();
+        world.Partition(0, 1);
         world.CheckLink(1, 0);
         for (var second = 0; second < 75; second++)
         {
@@ -38,9 +38,9 @@ public sealed class DrainAndBrokenLinkTests
     public void A_suspected_or_down_peer_is_not_reported_as_a_broken_link()
     {
         var world = new DeliveryWorld(count: 3, seed: 1);
-        world.MeetAll();
-        world.Cut(0, 1);
-        world.Cut(0, 2);
+        world.ConnectAll();
+        world.Partition(0, 1);
+        world.Partition(0, 2);
         world.Send(0, 100);
         world.Tell(0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
         world.Run(TimeSpan.FromSeconds(30));
@@ -56,14 +56,14 @@ public sealed class DrainAndBrokenLinkTests
         for (var seed = 0; seed < 20; seed++)
         {
             var world = new DeliveryWorld(count: 2, seed);
-            world.Meet(0, 1);
+            world.AddPeer(0, 1);
             for (var i = 0; i < 3; i++)
                 world.Send(0, 10_000);
             var drain = world.Drain(0);
             world.Run(TimeSpan.FromSeconds(1));
             Assert.Contains(drain, world.Waiting);
 
-            world.Meet(1, 0);
+            world.AddPeer(1, 0);
             world.Run(TimeSpan.FromSeconds(1));
             Assert.Empty(world.Waiting);
             Assert.Equal((3, 0, 0), (world.Arrived[0, 1], world.Dropped, world.Abandoned));
@@ -74,8 +74,8 @@ public sealed class DrainAndBrokenLinkTests
     public void A_drain_ends_after_three_seconds_and_reports_what_is_left()
     {
         var world = new DeliveryWorld(count: 3, seed: 1);
-        world.MeetAll();
-        world.Cut(0, 1);
+        world.ConnectAll();
+        world.Partition(0, 1);
         for (var i = 0; i < 3; i++)
             world.Send(0, 900_000);
         world.Drain(0);

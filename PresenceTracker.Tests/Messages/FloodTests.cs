@@ -1,10 +1,10 @@
 namespace PresenceTracker.Tests.Messages;
 
-/// <summary>Callers' messages have a way of their own between nodes, beside that of presences.</summary>
+/// <summary>Application messages must not starve presence replication or failure detection.</summary>
 public sealed class FloodTests() : SeveralNodesTest(count: 2)
 {
     [Fact]
-    public async Task A_flood_of_messages_delays_no_change_of_a_presence_and_makes_no_node_look_dead()
+    public async Task A_message_flood_blocks_no_presence_change_and_makes_no_node_look_dead()
     {
         await using var messages = await B.SubscribeMessagesAsync("flood").InTime();
         using var end = new CancellationTokenSource();

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Tests.Messages;
 
-/// <summary>What a node is told of others' groups after it could not be reached for long.</summary>
+/// <summary>How a node catches up with a peer's group memberships after a partition.</summary>
 public sealed class GroupNewsTests
 {
     [Fact]
-    public void Who_did_not_answer_is_told_of_all_groups_and_not_of_each_change()
+    public void A_peer_that_was_unreachable_gets_the_current_groups_instead_of_every_change()
     {
         var world = new DeliveryWorld(count: 2, seed: 1, new DeliveryOptions { WindowBytesMax = 100 });
-        world.MeetAll();
-        world.Cut(0, 1);
+        world.ConnectAll();
+        world.Partition(0, 1);
         world.Join(0, group: 1);
         world.Run(TimeSpan.FromSeconds(5));
         for (var i = 0; i < 100_000; i++)
@@ -21,7 +21,7 @@ public sealed class GroupNewsTests
         world.Heal();
         world.Run();
 
-        // All changes would take a hundred.
+        // Sending every change would take about a hundred frames.
         Assert.InRange(world.Frames - before, 1, 40);
         var (joined, left) = (world.Find(1, group: 1), world.Find(1, group: 2));
         world.Run();

@@ -7,50 +7,50 @@ public sealed class MessagePartTests
     private readonly NodeId _peer = new DeliveryWorld(1, 0).Nodes[0];
     private ulong _sequence;
 
-    public MessagePartTests() => Give(new DeliveryInput.PeerUp(_peer));
+    public MessagePartTests() => Handle(new DeliveryInput.PeerUp(_peer));
 
     [Fact]
-    public void A_part_that_does_not_continue_what_came_or_a_message_beyond_the_limit_is_counted_and_dropped()
+    public void An_out_of_sequence_part_or_an_oversized_message_is_counted_and_dropped()
     {
         Assert.Equal(
             [new DeliveryEffect.ReportViolation(DeliveryViolation.BrokenMessage, _peer)],
-            Come(new MessagePart(5, 0, new byte[5]))
+            Receive(new MessagePart(5, 0, new byte[5]))
         );
         Assert.Equal(
             [new DeliveryEffect.ReportViolation(DeliveryViolation.MessageTooLong, _peer)],
-            Come(new MessagePart(0, 900, new byte[101]))
+            Receive(new MessagePart(0, 900, new byte[101]))
         );
         Assert.Equal(
             [new DeliveryEffect.ReportViolation(DeliveryViolation.BrokenMessage, _peer)],
-            Come(new MessagePart(101, 0, new byte[900]))
+            Receive(new MessagePart(101, 0, new byte[900]))
         );
-        Assert.Empty(Come(new MessagePart(0, 900, new byte[100])));
+        Assert.Empty(Receive(new MessagePart(0, 900, new byte[100])));
         Assert.Equal(
             1_000,
-            Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Come(new MessagePart(100, 0, new byte[900])))).Content.Length
+            Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Receive(new MessagePart(100, 0, new byte[900])))).Content.Length
         );
     }
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_peer_that_is_removed_during_a_message_is_not_blamed_for_its_rest(int removals)
+    public void The_remaining_parts_from_a_peer_removed_mid_message_are_not_a_violation(int removals)
     {
-        Come(new MessagePart(0, 900, new byte[100]));
+        Receive(new MessagePart(0, 900, new byte[100]));
         for (var i = 0; i < removals; i++)
         {
-            Give(new DeliveryInput.PeerGone(_peer, MayReturn: false));
-            Give(new DeliveryInput.PeerUp(_peer));
+            Handle(new DeliveryInput.PeerGone(_peer, MayReturn: false));
+            Handle(new DeliveryInput.PeerUp(_peer));
         }
 
-        Assert.Empty(Come(new MessagePart(100, 0, new byte[900])));
-        Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Come(new MessagePart(0, 0, new byte[10]))));
+        Assert.Empty(Receive(new MessagePart(100, 0, new byte[900])));
+        Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Receive(new MessagePart(0, 0, new byte[10]))));
     }
 
-    private List<DeliveryEffect> Come(MessagePart part) =>
-        Give(new DeliveryInput.MessageReceived(_peer, new DeliveryMessage.Frame(1, ++_sequence, [part])));
+    private List<DeliveryEffect> Receive(MessagePart part) =>
+        Handle(new DeliveryInput.MessageReceived(_peer, new DeliveryMessage.Frame(1, ++_sequence, [part])));
 
-    private List<DeliveryEffect> Give(DeliveryInput input)
+    private List<DeliveryEffect> Handle(DeliveryInput input)
     {
         var effects = new List<DeliveryEffect>();
         _core.Handle(input, default, effects);

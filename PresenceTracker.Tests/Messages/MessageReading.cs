@@ -4,7 +4,7 @@ namespace PresenceTracker.Tests.Messages;
 
 internal static class MessageReading
 {
-    /// <summary>The next so many messages.</summary>
+    /// <summary>Reads the next <paramref name="count"/> messages.</summary>
     public static async Task<List<TopicMessage>> TakeAsync(this MessageSubscription subscription, int count)
     {
         using var timeout = new CancellationTokenSource(Expect.WaitTimeout);

@@ -48,7 +48,7 @@ public sealed class NodePortTests : EdgeTest
         Assert.InRange(network.BytesCarried, 300 * 10_000, long.MaxValue);
         await LogsAsync("presence.message-port (--message-port) is ignored");
 
-        // The receiver sends no messages, and notices the broken link all the same.
+        // The receiver must notice the broken link too, although it sends no messages.
         network.Cut(ports[0], [ports[1]], manner);
         await sender.Tracker.PublishAsync(Room, "stale", 0);
         await LogsAsync($"The link to node {peer} is broken");

@@ -9,7 +9,7 @@ public sealed class OneNodeMessageTests(SingleNode node)
     private readonly string _topic = node.NewTopic();
 
     [Fact]
-    public async Task Who_is_subscribed_gets_each_message_of_the_topic_in_order()
+    public async Task A_subscriber_receives_the_messages_of_its_topic_in_order()
     {
         await using var reader = await _tracker.SubscribeMessagesAsync(_topic);
         await using var other = await _tracker.SubscribeMessagesAsync(node.NewTopic());
@@ -17,19 +17,22 @@ public sealed class OneNodeMessageTests(SingleNode node)
         await _tracker.PublishAsync(other.Topic, "elsewhere", 1);
         await _tracker.PublishAsync(_topic, "typing", new { On = true });
 
-        var said = await reader.TakeAsync(2);
+        var received = await reader.TakeAsync(2);
 
         Assert.Equal(
             ("new_msg", "alice", """{"text":"Grüße"}"""),
-            (said[0].Name, said[0].Sender, Encoding.UTF8.GetString(said[0].Payload.Span))
+            (received[0].Name, received[0].Sender, Encoding.UTF8.GetString(received[0].Payload.Span))
         );
-        Assert.Equal(("typing", null, """{"on":true}"""), (said[1].Name, said[1].Sender, Encoding.UTF8.GetString(said[1].Payload.Span)));
-        Assert.Equal(_topic, said[0].Topic);
+        Assert.Equal(
+            ("typing", null, """{"on":true}"""),
+            (received[1].Name, received[1].Sender, Encoding.UTF8.GetString(received[1].Payload.Span))
+        );
+        Assert.Equal(_topic, received[0].Topic);
         Assert.Equal("elsewhere", Assert.Single(await other.TakeAsync(1)).Name);
     }
 
     [Fact]
-    public async Task Who_publishes_knows_the_own_message_again()
+    public async Task A_local_subscriber_receives_the_published_instance()
     {
         await using var reader = await _tracker.SubscribeMessagesAsync(_topic);
         var mine = new TopicMessage(_topic, "new_msg", "1"u8.ToArray());
@@ -40,7 +43,7 @@ public sealed class OneNodeMessageTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_reader_that_has_ended_gets_nothing_and_harms_nobody()
+    public async Task A_disposed_subscription_receives_nothing_and_does_not_affect_others()
     {
         var gone = await _tracker.SubscribeMessagesAsync(_topic);
         await using var reader = await _tracker.SubscribeMessagesAsync(_topic);
@@ -53,7 +56,7 @@ public sealed class OneNodeMessageTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_reader_that_ends_is_given_nothing_of_what_still_waits()
+    public async Task Disposing_a_subscription_discards_its_queued_messages()
     {
         await using var reader = await _tracker.SubscribeMessagesAsync(_topic);
         for (var i = 0; i < 3; i++)
@@ -67,7 +70,7 @@ public sealed class OneNodeMessageTests(SingleNode node)
     }
 
     [Fact]
-    public async Task What_a_slow_reader_has_no_room_for_is_dropped_and_counted()
+    public async Task Messages_that_overflow_a_slow_subscription_are_dropped_and_counted()
     {
         await using var slow = await _tracker.SubscribeMessagesAsync(_topic);
         var large = new string('x', 1_000_000);
@@ -87,25 +90,25 @@ public sealed class OneNodeMessageTests(SingleNode node)
     [InlineData("{\"a\":", "{\"a\":")]
     [InlineData("hello", "hello")]
     [InlineData("1 2", "1 2")]
-    public async Task What_is_not_JSON_is_refused(string payload, string shown)
+    public async Task A_payload_that_is_not_JSON_is_rejected(string payload, string shown)
     {
-        var refused = await Assert.ThrowsAsync<InvalidPayloadException>(() =>
+        var rejected = await Assert.ThrowsAsync<InvalidPayloadException>(() =>
             _tracker.PublishAsync(_topic, "new_msg", Encoding.UTF8.GetBytes(payload))
         );
 
-        Assert.Contains(shown, refused.Message, StringComparison.Ordinal);
+        Assert.Contains(shown, rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task What_is_too_long_is_refused_with_limit_value_and_option()
+    public async Task An_invalid_size_is_rejected_with_the_limit_value_and_option()
     {
-        var refused = await Assert.ThrowsAsync<LimitExceededException>(() =>
+        var rejected = await Assert.ThrowsAsync<LimitExceededException>(() =>
             _tracker.PublishAsync(_topic, "new_msg", new string('x', 1024 * 1024))
         );
 
         Assert.Equal(
             "Limit exceeded for message: 1048578 bytes. Allowed: at most 1048576 bytes (option: presence.messages.size).",
-            refused.Message
+            rejected.Message
         );
         Assert.Equal("name", (await Assert.ThrowsAsync<LimitExceededException>(() => _tracker.PublishAsync(_topic, "", 1))).Option);
         Assert.Equal(
@@ -115,7 +118,7 @@ public sealed class OneNodeMessageTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_node_that_has_stopped_says_so()
+    public async Task Publishing_and_subscribing_fail_after_the_node_stops()
     {
         await using var stopped = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Hocon = "akka.loglevel = OFF" });
         await using var reader = await stopped.Tracker.SubscribeMessagesAsync(_topic);

@@ -11,7 +11,7 @@ public sealed class SlowReaderTests
     private readonly FakeTimeProvider _clock = new();
 
     [Fact]
-    public async Task A_channel_that_was_passed_over_misses_what_comes_until_it_has_taken_all_that_waited()
+    public async Task A_stalled_channel_drops_messages_until_its_backlog_is_read()
     {
         await using var channel = NewChannel();
         await using var messages = channel.Messages().GetAsyncEnumerator();
@@ -24,7 +24,7 @@ public sealed class SlowReaderTests
         Assert.True(await messages.MoveNextAsync());
         Assert.False(Offer(channel));
 
-        // The last one is in hand, and nothing waits any more.
+        // The reader takes the last message, which empties the queue.
         Assert.True(await messages.MoveNextAsync());
         Assert.True(Offer(channel));
         Assert.True(Offer(channel));
@@ -32,7 +32,7 @@ public sealed class SlowReaderTests
     }
 
     [Fact]
-    public async Task Only_a_channel_that_has_taken_nothing_for_2_s_is_passed_over()
+    public async Task A_channel_counts_as_stalled_only_after_two_seconds_without_a_read()
     {
         await using var channel = NewChannel();
         await using var messages = channel.Messages().GetAsyncEnumerator();
@@ -56,11 +56,11 @@ public sealed class SlowReaderTests
     }
 
     [Fact]
-    public void Who_reads_nothing_is_passed_over_after_2_s_though_others_read()
+    public void A_stalled_backlog_is_released_after_two_seconds_even_if_other_readers_progress()
     {
         var core = new DeliveryCore(new DeliveryOptions { BacklogBytesMax = 1_000 });
         var (now, sequence, effects) = (default(MonotonicTime), 0UL, new List<DeliveryEffect>());
-        void Come(int bytes) =>
+        void Receive(int bytes) =>
             core.Handle(
                 new DeliveryInput.MessageReceived(Peer, new DeliveryMessage.Frame(1, ++sequence, [new MessagePart(0, 0, new byte[bytes])])),
                 now,
@@ -68,12 +68,12 @@ public sealed class SlowReaderTests
             );
 
         core.Handle(new DeliveryInput.PeerUp(Peer), now, effects);
-        Come(2_000);
+        Receive(2_000);
         while (!effects.Contains(new DeliveryEffect.PassOver()))
         {
-            Assert.True(now - default(MonotonicTime) < TimeSpan.FromSeconds(2), "it is not passed over");
+            Assert.True(now - default(MonotonicTime) < TimeSpan.FromSeconds(2), "The backlog was not released.");
             now += TimeSpan.FromSeconds(0.25);
-            Come(10);
+            Receive(10);
             core.Handle(new DeliveryInput.Handled(10), now, effects);
             core.Handle(new DeliveryInput.Beat(), now, effects);
         }
@@ -82,18 +82,18 @@ public sealed class SlowReaderTests
     }
 
     [Fact]
-    public void Who_sends_to_a_slow_reader_waits_and_loses_nothing()
+    public void A_slow_reader_applies_backpressure_and_loses_nothing()
     {
         var options = new DeliveryOptions { BacklogBytesMax = 100_000, QueueBytesMax = 100_000 };
         var world = new DeliveryWorld(count: 6, seed: 1, options) { ReadTime = TimeSpan.FromSeconds(0.1) };
-        world.MeetAll();
+        world.ConnectAll();
         for (var i = 0; i < 100; i++)
         {
             for (var sender = 1; sender < 6; sender++)
                 world.Send(sender, 10_000, to: 0);
         }
 
-        // By then each has asked more often than it asks one that is silent.
+        // Longer than it takes to declare the link to a silent peer broken.
         world.Run(TimeSpan.FromSeconds(6));
         Assert.NotEmpty(world.Waiting);
 

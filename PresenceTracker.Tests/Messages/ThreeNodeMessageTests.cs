@@ -7,7 +7,7 @@ public sealed class ThreeNodeMessageTests() : SeveralNodesTest(count: 3)
     private Tracker C => Nodes[2].Tracker;
 
     [Fact]
-    public async Task What_one_node_publishes_comes_to_subscribers_on_all_in_order_whatever_its_length()
+    public async Task Messages_of_any_size_reach_subscribers_on_all_nodes_in_order()
     {
         await using var atA = await A.SubscribeMessagesAsync("room:1");
         await using var atB = await B.SubscribeMessagesAsync("room:1");
@@ -23,14 +23,14 @@ public sealed class ThreeNodeMessageTests() : SeveralNodesTest(count: 3)
 
         foreach (var reader in new[] { atA, atB, atC })
         {
-            var said = await reader.TakeAsync(texts.Count);
-            Assert.Equal(texts, said.Select(message => message.As<string>()));
-            Assert.All(said, message => Assert.Equal(("room:1", "new_msg", "alice"), (message.Topic, message.Name, message.Sender)));
+            var received = await reader.TakeAsync(texts.Count);
+            Assert.Equal(texts, received.Select(message => message.As<string>()));
+            Assert.All(received, message => Assert.Equal(("room:1", "new_msg", "alice"), (message.Topic, message.Name, message.Sender)));
         }
     }
 
     [Fact]
-    public async Task A_channel_takes_bytes_to_all_or_to_one_and_says_who_is_gone()
+    public async Task A_channel_sends_to_one_or_all_nodes_and_reports_a_node_that_leaves()
     {
         await using var atA = await A.OpenChannelAsync("backplane");
         await using var atB = await B.OpenChannelAsync("backplane");
@@ -51,7 +51,7 @@ public sealed class ThreeNodeMessageTests() : SeveralNodesTest(count: 3)
     }
 
     [Fact]
-    public async Task A_channel_that_nobody_reads_misses_what_comes_and_holds_up_no_other()
+    public async Task An_unread_channel_drops_messages_without_blocking_other_readers()
     {
         await using var atA = await A.OpenChannelAsync("long");
         await using var unread = await B.OpenChannelAsync("long");
@@ -65,7 +65,7 @@ public sealed class ThreeNodeMessageTests() : SeveralNodesTest(count: 3)
         Assert.Equal("hello", (await read.TakeAsync(1))[0].As<string>());
         Assert.InRange(unread.Dropped, 1, 8);
 
-        // It goes on where it was, and then with what comes from now on.
+        // The reader gets its backlog first, and then new messages.
         using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
         var messages = unread
             .Messages(timeout.Token)

@@ -12,7 +12,7 @@ public sealed class LeaseDeadlinesTests
     ];
 
     [Fact]
-    public void Whatever_is_renewed_or_ends_each_lease_runs_out_at_its_own_time() =>
+    public void Each_lease_expires_at_its_latest_deadline_after_random_changes() =>
         Changes.ForAll(
             changes =>
             {

@@ -16,13 +16,13 @@ public sealed class OwnedPresencesTests
     ).Array[0, 200];
 
     [Fact]
-    public void Whatever_comes_and_goes_each_owner_has_its_presences() =>
+    public void The_owner_index_matches_a_model_after_random_changes() =>
         Changes.ForAll(
             changes =>
             {
                 var owned = new OwnedPresences(Shards);
                 var expected = new Dictionary<PresenceId, Presence>();
-                var marked = new HashSet<PresenceId>();
+                var withState = new HashSet<PresenceId>();
                 var disconnected = new HashSet<PresenceId>();
                 ulong dot = 0;
                 foreach (var (topic, key, number, change) in changes)
@@ -33,14 +33,14 @@ public sealed class OwnedPresencesTests
                     switch (change)
                     {
                         case 0:
-                            Assert.Equal(marked.Remove(id) ? expected[id] : null, owned.Remove(id)?.Presence);
+                            Assert.Equal(withState.Remove(id) ? expected[id] : null, owned.Remove(id)?.Presence);
                             expected.Remove(id);
                             disconnected.Remove(id);
                             break;
                         case 1 when expected.ContainsKey(id):
                             Assert.Same(expected[id], owned.Get(id).Presence);
                             owned.Get(id).IsDisconnected = true;
-                            marked.Add(id);
+                            withState.Add(id);
                             disconnected.Add(id);
                             break;
                         case 2:
@@ -51,12 +51,12 @@ public sealed class OwnedPresencesTests
                         case > 2 when owner is Owner.LeaseOwner:
                             Assert.Same(presence, owned.Put(presence, actor: null).Presence);
                             expected[id] = presence;
-                            marked.Add(id);
+                            withState.Add(id);
                             break;
                         case > 2:
                             owned.Put(presence);
                             expected[id] = presence;
-                            marked.Remove(id);
+                            withState.Remove(id);
                             disconnected.Remove(id);
                             break;
                     }
@@ -67,14 +67,14 @@ public sealed class OwnedPresencesTests
 
                 for (var shard = 0; shard < Shards; shard++)
                 {
-                    var ofShard = owned.OfShard(shard).ToList();
+                    var inShard = owned.OfShard(shard).ToList();
                     Assert.Equal(
                         expected.Where(entry => ShardOf(entry.Key) == shard).Select(entry => entry.Value).ToHashSet(),
-                        ofShard.Select(one => one.Presence).ToHashSet()
+                        inShard.Select(one => one.Presence).ToHashSet()
                     );
                     Assert.Equal(
                         disconnected.Where(id => ShardOf(id) == shard).ToHashSet(),
-                        ofShard.Where(one => one.IsDisconnected).Select(one => one.Presence.Id).ToHashSet()
+                        inShard.Where(one => one.IsDisconnected).Select(one => one.Presence.Id).ToHashSet()
                     );
                 }
             },

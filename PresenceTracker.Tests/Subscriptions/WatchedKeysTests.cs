@@ -4,7 +4,9 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Subscriptions;
 
-/// <summary>Turns that are still on their way when somebody begins to watch, and whose outcome readers can see already.</summary>
+/// <summary>
+/// How the shards' batches become online and offline events, including batches that are still queued when a subscription starts.
+/// </summary>
 public sealed class WatchedKeysTests : IAsyncDisposable
 {
     private static readonly NodeRuntime Runtime = new(
@@ -21,12 +23,12 @@ public sealed class WatchedKeysTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _friends.DisposeAsync();
 
     [Fact]
-    public void A_turn_that_the_snapshot_covers_is_no_event()
+    public void A_batch_that_the_snapshot_already_reflects_causes_no_event()
     {
         var shard = new PresenceSet(new ReplicaId(Runtime.StartedAs, 0, 0), new PresenceSetOptions());
         var alice = new PresenceId("room:1", "alice", "connection:c1");
-        Turn[] turns = [Tracked(), Untracked(), Tracked()];
-        var keys = turns.Select(_views[0].Publish).ToList();
+        Turn[] batches = [Tracked(), Untracked(), Tracked()];
+        var keys = batches.Select(_views[0].Publish).ToList();
 
         Assert.Equal<string>(["alice"], [.. _watched.Add(_friends)]);
         Assert.Equal(
@@ -37,7 +39,7 @@ public sealed class WatchedKeysTests : IAsyncDisposable
             ],
             keys
         );
-        Assert.All(turns.Zip(keys), turn => Assert.Empty(_watched.Apply(0, turn.First.Version, turn.Second)));
+        Assert.All(batches.Zip(keys), batch => Assert.Empty(_watched.Apply(0, batch.First.Version, batch.Second)));
         Assert.Equal(["alice"], Assert.Single(_watched.Apply(0, 4, Absent("alice"))).Diff.WentOffline);
 
         Turn Tracked()
@@ -65,7 +67,7 @@ public sealed class WatchedKeysTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Who_ends_watching_hears_nothing_more_and_others_do()
+    public async Task Removing_a_subscription_does_not_affect_other_watchers_of_its_keys()
     {
         await using var other = new KeySubscription(["alice"], Runtime.Subscriptions);
         _watched.Add(_friends);

@@ -15,15 +15,15 @@ public sealed class BadInputTests(SingleNode node)
     [InlineData(1, 1, 1, 2)]
     public async Task A_call_at_its_limits_is_served(int topicBytes, int keyBytes, int nameBytes, int metaBytes)
     {
-        // Two bytes of UTF-8 a character: the limits are in bytes.
-        var topic = Bytes(topicBytes);
-        var owner = Owner.Connection(Bytes(nameBytes));
+        // The limits are in bytes, so the text uses two-byte characters.
+        var topic = TextOfBytes(topicBytes);
+        var owner = Owner.Connection(TextOfBytes(nameBytes));
 
-        var result = await _tracker.TrackAsync(topic, Bytes(keyBytes), owner, MetaOf(metaBytes));
+        var result = await _tracker.TrackAsync(topic, TextOfBytes(keyBytes), owner, MetaOf(metaBytes));
 
         Assert.Equal(TrackStatus.Tracked, result.Status);
-        Assert.Equal(metaBytes, Assert.Single(_tracker.GetByKey(topic, Bytes(keyBytes))).Meta.Utf8.Length);
-        await _tracker.UntrackAsync(topic, Bytes(keyBytes), owner);
+        Assert.Equal(metaBytes, Assert.Single(_tracker.GetByKey(topic, TextOfBytes(keyBytes))).Meta.Utf8.Length);
+        await _tracker.UntrackAsync(topic, TextOfBytes(keyBytes), owner);
     }
 
     [Theory]
@@ -33,7 +33,7 @@ public sealed class BadInputTests(SingleNode node)
     [InlineData(1, 0, 1, 2, "key", "0 bytes", "1 to 256 bytes")]
     [InlineData(1, 1, 246, 2, "owner", "257 bytes", "1 to 256 bytes")]
     [InlineData(1, 1, 1, 4097, "meta", "4097 bytes", "at most 4096 bytes")]
-    public async Task A_call_beyond_a_limit_names_the_limit_the_value_and_the_option(
+    public async Task A_call_over_a_limit_reports_the_limit_the_value_and_the_option(
         int topicBytes,
         int keyBytes,
         int nameBytes,
@@ -43,61 +43,66 @@ public sealed class BadInputTests(SingleNode node)
         string allowed
     )
     {
-        var (topic, key, owner, meta) = (Bytes(topicBytes), Bytes(keyBytes), Owner.Connection(Bytes(nameBytes)), MetaOf(metaBytes));
+        var (topic, key, owner, meta) = (
+            TextOfBytes(topicBytes),
+            TextOfBytes(keyBytes),
+            Owner.Connection(TextOfBytes(nameBytes)),
+            MetaOf(metaBytes)
+        );
         await _tracker.TrackAsync(_topic, "alice", _owner);
 
-        await Refuses(() => _tracker.TrackAsync(topic, key, owner, meta));
-        await Refuses(() => _tracker.TrackOrUpdateAsync(topic, key, owner, meta));
-        await Refuses(() => _tracker.UpdateAsync(topic, key, owner, meta));
+        await AssertRejected(() => _tracker.TrackAsync(topic, key, owner, meta));
+        await AssertRejected(() => _tracker.TrackOrUpdateAsync(topic, key, owner, meta));
+        await AssertRejected(() => _tracker.UpdateAsync(topic, key, owner, meta));
         TrackRequest[] many = [new(_topic, "bob", _owner, Meta.Empty), new(topic, key, owner, meta)];
-        await Refuses(() => _tracker.TrackManyAsync(many));
-        await Refuses(() => _tracker.TrackOrUpdateManyAsync(many));
+        await AssertRejected(() => _tracker.TrackManyAsync(many));
+        await AssertRejected(() => _tracker.TrackOrUpdateManyAsync(many));
         if (limit != "meta")
         {
-            await Refuses(() => _tracker.UntrackAsync(topic, key, owner));
-            await Refuses(() => _tracker.UntrackManyAsync([(_topic, "alice", _owner), (topic, key, owner)]));
+            await AssertRejected(() => _tracker.UntrackAsync(topic, key, owner));
+            await AssertRejected(() => _tracker.UntrackManyAsync([(_topic, "alice", _owner), (topic, key, owner)]));
         }
         else
         {
-            await Refuses(() => _tracker.UpdateAsync(_topic, "alice", _owner, (Meta _) => meta));
+            await AssertRejected(() => _tracker.UpdateAsync(_topic, "alice", _owner, (Meta _) => meta));
         }
 
         if (limit == "topic")
         {
-            await Refuses(() => _tracker.SubscribeAsync(topic));
+            await AssertRejected(() => _tracker.SubscribeAsync(topic));
         }
 
         Assert.Equal(["alice"], _tracker.List(_topic).Keys);
         Assert.Equal("{}", Assert.Single(_tracker.List(_topic)).Meta.ToString());
 
-        async Task Refuses(Func<Task> call)
+        async Task AssertRejected(Func<Task> call)
         {
-            var refused = await Assert.ThrowsAsync<LimitExceededException>(call);
+            var rejected = await Assert.ThrowsAsync<LimitExceededException>(call);
             Assert.Equal(
                 (limit, value, allowed, $"presence.limits.{limit}"),
-                (refused.Limit, refused.Value, refused.Allowed, refused.Option)
+                (rejected.Limit, rejected.Value, rejected.Allowed, rejected.Option)
             );
             var (code, message) =
                 limit == "meta"
                     ? (PresenceErrorCode.TooLarge, $"Limit exceeded for meta: {value}. Allowed: {allowed}")
                     : (PresenceErrorCode.InvalidRequest, $"Invalid {limit}: {value}. Expected {allowed}");
-            Assert.Equal((code, $"{message} (option: presence.limits.{limit})."), (refused.Code, refused.Message));
+            Assert.Equal((code, $"{message} (option: presence.limits.{limit})."), (rejected.Code, rejected.Message));
         }
     }
 
     [Fact]
-    public async Task Half_a_surrogate_pair_is_refused()
+    public async Task An_unpaired_surrogate_is_rejected()
     {
-        await Refuses("topic", "\ud800", "k", "c");
-        await Refuses("key", "t", "k\udc00", "c");
-        await Refuses("owner", "t", "k", "\udc00\ud800");
+        await AssertRejected("topic", "\ud800", "k", "c");
+        await AssertRejected("key", "t", "k\udc00", "c");
+        await AssertRejected("owner", "t", "k", "\udc00\ud800");
 
-        async Task Refuses(string limit, string topic, string key, string connection)
+        async Task AssertRejected(string limit, string topic, string key, string connection)
         {
-            var refused = await Assert.ThrowsAsync<LimitExceededException>(() =>
+            var rejected = await Assert.ThrowsAsync<LimitExceededException>(() =>
                 _tracker.TrackAsync(topic, key, Owner.Connection(connection))
             );
-            Assert.Equal((limit, "well-formed Unicode"), (refused.Limit, refused.Allowed));
+            Assert.Equal((limit, "well-formed Unicode"), (rejected.Limit, rejected.Allowed));
         }
     }
 
@@ -113,14 +118,14 @@ public sealed class BadInputTests(SingleNode node)
     [InlineData("""{"a":1""", "not valid JSON")]
     [InlineData("", "not valid JSON")]
     [InlineData("""{"a":"\ud800"}""", "unpaired surrogate")]
-    public void What_is_no_meta_is_refused_with_what_is_wrong(string json, string fault) =>
+    public void Invalid_meta_JSON_is_rejected_with_the_reason(string json, string fault) =>
         Assert.Contains(fault, Assert.Throws<InvalidMetaException>(() => Metas.Parse(json)).Message, StringComparison.OrdinalIgnoreCase);
 
     [Fact]
-    public void A_value_that_is_no_meta_is_refused_with_what_is_wrong()
+    public void A_value_that_cannot_become_a_meta_is_rejected_with_the_reason()
     {
-        var endless = new List<object>();
-        endless.Add(endless);
+        var cyclic = new List<object>();
+        cyclic.Add(cyclic);
 
         Assert.Contains("not Array", Assert.Throws<InvalidMetaException>(() => Metas.From(new[] { 1 })).Message, StringComparison.Ordinal);
         Assert.Contains(
@@ -128,7 +133,7 @@ public sealed class BadInputTests(SingleNode node)
             Assert.Throws<InvalidMetaException>(() => Metas.From<RoomMeta?>(null)).Message,
             StringComparison.Ordinal
         );
-        Assert.Contains("cycle", Assert.Throws<InvalidMetaException>(() => Metas.From(new { endless })).Message, StringComparison.Ordinal);
+        Assert.Contains("cycle", Assert.Throws<InvalidMetaException>(() => Metas.From(new { cyclic })).Message, StringComparison.Ordinal);
         Assert.Contains(
             "IntPtr",
             Assert.Throws<InvalidMetaException>(() => Metas.From(new { handle = (nint)1 })).Message,
@@ -142,7 +147,7 @@ public sealed class BadInputTests(SingleNode node)
     }
 
     [Fact]
-    public async Task An_invalid_meta_is_named_with_what_is_allowed_and_the_parameter_that_took_it()
+    public async Task An_invalid_meta_error_has_the_value_the_rules_and_the_parameter_name()
     {
         var parsed = Assert.Throws<InvalidMetaException>(() => Metas.Parse("[1]"));
         Assert.Equal(("[1]", "a meta must be a JSON object, not Array", "json"), (parsed.Value, parsed.Fault, parsed.Option));
@@ -160,16 +165,16 @@ public sealed class BadInputTests(SingleNode node)
         Assert.Empty(_tracker.List(_topic));
     }
 
-    /// <summary>A game's loop does not wait for each of its calls, and must not end by one.</summary>
+    /// <summary>A game loop does not await its calls, and a synchronous exception would end it.</summary>
     [Fact]
-    public async Task A_value_that_is_no_meta_fails_the_task_and_not_the_call()
+    public async Task An_invalid_meta_fails_the_task_instead_of_throwing()
     {
-        var lost = new { X = float.NaN };
+        var invalid = new { X = float.NaN };
         Task[] calls =
         [
-            _tracker.TrackAsync(_topic, "ann", _owner, lost),
-            _tracker.TrackOrUpdateAsync(_topic, "ann", _owner, lost),
-            _tracker.UpdateAsync(_topic, "ann", _owner, lost),
+            _tracker.TrackAsync(_topic, "ann", _owner, invalid),
+            _tracker.TrackOrUpdateAsync(_topic, "ann", _owner, invalid),
+            _tracker.UpdateAsync(_topic, "ann", _owner, invalid),
         ];
 
         foreach (var call in calls)
@@ -182,29 +187,29 @@ public sealed class BadInputTests(SingleNode node)
     [InlineData(100, 100)]
     [InlineData(101, 101)]
     [InlineData(1_000_000, 101)]
-    public void Of_a_long_meta_the_error_shows_the_beginning(int characters, int shown)
+    public void The_error_for_a_long_meta_shows_only_its_beginning(int characters, int shown)
     {
         var json = "[\"" + new string('ä', characters - 4) + "\"]";
 
         foreach (
-            var refused in new[]
+            var rejected in new[]
             {
                 Assert.Throws<InvalidMetaException>(() => Metas.Parse(json)),
                 Assert.Throws<InvalidMetaException>(() => Metas.Parse(Encoding.UTF8.GetBytes(json))),
             }
         )
         {
-            Assert.Equal(shown, refused.Value.Length);
-            Assert.StartsWith(refused.Value.TrimEnd('…'), json, StringComparison.Ordinal);
+            Assert.Equal(shown, rejected.Value.Length);
+            Assert.StartsWith(rejected.Value.TrimEnd('…'), json, StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public void A_long_meta_is_not_cut_between_the_halves_of_a_surrogate_pair()
+    public void Truncating_a_meta_for_an_error_does_not_split_a_surrogate_pair()
     {
-        var refused = Assert.Throws<InvalidMetaException>(() => Metas.Parse("[" + string.Concat(Enumerable.Repeat("😀", 60)) + "]"));
+        var rejected = Assert.Throws<InvalidMetaException>(() => Metas.Parse("[" + string.Concat(Enumerable.Repeat("😀", 60)) + "]"));
 
-        Assert.Equal("[" + string.Concat(Enumerable.Repeat("😀", 49)) + "…", refused.Value);
+        Assert.Equal("[" + string.Concat(Enumerable.Repeat("😀", 49)) + "…", rejected.Value);
     }
 
     [Theory]
@@ -214,9 +219,9 @@ public sealed class BadInputTests(SingleNode node)
     [InlineData("1.00:00:00.0010000")]
     public void A_lease_outside_its_range_names_value_and_range(string duration)
     {
-        var refused = Assert.Throws<LimitExceededException>(() => Owner.Lease(TimeSpan.Parse(duration, CultureInfo.InvariantCulture)));
+        var rejected = Assert.Throws<LimitExceededException>(() => Owner.Lease(TimeSpan.Parse(duration, CultureInfo.InvariantCulture)));
 
-        Assert.Equal($"Invalid lease: {duration}. Expected 00:00:01 to 1.00:00:00 (option: duration).", refused.Message);
+        Assert.Equal($"Invalid lease: {duration}. Expected 00:00:01 to 1.00:00:00 (option: duration).", rejected.Message);
     }
 
     [Theory]
@@ -224,16 +229,16 @@ public sealed class BadInputTests(SingleNode node)
     [InlineData("1.00:00:00.0010000")]
     public async Task A_leave_grace_outside_its_range_names_value_and_range(string grace)
     {
-        var refused = await Assert.ThrowsAsync<LimitExceededException>(() =>
+        var rejected = await Assert.ThrowsAsync<LimitExceededException>(() =>
             _tracker.TrackAsync(_topic, "alice", _owner, leaveGrace: TimeSpan.Parse(grace, CultureInfo.InvariantCulture))
         );
 
-        Assert.Equal($"Invalid leave-grace: {grace}. Expected 00:00:00 to 1.00:00:00 (option: presence.leave-grace).", refused.Message);
+        Assert.Equal($"Invalid leave-grace: {grace}. Expected 00:00:00 to 1.00:00:00 (option: presence.leave-grace).", rejected.Message);
         Assert.Empty(_tracker.List(_topic));
     }
 
     [Fact]
-    public async Task Nothing_at_all_is_refused_as_such()
+    public async Task Null_arguments_throw_ArgumentNullException()
     {
         await Assert.ThrowsAsync<ArgumentNullException>(() => _tracker.TrackAsync(null!, "k", _owner));
         await Assert.ThrowsAsync<ArgumentNullException>(() => _tracker.TrackAsync(_topic, null!, _owner));
@@ -252,22 +257,22 @@ public sealed class BadInputTests(SingleNode node)
     }
 
     [Fact]
-    public async Task An_actor_of_another_node_cannot_own_and_the_error_names_leases()
+    public async Task A_remote_actor_is_rejected_as_an_owner_with_advice_to_use_a_lease()
     {
         await using var other = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var remote = ((ExtendedActorSystem)other.System).Provider.ResolveActorRef(
             $"akka.tcp://presence@{_tracker.Self.Address}/system/presence"
         );
 
-        var refused = Assert.Throws<RemoteOwnerException>(() => Owner.Actor(remote));
+        var rejected = Assert.Throws<RemoteOwnerException>(() => Owner.Actor(remote));
 
-        Assert.Same(remote, refused.Actor);
-        Assert.Contains("Owner.Lease", refused.Message, StringComparison.Ordinal);
-        Assert.Contains(remote.Path.ToString(), refused.Message, StringComparison.Ordinal);
+        Assert.Same(remote, rejected.Actor);
+        Assert.Contains("Owner.Lease", rejected.Message, StringComparison.Ordinal);
+        Assert.Contains(remote.Path.ToString(), rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void What_never_stops_cannot_own()
+    public void An_unwatchable_actor_is_rejected_as_an_owner()
     {
         Assert.Throws<UnwatchableActorException>(() => Owner.Actor(ActorRefs.Nobody));
         using var system = ActorSystem.Create("dead-letters");
@@ -277,28 +282,28 @@ public sealed class BadInputTests(SingleNode node)
     [Theory]
     [InlineData(false, "NodeHost, NodePort")]
     [InlineData(true, "akka.remote.dot-netty.tcp.hostname, akka.remote.dot-netty.tcp.port")]
-    public void A_port_that_is_taken_is_named_as_it_was_given(bool isInHocon, string options)
+    public void A_port_in_use_is_reported_with_the_options_that_set_it(bool isInHocon, string options)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var port = ((IPEndPoint)listener.LocalEndpoint).Port;
 
-        var refused = Assert.Throws<NodeStartException>(() =>
+        var rejected = Assert.Throws<NodeStartException>(() =>
             PresenceNode.Start(
                 isInHocon ? new() { NodePort = 0, Hocon = $"akka.remote.dot-netty.tcp.port = {port}" } : new() { NodePort = port }
             )
         );
 
-        Assert.Equal($"Failed to listen on 127.0.0.1:{port} (options: {options}): the port is already in use", refused.Message);
-        Assert.Equal(($"127.0.0.1:{port}", options, "the port is already in use"), (refused.Value, refused.Option, refused.Fault));
+        Assert.Equal($"Failed to listen on 127.0.0.1:{port} (options: {options}): the port is already in use", rejected.Message);
+        Assert.Equal(($"127.0.0.1:{port}", options, "the port is already in use"), (rejected.Value, rejected.Option, rejected.Fault));
     }
 
     [Fact]
-    public void A_node_that_would_advertise_all_interfaces_is_refused_and_does_not_listen_on()
+    public void A_node_that_would_advertise_all_interfaces_fails_and_releases_its_port()
     {
         var port = FreePorts.Take();
 
-        var refused = Assert.Throws<PresenceConfigurationException>(() =>
+        var rejected = Assert.Throws<PresenceConfigurationException>(() =>
             PresenceNode.Start(
                 new PresenceTrackerOptions { NodePort = port, Hocon = "akka.remote.dot-netty.tcp.public-hostname = 0.0.0.0" }
             )
@@ -306,28 +311,28 @@ public sealed class BadInputTests(SingleNode node)
 
         Assert.Equal(
             ("akka.remote.dot-netty.tcp.public-hostname", "0.0.0.0"),
-            (Assert.Single(refused.Faults).Key, Assert.Single(refused.Faults).Value)
+            (Assert.Single(rejected.Faults).Key, Assert.Single(rejected.Faults).Value)
         );
         using var listener = new TcpListener(IPAddress.Loopback, port);
         listener.Start();
     }
 
     [Fact]
-    public void A_host_that_is_not_here_is_named()
+    public void A_listen_address_of_another_machine_is_reported()
     {
         // A documentation address: no machine has it.
-        var refused = Assert.Throws<NodeStartException>(() =>
+        var rejected = Assert.Throws<NodeStartException>(() =>
             PresenceNode.Start(new PresenceTrackerOptions { NodeHost = "192.0.2.1", NodePort = 0 })
         );
 
-        Assert.StartsWith("Failed to listen on 192.0.2.1:0 (options: NodeHost, NodePort): ", refused.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Failed to listen on 192.0.2.1:0 (options: NodeHost, NodePort): ", rejected.Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("nowhere")]
     [InlineData("a:0")]
     [InlineData("a\"b:1")]
-    public void A_seed_that_is_no_address_is_named(string seed) =>
+    public void An_invalid_seed_is_reported(string seed) =>
         Assert.StartsWith(
             $"presence.seeds = {seed}: ",
             Assert.Single(FaultsOf(new() { NodePort = 0, Seeds = { "good:1", seed } })).ToString(),
@@ -335,7 +340,7 @@ public sealed class BadInputTests(SingleNode node)
         );
 
     [Fact]
-    public void One_catch_gets_a_taken_port_and_a_bad_seed()
+    public void Port_and_configuration_errors_are_both_PresenceExceptions()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -350,7 +355,7 @@ public sealed class BadInputTests(SingleNode node)
     }
 
     [Fact]
-    public void Settings_that_cannot_be_read_or_used_are_named()
+    public void Unreadable_and_invalid_settings_are_reported_by_key()
     {
         Assert.Equal(["Hocon"], KeysOf(new() { NodePort = 0, Hocon = "presence.shards = ${unknown}" }));
         Assert.Equal(["Hocon"], KeysOf(new() { NodePort = 0, Hocon = "include \"other.conf\"" }));
@@ -364,8 +369,8 @@ public sealed class BadInputTests(SingleNode node)
     private static IReadOnlyList<ConfigurationFault> FaultsOf(PresenceTrackerOptions options) =>
         Assert.Throws<PresenceConfigurationException>(() => PresenceNode.Start(options)).Faults;
 
-    // Of two-byte characters, with one of a single byte if the number is odd.
-    private static string Bytes(int count) => new string('ä', count / 2) + (count % 2 == 0 ? "" : "a");
+    // Returns text of this many UTF-8 bytes, made of two-byte characters as far as possible.
+    private static string TextOfBytes(int count) => new string('ä', count / 2) + (count % 2 == 0 ? "" : "a");
 
     private static Meta MetaOf(int bytes) => bytes == 2 ? Meta.Empty : Metas.Parse("{\"a\":\"" + new string('x', bytes - 8) + "\"}");
 }

@@ -1,26 +1,24 @@
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>
-/// Whoever waits for a call on the thread to which awaited calls come back: that of a window, of a page of Blazor, or an actor.
-/// </summary>
+/// <summary>Callers that block a thread with a synchronization context, as in a UI, a Blazor circuit or an actor.</summary>
 public sealed class BlockingCallerTests
 {
     [Fact]
-    public async Task A_call_ends_though_its_caller_blocks_the_thread_to_which_it_would_come_back()
+    public async Task Blocking_on_a_call_does_not_deadlock_a_synchronization_context()
     {
         await using var node = PresenceNode.StartInMemory();
         var (tracker, ann) = (node.Tracker, Owner.Connection("c1"));
 
         await Task.Run(() =>
         {
-            SynchronizationContext.SetSynchronizationContext(new BlockedThread());
+            SynchronizationContext.SetSynchronizationContext(new BlockedContext());
             try
             {
-                Done(tracker.TrackAsync("room:1", "ann", ann));
-                Done(tracker.UpdateAsync("room:1", "ann", ann, Metas.From(new { n = 1 })));
-                Done(tracker.SubscribeAsync("room:1"));
-                Done(tracker.PublishAsync("room:1", "hello", "{}"u8.ToArray()));
-                Done(tracker.LeaveAsync());
+                AssertCompletes(tracker.TrackAsync("room:1", "ann", ann));
+                AssertCompletes(tracker.UpdateAsync("room:1", "ann", ann, Metas.From(new { n = 1 })));
+                AssertCompletes(tracker.SubscribeAsync("room:1"));
+                AssertCompletes(tracker.PublishAsync("room:1", "hello", "{}"u8.ToArray()));
+                AssertCompletes(tracker.LeaveAsync());
             }
             finally
             {
@@ -29,9 +27,9 @@ public sealed class BlockingCallerTests
         });
     }
 
-    private static void Done(Task call) => Assert.True(call.Wait(Expect.WaitTimeout), "the call waits for its caller");
+    private static void AssertCompletes(Task call) => Assert.True(call.Wait(Expect.WaitTimeout), "The call deadlocked.");
 
-    private sealed class BlockedThread : SynchronizationContext
+    private sealed class BlockedContext : SynchronizationContext
     {
         public override void Post(SendOrPostCallback d, object? state) { }
     }

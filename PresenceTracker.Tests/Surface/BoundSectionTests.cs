@@ -38,9 +38,9 @@ public sealed class BoundSectionTests
     {
         using var host = BuildHost(""" "LeaveGrace": "1" """, services => services.AddPresenceTracker());
 
-        var refused = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
+        var rejected = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
 
-        Assert.Contains("Presence:LeaveGrace = (hidden): expected a duration such as 00:00:30", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Presence:LeaveGrace = (hidden): expected a duration such as 00:00:30", rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -48,17 +48,17 @@ public sealed class BoundSectionTests
     {
         using var host = BuildHost(""" "InMemory": true, "EnricherCacheTime": 30 """, services => services.AddSignalR().AddPresence());
 
-        var refused = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
+        var rejected = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
 
         Assert.Contains(
             "Presence:EnricherCacheTime = (hidden): expected a duration such as 00:00:30, because .NET reads a plain number as days",
-            refused.Message,
+            rejected.Message,
             StringComparison.Ordinal
         );
     }
 
     [Fact]
-    public async Task All_options_of_both_can_stand_in_one_section_beside_those_of_the_application()
+    public async Task Node_hub_and_application_options_can_share_one_section()
     {
         using var host = BuildHost(
             """

@@ -2,15 +2,15 @@ using Akka.Event;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>What a console program without logging reads when another node is killed.</summary>
+/// <summary>The console output of a program without .NET logging when another node is killed.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ConsoleLogTests
 {
-    private const string Mine = "the application says so";
+    private const string ApplicationMessage = "the application says so";
 
     [Fact]
-    public async Task That_a_node_is_lost_is_one_line()
+    public async Task A_lost_node_is_logged_in_one_line()
     {
         await using var node = await PresenceNode.StartAsync(
             new PresenceTrackerOptions
@@ -37,19 +37,19 @@ public sealed class ConsoleLogTests
         await process.KillAsync();
         await Expect.UntilAsync(() => console.Lines.Any(line => line.Contains("is down", StringComparison.Ordinal)), "the node is lost");
 
-        // What Akka.Remote does then is done before it gets to another connection.
+        // By the time Akka.Remote has accepted another connection, it has logged everything about the lost one.
         await using var next = await PresenceNode.StartAsync(
             new PresenceTrackerOptions { NodePort = 0, Seeds = { node.Tracker.Self.Address } }
         );
-        node.System.Log.Error(new InvalidOperationException("with a stack trace"), Mine);
+        node.System.Log.Error(new InvalidOperationException("with a stack trace"), ApplicationMessage);
         await Expect.UntilAsync(
-            () => console.Lines.Any(line => line.Contains(Mine, StringComparison.Ordinal)),
+            () => console.Lines.Any(line => line.Contains(ApplicationMessage, StringComparison.Ordinal)),
             "the application's own line is there"
         );
 
-        var said = console.Lines.Skip(before).Where(line => !line.Contains(next.Tracker.Self.Address, StringComparison.Ordinal)).ToList();
+        var logged = console.Lines.Skip(before).Where(line => !line.Contains(next.Tracker.Self.Address, StringComparison.Ordinal)).ToList();
         Assert.Collection(
-            said,
+            logged,
             line =>
                 Assert.EndsWith($"Node {lost} is down: it is not responding, so its presences are hidden", line, StringComparison.Ordinal),
             line => Assert.Contains("with a stack trace", line, StringComparison.Ordinal)
@@ -57,7 +57,7 @@ public sealed class ConsoleLogTests
     }
 }
 
-/// <summary>Takes the place of the console. One for each actor system.</summary>
+/// <summary>Records the console output of one actor system.</summary>
 public sealed class RecordingConsole : MinimalLogger
 {
     public ConcurrentQueue<string> Lines { get; } = [];

@@ -2,7 +2,7 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>Waits for what must happen, and says what it waited for if it does not.</summary>
+/// <summary>Waits with a timeout, so that a broken test fails instead of hanging.</summary>
 internal static class Expect
 {
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -27,8 +27,8 @@ internal static class Expect
     public static async Task<PresenceEvent> NextEventAsync(this Subscription subscription) =>
         Xunit.Assert.Single((await subscription.NextAsync()).Events);
 
-    /// <summary>Waits for the change to this meta.</summary>
-    /// <returns>How many changes there were until then, with that one.</returns>
+    /// <summary>Reads events until one has this meta.</summary>
+    /// <returns>The number of events read, including that one.</returns>
     public static async Task<int> CountUntilAsync(this Subscription subscription, string meta)
     {
         var changes = 1;
@@ -40,17 +40,17 @@ internal static class Expect
         return changes;
     }
 
-    /// <summary>Asks again and again, for what no event tells of.</summary>
-    /// <param name="seen">What there is instead, for the message.</param>
-    public static async Task UntilAsync(Func<bool> holds, string what, Func<string>? seen = null)
+    /// <summary>Polls a condition for which there is no event.</summary>
+    /// <param name="seen">Describes the actual state, for the timeout message.</param>
+    public static async Task UntilAsync(Func<bool> condition, string what, Func<string>? seen = null)
     {
         using var timeout = new CancellationTokenSource(WaitTimeout);
-        using var often = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!holds())
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
+        while (!condition())
         {
             try
             {
-                await often.WaitForNextTickAsync(timeout.Token);
+                await timer.WaitForNextTickAsync(timeout.Token);
             }
             catch (OperationCanceledException)
             {

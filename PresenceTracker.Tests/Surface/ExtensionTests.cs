@@ -7,7 +7,7 @@ using PresenceTracker.Tests.Wire;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>The tracker in actor systems that a user has made.</summary>
+/// <summary>The tracker in actor systems that an application has created.</summary>
 public sealed class ExtensionTests
 {
     private const string Room = "room:1";
@@ -25,14 +25,14 @@ public sealed class ExtensionTests
         """;
 
     [Fact]
-    public void A_system_without_remoting_can_have_no_seeds_and_find_none()
+    public void A_system_without_remoting_rejects_seeds_and_discovery()
     {
         using var system = ActorSystem.Create(
             "mine",
             Local + """, presence { seeds = ["127.0.0.1:4053"], discovery { dns = ["a:1", "b:2"], file = "/nodes", multicast = on } }"""
         );
 
-        var refused = Assert.Throws<PresenceConfigurationException>(() => PresenceTrackerExtension.For(system));
+        var rejected = Assert.Throws<PresenceConfigurationException>(() => PresenceTrackerExtension.For(system));
 
         const string none = "expected no value, unless akka.actor.provider is remote or cluster";
         Assert.Equal(
@@ -42,7 +42,7 @@ public sealed class ExtensionTests
                 $"presence.discovery.file = /nodes: {none}",
                 $"presence.discovery.multicast = on: {none}",
             ],
-            refused.Faults.Select(fault => fault.ToString())
+            rejected.Faults.Select(fault => fault.ToString())
         );
     }
 
@@ -50,44 +50,44 @@ public sealed class ExtensionTests
     [InlineData("hostname = 0.0.0.0", "0.0.0.0")]
     [InlineData("hostname = \"\"", "0.0.0.0")]
     [InlineData("public-hostname = 0.0.0.0", "0.0.0.0")]
-    public void A_system_that_advertises_all_interfaces_is_refused(string setting, string host)
+    public void A_system_that_advertises_all_interfaces_is_rejected(string setting, string host)
     {
         using var system = ActorSystem.Create(
             "mine",
             ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.{setting}").WithFallback(Remote)
         );
 
-        var refused = Assert.Throws<PresenceConfigurationException>(() => PresenceTrackerExtension.For(system));
+        var rejected = Assert.Throws<PresenceConfigurationException>(() => PresenceTrackerExtension.For(system));
 
         Assert.Equal(
             $"akka.remote.dot-netty.tcp.public-hostname = {host}: expected {NodeAddress.HostForm}",
-            Assert.Single(refused.Faults).ToString()
+            Assert.Single(rejected.Faults).ToString()
         );
     }
 
     [Fact]
-    public async Task Single_quotes_that_are_part_of_the_name_of_the_cluster_are_told_in_the_log()
+    public async Task Single_quotes_around_the_cluster_name_cause_a_warning()
     {
         using var system = ActorSystem.Create(
             "mine",
             ConfigurationFactory.ParseString("presence { cluster-name = 'chat', leave-grace = '5 s' }").WithFallback(Remote)
         );
-        var told = new ConcurrentQueue<string>();
+        var logged = new ConcurrentQueue<string>();
         system.EventStream.Subscribe(
-            system.ActorOf(dsl => dsl.Receive<Warning>((warning, _) => told.Enqueue($"{warning.Message}"))),
+            system.ActorOf(dsl => dsl.Receive<Warning>((warning, _) => logged.Enqueue($"{warning.Message}"))),
             typeof(Warning)
         );
 
         Assert.Equal("'chat'", PresenceTrackerExtension.For(system).Tracker.Settings.ClusterName);
 
-        await Expect.UntilAsync(() => !told.IsEmpty, "the log to say so");
+        await Expect.UntilAsync(() => !logged.IsEmpty, "the warning");
         Assert.Equal(
             ["The single quotes around presence.cluster-name are part of its value, because HOCON only recognizes double quotes."],
-            told
+            logged
         );
     }
 
-    /// <summary>Akka logs ten of them, and then none for five minutes: those of the application would go under.</summary>
+    /// <summary>Akka.NET logs ten dead letters and then none for five minutes, so ours would hide the application's.</summary>
     [Fact]
     public async Task A_tracker_that_leaves_makes_no_dead_letters()
     {
@@ -102,20 +102,20 @@ public sealed class ExtensionTests
         await tracker.Ready.InTime();
         var supervisor = (ActorRefWithCell)await system.ActorSelection("/system/presence").ResolveOne(Expect.WaitTimeout);
         await Task.WhenAll(supervisor.Children.Select(child => child.Ask<ActorIdentity>(new Identify(null), Expect.WaitTimeout)));
-        var (lost, end) = (new ConcurrentQueue<string>(), new TaskCompletionSource());
-        var ear = system.ActorOf(dsl =>
+        var (deadLetters, end) = (new ConcurrentQueue<string>(), new TaskCompletionSource());
+        var listener = system.ActorOf(dsl =>
             dsl.Receive<DeadLetter>(
                 (letter, _) =>
                 {
-                    // A timer may go off at that moment.
+                    // Scheduled messages are ignored, because a timer may fire just as its actor stops.
                     if (letter.Message is "end")
                         end.SetResult();
                     else if (letter.Message is not Akka.Actor.Scheduler.IScheduledTellMsg)
-                        lost.Enqueue($"{letter.Message} to {letter.Recipient}");
+                        deadLetters.Enqueue($"{letter.Message} to {letter.Recipient}");
                 }
             )
         );
-        system.EventStream.Subscribe(ear, typeof(DeadLetter));
+        system.EventStream.Subscribe(listener, typeof(DeadLetter));
 
         await Task.WhenAll(tracker.LeaveAsync(), tracker.LeaveAsync()).InTime();
         await room.DisposeAsync();
@@ -127,12 +127,12 @@ public sealed class ExtensionTests
 
         system.DeadLetters.Tell("end");
         await end.Task.InTime();
-        Assert.Empty(lost);
+        Assert.Empty(deadLetters);
         await system.Terminate().InTime();
     }
 
     [Fact]
-    public void All_that_cannot_be_used_is_named_at_once()
+    public void All_invalid_settings_are_reported_together()
     {
         using var system = ActorSystem.Create(
             "mine",
@@ -148,7 +148,7 @@ public sealed class ExtensionTests
                 .WithFallback(Remote)
         );
 
-        var refused = Assert.Throws<PresenceConfigurationException>(() => PresenceTrackerExtension.For(system));
+        var rejected = Assert.Throws<PresenceConfigurationException>(() => PresenceTrackerExtension.For(system));
 
         Assert.Equal(
             [
@@ -159,7 +159,7 @@ public sealed class ExtensionTests
                 $"akka.remote.dot-netty.tcp.public-hostname = 0.0.0.0: expected {NodeAddress.HostForm}",
                 "presence.tls.certificate = /c: expected no value, unless the actor system was created with PresenceConfig.TlsFor",
             ],
-            refused.Faults.Select(fault => fault.ToString())
+            rejected.Faults.Select(fault => fault.ToString())
         );
     }
 
@@ -179,7 +179,7 @@ public sealed class ExtensionTests
     [InlineData("cluster")]
     [InlineData("\"Akka.Cluster.ClusterActorRefProvider, Akka.Cluster\"")]
     [InlineData("\"Akka.Cluster.ClusterActorRefProvider,Akka.Cluster\"")]
-    public void A_member_of_Akka_Cluster_is_known_however_its_provider_is_spelled(string provider)
+    public void The_cluster_provider_is_detected_in_any_spelling(string provider)
     {
         using var system = ActorSystem.Create(
             "mine",
@@ -189,7 +189,7 @@ public sealed class ExtensionTests
         Assert.True(PresenceTrackerExtension.For(system).Tracker.Settings.IsInAkkaCluster);
     }
 
-    /// <summary>Akka.Cluster takes them so.</summary>
+    /// <summary>Akka.Cluster accepts this form, so our validation must too.</summary>
     [Fact]
     public async Task A_seed_node_of_Akka_Cluster_may_have_capitals_and_a_slash_at_the_end()
     {
@@ -213,7 +213,7 @@ public sealed class ExtensionTests
     }
 
     [Fact]
-    public async Task Systems_of_users_form_a_cluster()
+    public async Task Trackers_in_application_systems_form_a_cluster()
     {
         using var first = ActorSystem.Create("mine", Remote);
         var a = PresenceTrackerExtension.For(first).Tracker;
@@ -232,9 +232,9 @@ public sealed class ExtensionTests
         Assert.Equal(LeaveReason.NodeLeft, (await subscription.NextEventAsync()).Reason);
     }
 
-    /// <summary>The third node answers for it when it is probed, so that it is up all the same.</summary>
+    /// <summary>Indirect probes through the third node keep the quarantined node up.</summary>
     [Fact]
-    public async Task A_quarantine_by_Akka_is_told_also_where_others_reach_the_node()
+    public async Task A_quarantine_is_reported_even_if_other_nodes_reach_the_peer()
     {
         using var first = ActorSystem.Create("mine", Remote);
         var tracker = PresenceTrackerExtension.For(first).Tracker;
@@ -244,25 +244,25 @@ public sealed class ExtensionTests
         var quarantined = PresenceTrackerExtension.For(second).Tracker;
         await Task.WhenAll(tracker.Ready, quarantined.Ready, PresenceTrackerExtension.For(third).Tracker.Ready).InTime();
         await Expect.UntilAsync(() => tracker.Nodes.Count == 3, "three nodes to meet");
-        var told = new ConcurrentQueue<string>();
+        var logged = new ConcurrentQueue<string>();
         first.EventStream.Subscribe(
-            first.ActorOf(dsl => dsl.Receive<Warning>((warning, _) => told.Enqueue($"{warning.Message}"))),
+            first.ActorOf(dsl => dsl.Receive<Warning>((warning, _) => logged.Enqueue($"{warning.Message}"))),
             typeof(Warning)
         );
 
         var provider = (IRemoteActorRefProvider)((ExtendedActorSystem)first).Provider;
         provider.Quarantine(((ExtendedActorSystem)second).Provider.DefaultAddress, AddressUidExtension.Uid(second));
 
-        await Expect.UntilAsync(() => tracker.Nodes.Any(node => node.IsQuarantined), "the quarantine to be told");
+        await Expect.UntilAsync(() => tracker.Nodes.Any(node => node.IsQuarantined), "the quarantine to be reported");
         Assert.Equal(quarantined.Self.Address, Assert.Single(tracker.Nodes, node => node.IsQuarantined).Node.Address);
         await Expect.UntilAsync(
-            () => told.Any(line => line.StartsWith("Akka.Remote has quarantined", StringComparison.Ordinal)),
-            "the log to say so"
+            () => logged.Any(line => line.StartsWith("Akka.Remote has quarantined", StringComparison.Ordinal)),
+            "the warning"
         );
     }
 
     [Fact]
-    public async Task An_actor_of_another_system_cannot_subscribe_and_is_told_so()
+    public async Task A_remote_actor_that_subscribes_receives_a_failure()
     {
         using var system = ActorSystem.Create("mine", Remote);
         var extension = PresenceTrackerExtension.For(system);
@@ -271,7 +271,7 @@ public sealed class ExtensionTests
 
         extension.Gateway.Tell(new TrackerMessage.Subscribe(Room), subscriber);
 
-        // Akka takes no exception over the network that has no constructor for it, so the other system sees no more than that it failed.
+        // The exception has no serialization constructor, so only the failure itself can be checked on the other side.
         Assert.IsType<Status.Failure>(await other.Received());
         Assert.Empty(((ActorRefWithCell)extension.Gateway).Children);
         await extension.Tracker.Ready.InTime();
@@ -280,8 +280,7 @@ public sealed class ExtensionTests
     }
 
     /// <summary>
-    /// A connection that carries nothing is closed and made anew after 5 s, or by the other end after 8 s; this one only has no tracker at
-    /// its end.
+    /// In our own systems, a silent peer is reconnected after 5 or 8 s. That must not disturb an application's connection.
     /// </summary>
     [Fact]
     public async Task The_connection_with_a_system_that_has_no_tracker_yet_is_left_alone()
@@ -294,32 +293,32 @@ public sealed class ExtensionTests
             ConfigurationFactory.ParseString($"presence.seeds = [\"{seed.Host}:{seed.Port}\"]").WithFallback(Remote)
         );
         _ = PresenceTrackerExtension.For(system);
-        var there = ((ExtendedActorSystem)system).Provider.ResolveActorRef(echo.Path.ToStringWithAddress(seed));
+        var remoteEcho = ((ExtendedActorSystem)system).Provider.ResolveActorRef(echo.Path.ToStringWithAddress(seed));
 
-        // For 11 s; what is sent while a connection is closed is lost.
-        using var often = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        // Runs for 11 s. A reconnect would lose a message and fail the Ask.
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         for (var number = 0; number < 220; number++)
         {
-            Assert.Equal(number, await there.Ask<int>(number, Expect.WaitTimeout));
-            await often.WaitForNextTickAsync();
+            Assert.Equal(number, await remoteEcho.Ask<int>(number, Expect.WaitTimeout));
+            await timer.WaitForNextTickAsync();
         }
     }
 
     [Fact]
-    public async Task A_member_of_an_Akka_Cluster_whose_tracker_knows_of_no_other_is_warned()
+    public async Task Own_membership_without_seeds_in_an_Akka_Cluster_causes_a_warning()
     {
         using var system = ActorSystem.Create(
             "mine",
             ConfigurationFactory.ParseString("akka.actor.provider = cluster, presence.membership.kind = own").WithFallback(Remote)
         );
-        var told = new List<LogEvent>();
-        var hearer = system.ActorOf(Props.Create(() => new Hearer(told)));
-        system.EventStream.Subscribe(hearer, typeof(Warning));
+        var logged = new List<LogEvent>();
+        var recorder = system.ActorOf(Props.Create(() => new LogRecorder(logged)));
+        system.EventStream.Subscribe(recorder, typeof(Warning));
 
         _ = PresenceTrackerExtension.For(system);
 
-        await hearer.GracefulStop(Expect.WaitTimeout);
-        Assert.Contains(told, line =>
+        await recorder.GracefulStop(Expect.WaitTimeout);
+        Assert.Contains(logged, line =>
             line.Message.ToString()!
                 .StartsWith("This node lists only its own presences until another node uses it as a seed", StringComparison.Ordinal)
         );
@@ -335,7 +334,7 @@ public sealed class ExtensionTests
             ConfigurationFactory
                 .ParseString(
                     $$"""
-                    akka.actor { serializers.presence = "{{serializer}}", serialization-bindings { "{{typeof(Hearer).AssemblyQualifiedName}}" = presence } }
+                    akka.actor { serializers.presence = "{{serializer}}", serialization-bindings { "{{typeof(LogRecorder).AssemblyQualifiedName}}" = presence } }
                     """
                 )
                 .WithFallback(Remote)
@@ -344,16 +343,16 @@ public sealed class ExtensionTests
         await PresenceTrackerExtension.For(system).Tracker.Ready.InTime();
 
         Assert.IsType<PresenceSerializer>(system.Serialization.FindSerializerForType(typeof(GossipEnvelope)));
-        Assert.Equal(serializer, PresenceSerializer.NameOf(system.Serialization.FindSerializerForType(typeof(Hearer)).GetType()));
+        Assert.Equal(serializer, PresenceSerializer.NameOf(system.Serialization.FindSerializerForType(typeof(LogRecorder)).GetType()));
     }
 
     [Fact]
-    public async Task Its_own_serializer_is_all_that_it_changes_and_what_differs_is_logged_once()
+    public async Task The_extension_only_adds_its_serializer_and_logs_differing_settings_once()
     {
         using var system = ActorSystem.Create("mine", ConfigurationFactory.ParseString("akka.loglevel = INFO").WithFallback(Remote));
-        var told = new List<LogEvent>();
-        var hearer = system.ActorOf(Props.Create(() => new Hearer(told)));
-        system.EventStream.Subscribe(hearer, typeof(Info));
+        var logged = new List<LogEvent>();
+        var recorder = system.ActorOf(Props.Create(() => new LogRecorder(logged)));
+        system.EventStream.Subscribe(recorder, typeof(Info));
         var before = Settings(system);
 
         _ = PresenceTrackerExtension.For(system);
@@ -367,18 +366,18 @@ public sealed class ExtensionTests
         Assert.IsType<PresenceSerializer>(serialization.FindSerializerForType(typeof(GossipEnvelope)));
         Assert.IsType<PresenceSerializer>(serialization.FindSerializerForType(typeof(MembershipEnvelope)));
         Assert.IsType<NewtonSoftJsonSerializer>(serialization.FindSerializerForType(typeof(Version)));
-        await hearer.GracefulStop(Expect.WaitTimeout);
+        await recorder.GracefulStop(Expect.WaitTimeout);
         var differences = PresenceConfig.DifferencesFrom(system.Settings.Config);
         Assert.NotEmpty(differences);
-        var advice = Assert.Single(told, line => line.LogClass == typeof(PresenceTrackerExtension)).Message.ToString()!;
+        var advice = Assert.Single(logged, line => line.LogClass == typeof(PresenceTrackerExtension)).Message.ToString()!;
         Assert.All(differences, difference => Assert.Contains(difference.ToString(), advice, StringComparison.Ordinal));
     }
 
-    // All that was configured, apart from the section of the tracker.
+    // The lines of the system's "akka" section.
     private static List<string> Settings(ActorSystem system) => [.. system.Settings.Config.GetConfig("akka").Root.ToString().Split('\n')];
 
-    private sealed class Hearer : ReceiveActor
+    private sealed class LogRecorder : ReceiveActor
     {
-        public Hearer(List<LogEvent> told) => Receive<LogEvent>(told.Add);
+        public LogRecorder(List<LogEvent> logged) => Receive<LogEvent>(logged.Add);
     }
 }

@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Messages;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>Types as games write them: with public fields.</summary>
+/// <summary>Metas and payloads whose types keep their data in public fields, as is common in games.</summary>
 [Collection(SingleNodeCollection.Name)]
 public sealed class FieldTypesTests(SingleNode node)
 {
@@ -15,7 +15,7 @@ public sealed class FieldTypesTests(SingleNode node)
     private readonly Owner _owner = Owner.Connection("c1");
 
     [Fact]
-    public async Task Their_fields_are_tracked_and_read()
+    public async Task Public_fields_round_trip_in_a_meta()
     {
         await _tracker.TrackAsync(_topic, "ann", _owner, Ann);
         await _tracker.TrackAsync(_topic, "pair", _owner, (Level: 3, Name: "ben"));
@@ -28,7 +28,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Their_fields_are_said_and_read()
+    public async Task Public_fields_round_trip_in_a_message()
     {
         await using var reader = await _tracker.SubscribeMessagesAsync(_topic);
 
@@ -38,7 +38,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Their_attributes_count()
+    public async Task Name_and_ignore_attributes_apply_to_fields()
     {
         await _tracker.TrackAsync(_topic, "ann", _owner, new Fighter { Health = 3, Sprite = new object() });
         await _tracker.TrackAsync(
@@ -59,7 +59,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Their_fields_are_tracked_beside_their_properties()
+    public async Task Fields_are_serialized_together_with_read_only_properties()
     {
         var hero = new Hero
         {
@@ -80,7 +80,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_type_with_a_property_that_can_be_set_has_its_fields_for_itself()
+    public async Task Fields_are_not_serialized_if_the_type_has_a_settable_property()
     {
         var account = new Account { Name = "ann", token = "secret" };
         account.friend = account;
@@ -91,7 +91,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Their_fields_are_converted_as_their_attributes_say()
+    public async Task Converter_and_required_attributes_apply_to_fields()
     {
         await _tracker.TrackAsync(
             _topic,
@@ -113,7 +113,7 @@ public sealed class FieldTypesTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_field_counts_where_a_property_of_its_name_is_ignored()
+    public async Task A_field_is_serialized_if_the_property_of_the_same_name_is_ignored()
     {
         await _tracker.TrackAsync(_topic, "ann", _owner, new Ghost { hp = 2 });
 

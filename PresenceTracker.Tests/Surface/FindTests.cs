@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>What is asked of all topics.</summary>
+/// <summary>Queries across all topics.</summary>
 [Collection(SingleNodeCollection.Name)]
 public sealed class FindTests(SingleNode node)
 {
@@ -35,9 +35,9 @@ public sealed class FindTests(SingleNode node)
     }
 
     [Fact]
-    public async Task The_topics_in_which_anybody_is_are_found_by_how_their_names_begin()
+    public async Task Nonempty_topics_are_listed_by_prefix()
     {
-        // In several shards.
+        // Enough topics to span several shards.
         var topics = Enumerable.Range(1, 9).Select(i => $"{_topic}:{i}").ToArray();
         await _tracker.TrackManyAsync([.. topics.Reverse().Select(topic => new TrackRequest(topic, "alice", _owner, Meta.Empty))]);
         await _tracker.TrackAsync(topics[3], "bob", _owner);

@@ -20,7 +20,7 @@ public sealed class GatewayTests : TestKit
     }
 
     [Fact]
-    public async Task The_sender_owns_what_it_tracks_until_it_says_otherwise_or_stops()
+    public async Task The_sender_owns_its_presences_until_it_untracks_them_or_stops()
     {
         var first = CreateTestProbe();
         var second = CreateTestProbe();
@@ -50,7 +50,7 @@ public sealed class GatewayTests : TestKit
     }
 
     [Fact]
-    public async Task Another_owner_can_be_named()
+    public async Task A_track_message_can_specify_another_owner()
     {
         var result = await _gateway.Ask<TrackResult>(
             new TrackerMessage.Track(Room, "alice", Owner: Owner.Lease(TimeSpan.FromMinutes(1))),
@@ -62,7 +62,7 @@ public sealed class GatewayTests : TestKit
     }
 
     [Fact]
-    public async Task Who_asks_is_nobody_who_could_own_or_subscribe()
+    public async Task The_temporary_sender_of_an_Ask_cannot_own_or_subscribe()
     {
         await Assert.ThrowsAsync<UnwatchableActorException>(() =>
             _gateway.Ask<TrackResult>(new TrackerMessage.Track(Room, "alice"), Expect.WaitTimeout)
@@ -95,12 +95,12 @@ public sealed class GatewayTests : TestKit
             where TException : Exception
         {
             _gateway.Tell(message, probe);
-            Assert.IsType<TException>((await Answer<Status.Failure>(probe)).Cause);
+            Assert.IsType<TException>((await ExpectReplyAsync<Status.Failure>(probe)).Cause);
         }
     }
 
     [Fact]
-    public async Task A_subscriber_gets_the_topic_and_then_each_diff_until_it_says_otherwise()
+    public async Task A_subscriber_gets_a_snapshot_and_then_diffs_until_it_unsubscribes()
     {
         var probe = CreateTestProbe();
         await _tracker.TrackAsync(Room, "alice", Owner.Connection("c1"));
@@ -115,34 +115,34 @@ public sealed class GatewayTests : TestKit
         var keys = new HashSet<string>();
         while (keys.Count < 20)
         {
-            keys.UnionWith((await Answer<TopicDiff>(probe)).KeysJoined);
+            keys.UnionWith((await ExpectReplyAsync<TopicDiff>(probe)).KeysJoined);
         }
 
         _gateway.Tell(new TrackerMessage.Unsubscribe(Room), probe);
         Assert.Equal(21, (await AskAsync<TopicView>(probe, new TrackerMessage.Subscribe(Room))).KeyCount);
         await _tracker.TrackAsync(Room, "bob", Owner.Connection("c1"));
-        Assert.Equal(["bob"], (await Answer<TopicDiff>(probe)).KeysJoined);
+        Assert.Equal(["bob"], (await ExpectReplyAsync<TopicDiff>(probe)).KeysJoined);
 
         _gateway.Tell(new TrackerMessage.Unsubscribe(Room), probe);
-        await NoForwardingAsync();
+        await WaitForNoSubscriptionsAsync();
         await _tracker.TrackAsync(Room, "carol", Owner.Connection("c1"));
         Assert.Equal(23, (await AskAsync<TopicView>(probe, new TrackerMessage.List(Room))).KeyCount);
     }
 
     [Fact]
-    public async Task Actors_say_something_to_all_who_listen_until_they_say_otherwise()
+    public async Task Published_messages_reach_a_subscribed_actor_until_it_unsubscribes()
     {
         var (ann, bob) = (CreateTestProbe(), CreateTestProbe());
         var listen = new TrackerMessage.SubscribeMessages(Room);
         _gateway.Tell(listen, ann);
-        Assert.Equal(listen, await Answer<TrackerMessage.SubscribeMessages>(ann));
+        Assert.Equal(listen, await ExpectReplyAsync<TrackerMessage.SubscribeMessages>(ann));
 
         _gateway.Tell(new TrackerMessage.Publish(Room, "new_msg", new { Text = "hello" }, "bob"), bob);
-        var heard = await Answer<TopicMessage>(ann);
-        Assert.Equal(("bob", """new_msg in room:1: {"text":"hello"}"""), (heard.Sender, $"{heard}"));
+        var received = await ExpectReplyAsync<TopicMessage>(ann);
+        Assert.Equal(("bob", """new_msg in room:1: {"text":"hello"}"""), (received.Sender, $"{received}"));
 
         _gateway.Tell(new TrackerMessage.UnsubscribeMessages(Room), ann);
-        await NoForwardingAsync();
+        await WaitForNoSubscriptionsAsync();
         _gateway.Tell(new TrackerMessage.Publish(Room, "new_msg"), bob);
         Assert.IsType<LimitExceededException>((await AskAsync<Status.Failure>(bob, new TrackerMessage.Publish("", "new_msg"))).Cause);
         Assert.IsType<InvalidPayloadException>(
@@ -152,26 +152,26 @@ public sealed class GatewayTests : TestKit
     }
 
     [Fact]
-    public async Task What_a_subscriber_that_stands_still_has_in_its_mailbox_stays_bounded_and_folds_to_the_list_when_it_goes_on()
+    public async Task A_blocked_subscriber_has_a_bounded_mailbox_and_catches_up_when_it_resumes()
     {
-        // A window, of which the snapshot is in hand, and the question whether all of it has been handled.
+        // One window, minus the snapshot that is being processed, plus the Identify that ends the window.
         const int QueuedMax = ForwardingActor.Window;
         using var gate = new ManualResetEventSlim();
         using var isBlocked = new ManualResetEventSlim();
         var subscriber = (ActorRefWithCell)Sys.ActorOf(Props.Create(() => new BlockedSubscriber(isBlocked, gate)));
         _gateway.Tell(new TrackerMessage.Subscribe(Room), subscriber);
         await Expect.UntilAsync(() => isBlocked.IsSet, "the snapshot");
-        var queuedMost = 0;
+        var peakQueued = 0;
 
         for (var i = 1; i <= 3 * QueuedMax; i++)
         {
             await _tracker.TrackAsync(Room, $"user {i}", Owner.Connection("c1"));
             var due = Math.Min(i, QueuedMax);
             await Expect.UntilAsync(() => Queued() >= due, $"{due} messages in the mailbox");
-            queuedMost = Math.Max(queuedMost, Queued());
+            peakQueued = Math.Max(peakQueued, Queued());
         }
 
-        Assert.Equal(QueuedMax, queuedMost);
+        Assert.Equal(QueuedMax, peakQueued);
         gate.Set();
         var fold = await subscriber.Ask<TopicFold>($"user {3 * QueuedMax}", Expect.WaitTimeout);
         Assert.Null(fold.DifferenceFrom(_tracker.List(Room)));
@@ -190,30 +190,30 @@ public sealed class GatewayTests : TestKit
 
         Sys.Stop(probe);
 
-        await NoForwardingAsync();
+        await WaitForNoSubscriptionsAsync();
     }
 
     [Fact]
-    public async Task A_subscriber_is_told_when_the_tracker_stops()
+    public async Task A_subscriber_receives_a_failure_when_the_tracker_stops()
     {
         var probe = CreateTestProbe();
         await AskAsync<TopicView>(probe, new TrackerMessage.Subscribe(Room));
 
         await _tracker.LeaveAsync();
 
-        Assert.IsType<TrackerStoppedException>((await Answer<Status.Failure>(probe)).Cause);
+        Assert.IsType<TrackerStoppedException>((await ExpectReplyAsync<Status.Failure>(probe)).Cause);
         Assert.IsType<TrackerStoppedException>((await AskAsync<Status.Failure>(probe, new TrackerMessage.Track(Room, "alice"))).Cause);
         Assert.IsType<TrackerStoppedException>((await AskAsync<Status.Failure>(probe, new TrackerMessage.Subscribe(Room))).Cause);
     }
 
     /// <summary>
-    /// Stands still as soon as it has the snapshot, until the gate opens; then answers with its fold once it has seen a key.
+    /// Blocks on the snapshot until the gate opens. When asked about a key, it replies with its state once that key has joined.
     /// </summary>
     private sealed class BlockedSubscriber : ReceiveActor
     {
         private TopicFold? _fold;
         private TopicView? _seen;
-        private (string Key, IActorRef Asker)? _question;
+        private (string Key, IActorRef Asker)? _request;
 
         public BlockedSubscriber(ManualResetEventSlim isBlocked, ManualResetEventSlim gate)
         {
@@ -232,17 +232,17 @@ public sealed class GatewayTests : TestKit
             });
             Receive<string>(key =>
             {
-                _question = (key, Sender);
+                _request = (key, Sender);
                 AnswerOnceSeen();
             });
         }
 
         private void AnswerOnceSeen()
         {
-            if (_question is var (key, asker) && _seen!.GetByKey(key).Count > 0)
+            if (_request is var (key, asker) && _seen!.GetByKey(key).Count > 0)
             {
                 asker.Tell(_fold);
-                _question = null;
+                _request = null;
             }
         }
     }
@@ -250,12 +250,14 @@ public sealed class GatewayTests : TestKit
     private Task<TMessage> AskAsync<TMessage>(TestProbe probe, TrackerMessage message)
     {
         _gateway.Tell(message, probe);
-        return Answer<TMessage>(probe);
+        return ExpectReplyAsync<TMessage>(probe);
     }
 
-    private static Task<TMessage> Answer<TMessage>(TestProbe probe) => probe.ExpectMsgAsync<TMessage>(Expect.WaitTimeout).AsTask();
+    private static Task<TMessage> ExpectReplyAsync<TMessage>(TestProbe probe) =>
+        probe.ExpectMsgAsync<TMessage>(Expect.WaitTimeout).AsTask();
 
-    private Task NoForwardingAsync() => Expect.UntilAsync(() => !((ActorRefWithCell)_gateway).Children.Any(), "the subscriptions to end");
+    private Task WaitForNoSubscriptionsAsync() =>
+        Expect.UntilAsync(() => !((ActorRefWithCell)_gateway).Children.Any(), "the subscriptions to end");
 
     private sealed class Unreadable
     {

@@ -31,14 +31,16 @@ public sealed class HostingTests
         Assert.Equal(PresenceEventKind.Joined, (await subscription.NextEventAsync()).Kind);
         await host.StopAsync().InTime();
 
-        Assert.Equal(LeaveReason.NodeLeft, drain.SeenBefore);
+        Assert.Equal(LeaveReason.NodeLeft, drain.ReasonSeenWhileStopping);
         Assert.True(tracker.Stopped.IsCompletedSuccessfully);
         Assert.Single(observer.Tracker.Nodes);
     }
 
-    /// <summary>The node leaves after a second, and the host may take long to stop what it has started later: a web server, say.</summary>
+    /// <summary>
+    /// The node leaves after a second, but a slow service such as a web server can delay the reader's cancellation for longer.
+    /// </summary>
     [Fact]
-    public async Task A_service_that_reads_until_it_is_told_to_stop_does_not_fail_as_the_host_stops()
+    public async Task A_reading_service_is_cancelled_instead_of_failing_during_host_shutdown()
     {
         using var host = NodeHost.Build(
             _ => { },
@@ -47,7 +49,7 @@ public sealed class HostingTests
                     .AddSingleton<TimeProvider>(new FakeTimeProvider())
                     .AddSingleton<Reader>()
                     .AddHostedService(provider => provider.GetRequiredService<Reader>())
-                    .AddHostedService<Slow>()
+                    .AddHostedService<SlowStoppingService>()
         );
         await host.StartAsync().InTime();
         var reader = host.Services.GetRequiredService<Reader>();
@@ -63,17 +65,17 @@ public sealed class HostingTests
     {
         using var host = NodeHost.Build(options => options.Seeds.Add("nowhere"));
 
-        var refused = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
+        var rejected = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
 
-        Assert.Equal("presence.seeds", Assert.Single(refused.Faults).Key);
+        Assert.Equal("presence.seeds", Assert.Single(rejected.Faults).Key);
     }
 
     [Fact]
-    public async Task The_log_of_the_host_says_when_the_node_starts_is_ready_and_leaves()
+    public async Task The_host_logs_when_the_node_starts_becomes_ready_and_leaves()
     {
         await using var seed = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, ClusterName = "blue" });
         var log = new RecordingLoggerProvider();
-        using var host = BuildBlue(seed, log);
+        using var host = BuildHostInBlueCluster(seed, log);
 
         await host.StartAsync();
         var tracker = host.Services.GetRequiredService<Tracker>();
@@ -93,11 +95,11 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public async Task A_node_that_cannot_go_on_stops_its_host_whose_log_says_why()
+    public async Task A_failed_node_stops_its_host_and_logs_the_reason()
     {
         await using var seed = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var log = new RecordingLoggerProvider();
-        using var host = BuildBlue(seed, log);
+        using var host = BuildHostInBlueCluster(seed, log);
 
         await host.StartAsync();
 
@@ -118,10 +120,10 @@ public sealed class HostingTests
     }
 
     /// <summary>
-    /// With Akka's own settings for TLS nobody tries a handshake before Akka.Remote does, which ends the actor system where that fails.
+    /// With Akka.Remote's own TLS settings there is no trial handshake, so a failed handshake terminates the actor system.
     /// </summary>
     [Fact]
-    public async Task A_host_whose_node_Akka_Remote_has_ended_for_a_failed_TLS_handshake_stops_too()
+    public async Task The_host_stops_if_a_failed_TLS_handshake_terminates_the_actor_system()
     {
         using var authority = new TestAuthority();
         await using var seed = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
@@ -143,7 +145,7 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public async Task What_the_actors_log_is_in_the_log_of_the_host()
+    public async Task Actor_logs_reach_the_logging_of_the_host()
     {
         var log = new RecordingLoggerProvider("PresenceTracker.Actors");
         using var host = NodeHost.Build(_ => { }, services => services.AddSingleton<ILoggerProvider>(log));
@@ -156,9 +158,9 @@ public sealed class HostingTests
         await host.StopAsync().InTime();
     }
 
-    // A host that filters by category, as the Host does of a start that fails, would miss what comes under another name.
+    // Log filters for the category Akka.Remote must cover these events too.
     [Fact]
-    public async Task What_remoting_says_is_in_the_log_of_the_host_as_of_Akka_Remote_also_where_it_names_itself_by_a_text()
+    public async Task Remoting_events_with_a_string_source_use_the_Akka_Remote_category()
     {
         var log = new RecordingLoggerProvider("Akka.Remote");
         using var host = NodeHost.Build(_ => { }, services => services.AddSingleton<ILoggerProvider>(log));
@@ -166,7 +168,7 @@ public sealed class HostingTests
 
         Logging.GetLogger(host.Services.GetRequiredService<PresenceNode>().System, "remoting").Error("terminated abruptly");
 
-        await Eventually.HoldsAsync("said", Expect.WaitTimeout, async () =>
+        await Eventually.HoldsAsync("the error to be logged", Expect.WaitTimeout, async () =>
             await log.NextAsync() is (LogLevel.Error, var text) && text.EndsWith("terminated abruptly", StringComparison.Ordinal)
                 ? null
                 : "something else"
@@ -174,25 +176,25 @@ public sealed class HostingTests
         await host.StopAsync().InTime();
     }
 
-    /// <summary>A node that stands still is dialled every two seconds.</summary>
+    /// <summary>A frozen node would cause this error every two seconds.</summary>
     [Fact]
-    public async Task That_a_node_does_not_answer_is_no_error_each_time_that_it_is_dialled()
+    public async Task Handshake_timeouts_are_not_logged_as_errors()
     {
         var log = new RecordingLoggerProvider("Akka.Remote");
         using var host = NodeHost.Build(_ => { }, services => services.AddSingleton<ILoggerProvider>(log));
         await host.StartAsync();
         var events = host.Services.GetRequiredService<PresenceNode>().System.EventStream;
-        var dialling = typeof(Akka.Remote.RemoteSettings).Assembly.GetType("Akka.Remote.Transport.ProtocolStateActor", throwOnError: true)!;
+        var logClass = typeof(Akka.Remote.RemoteSettings).Assembly.GetType("Akka.Remote.Transport.ProtocolStateActor", throwOnError: true)!;
 
         events.Publish(
             new Error(
                 null,
                 "akkaProtocol",
-                dialling,
+                logClass,
                 "No response from remote for outbound association. Handshake timed out after [2000] ms"
             )
         );
-        events.Publish(new Error(null, "akkaProtocol", dialling, "the end"));
+        events.Publish(new Error(null, "akkaProtocol", logClass, "the end"));
 
         await Eventually.HoldsAsync("the end", Expect.WaitTimeout, async () =>
             (await log.NextAsync()).Text.EndsWith("the end", StringComparison.Ordinal) ? null : "something else"
@@ -201,11 +203,11 @@ public sealed class HostingTests
         await host.StopAsync().InTime();
     }
 
-    /// <summary>A load balancer may look every second whether the port is open.</summary>
+    /// <summary>A load balancer may probe the port every second.</summary>
     [Theory]
     [InlineData(true, "Rejected incoming connection from ")]
     [InlineData(false, "Closed a connection from 127.0.0.1 that is not using the Akka protocol")]
-    public async Task Of_those_who_knock_and_speak_something_else_the_log_warns_once(bool hasTls, string warning)
+    public async Task Connections_with_a_foreign_protocol_cause_one_warning(bool hasTls, string warning)
     {
         using var authority = new TestAuthority();
         var log = new RecordingLoggerProvider("Akka.Remote");
@@ -216,23 +218,23 @@ public sealed class HostingTests
         await host.StartAsync();
         var address = IPEndPoint.Parse(host.Services.GetRequiredService<Tracker>().Self.Address);
 
-        // Without TLS the first four bytes are the length of a frame: here one too long, and one below zero.
+        // Without TLS, the first four bytes are read as a frame length. Here it is too large or negative.
         foreach (
-            var said in new[] { "GET / HTTP/1.1\r\n\r\n"u8.ToArray(), "GET / HTTP/1.1\r\n\r\n"u8.ToArray(), [0xFF, 0xFF, 0xFF, 0xFF, 0] }
+            var bytes in new[] { "GET / HTTP/1.1\r\n\r\n"u8.ToArray(), "GET / HTTP/1.1\r\n\r\n"u8.ToArray(), [0xFF, 0xFF, 0xFF, 0xFF, 0] }
         )
         {
             using var client = new TcpClient();
             await client.ConnectAsync(address);
-            await client.GetStream().WriteAsync(said);
+            await client.GetStream().WriteAsync(bytes);
 
-            // The node hangs up when it has logged that. Some of what it was sent is unread then, which is an error here.
+            // The node closes the connection after logging. Unread data turns that into a reset, which is ignored here.
             await Record.ExceptionAsync(() => client.GetStream().CopyToAsync(Stream.Null).InTime());
         }
 
         Logging.GetLogger(host.Services.GetRequiredService<PresenceNode>().System, "remoting").Info("the end");
         while (!(await log.NextAsync()).Text.EndsWith("the end", StringComparison.Ordinal))
         {
-            // What was said before.
+            // Skip the earlier entries.
         }
 
         var entry = Assert.Single(log.Entries, entry => entry.Level >= LogLevel.Warning);
@@ -242,7 +244,7 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public async Task Nothing_is_written_to_the_console_past_the_log_of_the_host_when_the_actors_loggers_have_stopped()
+    public async Task The_fallback_console_logger_of_Akka_is_disabled_in_a_host()
     {
         using var host = NodeHost.Build(_ => { });
         await host.StartAsync();
@@ -263,7 +265,7 @@ public sealed class HostingTests
         Assert.True(tracker.Stopped.IsCompletedSuccessfully);
     }
 
-    private static IHost BuildBlue(PresenceNode seed, RecordingLoggerProvider log) =>
+    private static IHost BuildHostInBlueCluster(PresenceNode seed, RecordingLoggerProvider log) =>
         NodeHost.Build(
             options =>
             {
@@ -293,27 +295,28 @@ public sealed class HostingTests
             await reading;
         }
 
-        private static async Task ReadAsync<T>(IAsyncEnumerable<T> news)
+        private static async Task ReadAsync<T>(IAsyncEnumerable<T> items)
         {
-            await foreach (var _ in news) { }
+            await foreach (var _ in items) { }
         }
     }
 
-    /// <summary>As it was started last, it is stopped first.</summary>
-    private sealed class Slow(Tracker tracker) : IHostedService
+    /// <summary>Delays the shutdown of the services registered before it, until the tracker has stopped.</summary>
+    private sealed class SlowStoppingService(Tracker tracker) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
         public Task StopAsync(CancellationToken cancellationToken) => tracker.Stopped;
     }
 
-    /// <summary>Stands for a server that drains its connections: as it was started last, it is stopped first.</summary>
+    /// <summary>Simulates a server that drains its connections. It is registered last, so it is stopped first.</summary>
     private sealed class Drain(Subscription subscription) : IHostedService
     {
-        public LeaveReason? SeenBefore { get; private set; }
+        public LeaveReason? ReasonSeenWhileStopping { get; private set; }
 
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public async Task StopAsync(CancellationToken cancellationToken) => SeenBefore = (await subscription.NextEventAsync()).Reason;
+        public async Task StopAsync(CancellationToken cancellationToken) =>
+            ReasonSeenWhileStopping = (await subscription.NextEventAsync()).Reason;
     }
 }

@@ -37,7 +37,7 @@ public sealed class LeaveTests
     }
 
     [Fact]
-    public async Task Leaving_twice_at_once_is_leaving_once()
+    public async Task Concurrent_leave_calls_all_complete()
     {
         await using var node = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
 
@@ -47,7 +47,7 @@ public sealed class LeaveTests
     }
 
     [Fact]
-    public async Task Calls_under_way_while_the_node_leaves_all_end()
+    public async Task Calls_in_progress_fail_when_the_node_leaves()
     {
         await using var node = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var tracker = node.Tracker;

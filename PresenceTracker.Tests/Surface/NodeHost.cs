@@ -19,8 +19,8 @@ internal static class NodeHost
         return builder.Build();
     }
 
-    /// <summary>Starts it, and waits until its node is ready.</summary>
-    /// <param name="seed">Null for the first.</param>
+    /// <summary>Starts a host, and waits until its node is ready.</summary>
+    /// <param name="seed">Null for the first node of a cluster.</param>
     public static async Task<IHost> StartAsync(string hocon, string? seed, Action<IServiceCollection> add)
     {
         var host = Build(

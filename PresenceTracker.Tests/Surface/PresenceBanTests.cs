@@ -8,9 +8,9 @@ public sealed class PresenceBanTests
     [InlineData("2026-12-24T20:49:52", "2026-12-24 20:50")]
     [InlineData("2026-12-24T20:49:00", "2026-12-24 20:49")]
     [InlineData("9999-12-31T23:59:59", "9999-12-31 23:59")]
-    public void It_names_no_time_at_which_it_still_holds(string until, string told) =>
+    public void The_displayed_expiry_is_rounded_up_to_the_minute(string until, string displayed) =>
         Assert.Equal(
-            $"banned until {told} UTC: spam",
+            $"banned until {displayed} UTC: spam",
             new PresenceBan(DateTimeOffset.Parse(until + "Z", CultureInfo.InvariantCulture), "spam", Topic: null).ToString()
         );
 }

@@ -4,13 +4,13 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>How a program starts a node, and gets rid of it.</summary>
+/// <summary>Starting and disposing a node.</summary>
 public sealed class PresenceNodeTests
 {
     private const string Room = "room:1";
 
     [Fact]
-    public async Task A_start_that_is_awaited_returns_a_node_that_is_ready()
+    public async Task StartAsync_returns_a_ready_node_or_throws_if_the_cluster_rejects_it()
     {
         await using var a = await PresenceNode.StartAsync(new PresenceTrackerOptions { NodePort = 0 }).InTime();
         await a.Tracker.TrackAsync(Room, "alice", Owner.Connection("c1"));
@@ -36,7 +36,7 @@ public sealed class PresenceNodeTests
     }
 
     [Fact]
-    public async Task A_seed_may_be_named_by_another_spelling_of_its_host()
+    public async Task A_seed_that_advertises_an_IP_address_can_be_given_by_name()
     {
         await using var a = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var seed = a.Tracker.Self.Address.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
@@ -47,7 +47,7 @@ public sealed class PresenceNodeTests
     }
 
     [Fact]
-    public async Task A_node_in_memory_is_ready_and_meets_nobody()
+    public async Task An_in_memory_node_works_without_a_port_and_rejects_seeds()
     {
         using var node = PresenceNode.StartInMemory();
         using var other = PresenceNode.StartInMemory();
@@ -71,7 +71,7 @@ public sealed class PresenceNodeTests
     }
 
     [Fact]
-    public async Task Graces_and_leases_go_by_the_clock_of_the_options()
+    public async Task Graces_and_leases_use_the_configured_TimeProvider()
     {
         var clock = new FakeTimeProvider();
         await using var node = PresenceNode.StartInMemory(
@@ -83,7 +83,7 @@ public sealed class PresenceNodeTests
         await using var room = await tracker.SubscribeAsync(Room);
         tracker.ConnectionLost("c1");
 
-        // The actors count from when they have heard of it: what is asked later is answered behind that.
+        // These no-op calls wait until the actors have handled the earlier ones and started their timers.
         for (var i = 0; i < 3; i++)
         {
             await tracker.UntrackAsync(Owner.Connection("nobody")).InTime();
@@ -98,7 +98,7 @@ public sealed class PresenceNodeTests
     }
 
     [Fact]
-    public async Task An_update_does_not_change_since_when_somebody_is_there()
+    public async Task An_update_does_not_change_the_join_time()
     {
         var clock = new FakeTimeProvider();
         await using var node = PresenceNode.StartInMemory(new PresenceTrackerOptions { TimeProvider = clock });
@@ -112,7 +112,7 @@ public sealed class PresenceNodeTests
     }
 
     [Fact]
-    public async Task What_the_actors_log_goes_to_the_loggers_of_the_options()
+    public async Task Actor_logs_reach_the_configured_logger_factory()
     {
         var log = new RecordingLoggerProvider("PresenceTracker.Actors");
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log));
@@ -121,9 +121,9 @@ public sealed class PresenceNodeTests
         Assert.Contains("joined and synced", (await log.NextAsync()).Text, StringComparison.Ordinal);
     }
 
-    /// <summary>Of a node found by discovery nothing else in the log says that it does not answer.</summary>
+    /// <summary>This is the only log entry about a discovered node that does not respond.</summary>
     [Fact]
-    public async Task A_node_that_is_ready_although_nobody_has_answered_warns_of_it()
+    public async Task A_node_that_becomes_ready_without_any_response_logs_a_warning()
     {
         var log = new RecordingLoggerProvider("PresenceTracker.Actors");
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log));
@@ -158,11 +158,10 @@ public sealed class PresenceNodeTests
         Assert.Equal((1011, "NodeReadyAlone"), (log.EventIds[warning.Text].Id, log.EventIds[warning.Text].Name));
     }
 
-    // As `using` disposes it.
     [Theory]
     [InlineData(false, true)]
     [InlineData(true, false)]
-    public async Task A_container_that_is_disposed_without_being_awaited_stops_its_node(bool hasLogging, bool isReady)
+    public async Task Disposing_the_container_synchronously_stops_its_node(bool hasLogging, bool isReady)
     {
         var services = new ServiceCollection();
         if (hasLogging)

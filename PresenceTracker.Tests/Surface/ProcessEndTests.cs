@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>What becomes of a console program with a node that is asked to end, and does nothing about it.</summary>
+/// <summary>A console program with a node that receives SIGTERM and does not handle it.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ProcessEndTests
@@ -15,10 +15,10 @@ public sealed class ProcessEndTests
     [InlineData("await Task.Delay(Timeout.Infinite);", "")]
     [InlineData("await using var room = await node.Tracker.SubscribeAsync(\"room\"); await foreach (var diff in room.Diffs()) { }", "")]
     [InlineData("await node.Tracker.Stopped; Console.WriteLine(\"saved\");", "saved")]
-    public async Task Its_node_leaves_and_it_ends_well_after_what_it_does_last(string rest, string printed)
+    public async Task SIGTERM_makes_the_node_leave_and_the_program_exit_cleanly(string body, string printed)
     {
         await using var observer = await PresenceNode.StartAsync(new PresenceTrackerOptions { NodePort = 0 });
-        using var program = new CompiledProgram($"{Start}\n{rest}");
+        using var program = new CompiledProgram($"{Start}\n{body}");
         await using var process = program.Start(observer.Tracker.Self.Address);
         await process.PrintsAsync("^ready$");
         Assert.Equal(2, observer.Tracker.Nodes.Count);
@@ -26,14 +26,14 @@ public sealed class ProcessEndTests
         process.Terminate();
 
         await Expect.UntilAsync(() => observer.Tracker.Nodes.Count == 1, "the node has left");
-        var rested = await process.RestAsync();
+        var output = await process.RestAsync();
         await process.EndsWellAsync();
-        Assert.DoesNotContain("xception", rested, StringComparison.Ordinal);
+        Assert.DoesNotContain("xception", output, StringComparison.Ordinal);
 
-        // Akka's log may say something after it.
-        var own = rested
+        // Ignore Akka.NET's log lines, which can follow the program's output.
+        var programLines = output
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Where(line => !line.StartsWith('['));
-        Assert.EndsWith(printed, string.Join('\n', own), StringComparison.Ordinal);
+        Assert.EndsWith(printed, string.Join('\n', programLines), StringComparison.Ordinal);
     }
 }

@@ -3,13 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>Keeps what is said in the log of a host, in order.</summary>
-/// <param name="category">How the categories that are kept begin.</param>
+/// <summary>Records log entries in order.</summary>
+/// <param name="category">The prefix of the categories to record.</param>
 internal sealed class RecordingLoggerProvider(string category = "PresenceTracker.Hosting") : ILoggerProvider
 {
     private readonly Channel<(LogLevel Level, string Text)> _lines = Channel.CreateUnbounded<(LogLevel, string)>();
 
-    /// <summary>All that has been said so far.</summary>
+    /// <summary>All entries so far.</summary>
     public ConcurrentQueue<(string Category, LogLevel Level, string Text, Exception? Exception)> Entries { get; } = new();
 
     /// <summary>The event id of each text that has been logged.</summary>
@@ -22,7 +22,7 @@ internal sealed class RecordingLoggerProvider(string category = "PresenceTracker
 
     public void Dispose() => _lines.Writer.TryComplete();
 
-    private void Keep(string name, LogLevel level, EventId id, string text, Exception? exception)
+    private void Record(string name, LogLevel level, EventId id, string text, Exception? exception)
     {
         EventIds[text] = id;
         Entries.Enqueue((name, level, text, exception));
@@ -42,6 +42,6 @@ internal sealed class RecordingLoggerProvider(string category = "PresenceTracker
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => log?.Keep(name, logLevel, eventId, formatter(state, exception), exception);
+        ) => log?.Record(name, logLevel, eventId, formatter(state, exception), exception);
     }
 }

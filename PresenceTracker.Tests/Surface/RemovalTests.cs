@@ -2,7 +2,7 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>What moderators and operators do with presences of other nodes.</summary>
+/// <summary>Removing and refreshing presences that other nodes hold.</summary>
 public sealed class RemovalTests() : SeveralNodesTest(count: 2, "akka.loglevel = WARNING")
 {
     private static readonly Owner Connection = Owner.Connection("c1");
@@ -19,7 +19,7 @@ public sealed class RemovalTests() : SeveralNodesTest(count: 2, "akka.loglevel =
     }
 
     [Fact]
-    public async Task A_key_is_ended_through_any_node_whoever_tracked_it_and_readers_are_told_why()
+    public async Task UntrackKey_removes_a_key_on_all_nodes_and_subscribers_get_the_reason()
     {
         await A.TrackAsync(Room, "ann", Connection);
         await A.TrackAsync(Room, "ann", Lease);
@@ -41,7 +41,7 @@ public sealed class RemovalTests() : SeveralNodesTest(count: 2, "akka.loglevel =
     }
 
     [Fact]
-    public async Task A_key_is_ended_in_all_topics_and_an_owner_with_all_it_has()
+    public async Task A_key_or_an_owner_can_be_removed_from_all_topics()
     {
         await A.TrackAsync(Room, "ann", Connection);
         await A.TrackAsync("room:2", "ann", Connection);
@@ -57,7 +57,7 @@ public sealed class RemovalTests() : SeveralNodesTest(count: 2, "akka.loglevel =
     }
 
     [Fact]
-    public async Task A_key_is_told_of_anew_with_the_same_metas()
+    public async Task Refresh_sends_an_update_with_an_unchanged_meta()
     {
         await A.TrackAsync(Room, "ann", Connection, new { away = true });
         await AllSeeAsync(keys: 1, metas: 1);
@@ -73,19 +73,19 @@ public sealed class RemovalTests() : SeveralNodesTest(count: 2, "akka.loglevel =
             Assert.InRange(DateTimeOffset.UtcNow.ToUnixTimeSeconds() - update.Presence.SinceUnixSeconds, 0, 60);
         }
 
-        // The owner watch was told: it ends with its connection as before.
+        // The refreshed presence still belongs to its connection.
         A.ConnectionLost("c1");
         await AllSeeAsync(keys: 0, metas: 0);
     }
 
     [Fact]
-    public async Task A_reason_that_is_too_long_is_refused_and_nothing_ends()
+    public async Task An_oversized_reason_is_rejected_and_nothing_is_removed()
     {
         await A.TrackAsync(Room, "ann", Connection);
 
-        var refused = await Assert.ThrowsAsync<LimitExceededException>(() => A.UntrackKeyAsync(Room, "ann", new string('x', 257)));
+        var rejected = await Assert.ThrowsAsync<LimitExceededException>(() => A.UntrackKeyAsync(Room, "ann", new string('x', 257)));
 
-        Assert.Equal("Invalid reason: 257 bytes. Expected at most 256 bytes (option: reason).", refused.Message);
+        Assert.Equal("Invalid reason: 257 bytes. Expected at most 256 bytes (option: reason).", rejected.Message);
         Assert.Equal(1, A.Count(Room).Metas);
     }
 

@@ -1,4 +1,4 @@
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>A meta as a program would type it.</summary>
+/// <summary>An example of a strongly typed meta.</summary>
 internal sealed record RoomMeta(string Status, int Count);

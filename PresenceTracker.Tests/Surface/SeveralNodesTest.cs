@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>Tests with a few nodes in this process that know each other.</summary>
+/// <summary>A base for tests with a cluster of in-process nodes.</summary>
 public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel = OFF") : IAsyncLifetime
 {
     protected const string Room = "room:1";
@@ -38,6 +38,6 @@ public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel 
 
     public virtual Task DisposeAsync() => Task.WhenAll(_nodes.Select(async node => await node.DisposeAsync()));
 
-    /// <summary>A node listens, and those after it have not started.</summary>
+    /// <summary>Called after each node starts, before the next one does.</summary>
     protected virtual void Started(PresenceNode node) { }
 }

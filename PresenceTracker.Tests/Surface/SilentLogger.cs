@@ -2,7 +2,7 @@ using Akka.Event;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>Lets a test hear what is logged without the console filling up.</summary>
+/// <summary>An Akka.NET logger that discards events, so that a test can read them from the event stream without console output.</summary>
 public sealed class SilentLogger : ReceiveActor
 {
     public SilentLogger()

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>One node for many tests; each takes topics of its own.</summary>
+/// <summary>A node that many tests share. Each test uses its own topics.</summary>
 public sealed class SingleNode : IAsyncLifetime
 {
     private PresenceNode? _node;

@@ -5,18 +5,18 @@ namespace PresenceTracker.Tests.Surface;
 [Collection(SingleNodeCollection.Name)]
 public sealed class SubscribeKeysTests(SingleNode node)
 {
-    // Of the node: see SingleNode.
+    // The presence.subscriber-queue setting of SingleNode.
     private const int QueueDiffs = 4;
 
     private readonly Tracker _tracker = node.Tracker;
     private readonly Owner _owner = Owner.Connection("c1");
 
-    // Keys are looked for in all topics, also in those of other tests.
+    // The keys must be unique, because a key subscription covers the topics of other tests too.
     private readonly string _alice = $"alice of {node.NewTopic()}";
     private readonly string _bob = $"bob of {node.NewTopic()}";
 
     [Fact]
-    public async Task The_snapshot_says_who_is_online_in_any_topic()
+    public async Task The_snapshot_has_the_keys_that_are_online_in_any_topic()
     {
         await _tracker.TrackAsync(node.NewTopic(), _alice, _owner);
 
@@ -36,7 +36,7 @@ public sealed class SubscribeKeysTests(SingleNode node)
             await _tracker.TrackAsync(topic, _alice, _owner);
             await _tracker.TrackAsync(topic, _alice, Owner.Connection("c2"));
             await _tracker.UpdateAsync(topic, _alice, _owner, new { status = "away" });
-            await _tracker.TrackAsync(topic, "a stranger", _owner);
+            await _tracker.TrackAsync(topic, "unwatched", _owner);
         }
 
         foreach (var topic in topics)
@@ -55,20 +55,20 @@ public sealed class SubscribeKeysTests(SingleNode node)
     }
 
     [Fact]
-    public async Task What_comes_in_one_batch_is_told_in_one_diff()
+    public async Task Keys_tracked_in_one_batch_arrive_in_one_diff()
     {
         var topic = node.NewTopic();
         await using var friends = await _tracker.SubscribeKeysAsync([_alice, _bob]);
 
         await _tracker.TrackManyAsync(
-            ((string[])[_alice, _bob, "a stranger"]).Select(key => new TrackRequest(topic, key, _owner, Meta.Empty)).ToList()
+            ((string[])[_alice, _bob, "unwatched"]).Select(key => new TrackRequest(topic, key, _owner, Meta.Empty)).ToList()
         );
 
         Assert.Equal([_alice, _bob], (await friends.NextAsync()).CameOnline);
     }
 
     [Fact]
-    public async Task A_reader_that_falls_behind_gets_one_diff_to_the_present_state_and_then_each_again()
+    public async Task A_lagging_reader_catches_up_in_one_diff_and_then_resumes()
     {
         var topic = node.NewTopic();
         await using var friends = await _tracker.SubscribeKeysAsync([_alice, _bob]);
@@ -94,7 +94,7 @@ public sealed class SubscribeKeysTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Amid_many_changes_nothing_is_missing_and_nothing_told_twice()
+    public async Task Concurrent_changes_cause_no_missing_or_duplicate_events()
     {
         const int Seed = 20261125;
         var keys = Enumerable.Range(0, 10).Select(i => $"{_alice} {i}").ToList();
@@ -119,7 +119,7 @@ public sealed class SubscribeKeysTests(SingleNode node)
                 )
         );
 
-        // Begun while the keys change, also several times.
+        // These subscriptions start while the writers are running.
         var readers = Enumerable
             .Range(0, 20)
             .Select(_ =>
@@ -160,17 +160,17 @@ public sealed class SubscribeKeysTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_key_beyond_the_limit_is_refused()
+    public async Task An_oversized_key_is_rejected()
     {
-        var refused = await Assert.ThrowsAsync<LimitExceededException>(() => _tracker.SubscribeKeysAsync([_alice, new string('k', 257)]));
+        var rejected = await Assert.ThrowsAsync<LimitExceededException>(() => _tracker.SubscribeKeysAsync([_alice, new string('k', 257)]));
 
-        Assert.Equal("presence.limits.key", refused.Option);
+        Assert.Equal("presence.limits.key", rejected.Option);
     }
 
     private static ImmutableSortedSet<string> Fold(ImmutableSortedSet<string> online, KeyDiff diff)
     {
-        Assert.All(diff.CameOnline, key => Assert.False(online.Contains(key), $"told twice that {key} came online"));
-        Assert.All(diff.WentOffline, key => Assert.True(online.Contains(key), $"told that {key} went offline, who was not online"));
+        Assert.All(diff.CameOnline, key => Assert.False(online.Contains(key), $"{key} came online twice"));
+        Assert.All(diff.WentOffline, key => Assert.True(online.Contains(key), $"{key} went offline without being online"));
         return online.Union(diff.CameOnline).Except(diff.WentOffline);
     }
 }

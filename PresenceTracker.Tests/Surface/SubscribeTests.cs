@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Surface;
 [Collection(SingleNodeCollection.Name)]
 public sealed class SubscribeTests(SingleNode node)
 {
-    // Of the node: see SingleNode.
+    // The presence.subscriber-queue setting of SingleNode.
     private const int QueueDiffs = 4;
 
     private readonly Tracker _tracker = node.Tracker;
@@ -43,7 +43,7 @@ public sealed class SubscribeTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_subscriber_that_falls_behind_gets_one_diff_to_the_present_state_and_then_each_again()
+    public async Task A_lagging_subscriber_catches_up_in_one_diff_and_then_resumes()
     {
         await _tracker.TrackAsync(_topic, "alice", _owner);
         await _tracker.TrackAsync(_topic, "bob", _owner, new { n = 0 });
@@ -95,7 +95,7 @@ public sealed class SubscribeTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Folding_the_diffs_gives_the_list_whatever_the_pace_of_the_reader()
+    public async Task Applying_all_diffs_yields_the_list_under_concurrent_writes()
     {
         const int Seed = 20260301;
         await using var subscription = await _tracker.SubscribeAsync(_topic);
@@ -142,7 +142,7 @@ public sealed class SubscribeTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_reader_that_is_cancelled_can_read_on_later()
+    public async Task A_cancelled_reader_can_resume_later()
     {
         await using var subscription = await _tracker.SubscribeAsync(_topic);
         using var cancellation = new CancellationTokenSource();
@@ -156,7 +156,7 @@ public sealed class SubscribeTests(SingleNode node)
         Assert.Equal(["alice"], (await subscription.NextAsync()).KeysJoined);
     }
 
-    /// <summary>Reads until this key is there, and finds the fold of what it reads to be the topic at each step.</summary>
+    /// <summary>Applies diffs until the key is present, and checks the resulting state after each one.</summary>
     private static async Task FoldUntilAsync(Subscription subscription, TopicFold fold, string key)
     {
         TopicDiff diff;

@@ -5,12 +5,9 @@ namespace PresenceTracker.Tests.Surface;
 
 public sealed class TimeProviderSchedulerTests
 {
-    /// <summary>
-    /// Akka ends the threads of a dispatcher a second after its last actor: on a clock that stands still, or after the end of the
-    /// scheduler, that would be never.
-    /// </summary>
+    /// <summary>Akka.NET stops a dispatcher's threads with a delayed action. If that never ran, the threads would leak.</summary>
     [Fact]
-    public async Task What_was_put_off_is_done_once_at_the_end_and_nothing_is_put_off_after_it()
+    public async Task Termination_runs_pending_actions_once_and_rejects_new_ones()
     {
         var clock = new FakeTimeProvider();
         var system = TimeProviderScheduler.CreateSystem(clock, config => ActorSystem.Create("scheduler", config));

@@ -5,36 +5,36 @@ namespace PresenceTracker.Tests.Surface;
 public sealed class TimerThreadTests : IDisposable
 {
     private readonly TimerThread _clock = new();
-    private readonly BlockingCollection<(string Name, TimeSpan After, bool OnPool)> _done = [];
+    private readonly BlockingCollection<(string Name, TimeSpan After, bool OnPool)> _fired = [];
 
     public void Dispose()
     {
         _clock.Dispose();
-        _done.Dispose();
+        _fired.Dispose();
     }
 
-    /// <summary>Whoever looks at the time when told, and finds that nothing is due, may never look again.</summary>
+    /// <summary>A handler that is woken early finds nothing due, and may never be woken again.</summary>
     [Fact]
-    public void Timers_come_in_the_order_in_which_they_are_due_and_never_early_and_need_no_pool()
+    public void Timers_fire_in_order_never_early_and_outside_the_thread_pool()
     {
-        // Set in this order, so that it holds also if the test stands still in between.
+        // Earlier timers are set first, so that the order holds even if the process pauses in between.
         using var never = Start("never", 3_600_000);
         using var changed = Start("changed", 3_600_000);
         using var soon = Start("soon", 15);
         changed.Change(TimeSpan.FromMilliseconds(35), Timeout.InfiniteTimeSpan);
         using var late = Start("late", 60);
 
-        var done = Take(3);
+        var fired = Take(3);
 
-        Assert.Equal(["soon", "changed", "late"], done.Select(one => one.Name));
-        Assert.All(done.Zip([15, 35, 60]), pair =>
-            Assert.True(pair.First.After.TotalMilliseconds >= pair.Second, $"{pair.First} came before {pair.Second} ms")
+        Assert.Equal(["soon", "changed", "late"], fired.Select(timer => timer.Name));
+        Assert.All(fired.Zip([15, 35, 60]), pair =>
+            Assert.True(pair.First.After.TotalMilliseconds >= pair.Second, $"{pair.First} fired before {pair.Second} ms")
         );
-        Assert.DoesNotContain(done, one => one.OnPool);
+        Assert.DoesNotContain(fired, timer => timer.OnPool);
     }
 
     [Fact]
-    public void A_timer_with_a_period_comes_until_it_is_disposed()
+    public void A_periodic_timer_fires_until_it_is_disposed()
     {
         var beat = Start("beat", 10, period: 10);
         Take(3);
@@ -50,7 +50,7 @@ public sealed class TimerThreadTests : IDisposable
     }
 
     [Fact]
-    public void After_the_end_no_timer_can_be_set()
+    public void No_timer_can_be_set_after_disposal()
     {
         using var timer = Start("never", 3_600_000);
 
@@ -63,7 +63,7 @@ public sealed class TimerThreadTests : IDisposable
     {
         var start = _clock.GetTimestamp();
         return _clock.CreateTimer(
-            _ => _done.Add((name, _clock.GetElapsedTime(start), Thread.CurrentThread.IsThreadPoolThread)),
+            _ => _fired.Add((name, _clock.GetElapsedTime(start), Thread.CurrentThread.IsThreadPoolThread)),
             null,
             TimeSpan.FromMilliseconds(milliseconds),
             TimeSpan.FromMilliseconds(period)
@@ -74,6 +74,6 @@ public sealed class TimerThreadTests : IDisposable
         [
             .. Enumerable
                 .Range(0, count)
-                .Select(_ => _done.TryTake(out var one, Expect.WaitTimeout) ? one : throw new TimeoutException("no timer came")),
+                .Select(_ => _fired.TryTake(out var timer, Expect.WaitTimeout) ? timer : throw new TimeoutException("no timer fired")),
         ];
 }

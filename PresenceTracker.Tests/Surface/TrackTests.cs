@@ -11,7 +11,7 @@ public sealed class TrackTests(SingleNode node)
     private readonly Owner _other = Owner.Connection("c2");
 
     [Fact]
-    public async Task What_was_tracked_is_listed_as_soon_as_the_call_returns()
+    public async Task A_presence_is_listed_as_soon_as_its_track_call_completes()
     {
         var result = await _tracker.TrackAsync(_topic, "alice", _owner, new RoomMeta("online", 1));
 
@@ -57,7 +57,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task An_update_is_an_event_of_its_own_and_keeps_the_key_present()
+    public async Task An_update_is_a_single_event_and_keeps_the_key_present()
     {
         await _tracker.TrackAsync(_topic, "alice", _owner, new { n = 1 });
         await using var subscription = await _tracker.SubscribeAsync(_topic);
@@ -73,7 +73,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Nothing_is_updated_or_untracked_that_the_owner_does_not_track()
+    public async Task An_owner_cannot_update_or_untrack_a_presence_that_it_does_not_own()
     {
         await _tracker.TrackAsync(_topic, "alice", _owner);
 
@@ -85,7 +85,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task An_update_by_function_sees_the_present_meta()
+    public async Task An_update_function_receives_the_current_meta()
     {
         await _tracker.TrackAsync(_topic, "alice", _owner, new RoomMeta("online", 1));
 
@@ -98,7 +98,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Updates_by_function_from_many_callers_lose_none()
+    public async Task Concurrent_update_functions_lose_no_update()
     {
         await _tracker.TrackAsync(_topic, "alice", _owner, new RoomMeta("online", 0));
 
@@ -142,7 +142,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Untracking_an_owner_ends_all_that_it_has_and_nothing_else()
+    public async Task Untracking_an_owner_removes_only_its_presences()
     {
         var second = node.NewTopic();
         var owner = Owner.Connection("all of mine");
@@ -159,11 +159,11 @@ public sealed class TrackTests(SingleNode node)
     }
 
     /// <summary>
-    /// An end that a shard remembers is repeated to every other holder of the lease. That it remembers any shows by those that are too
-    /// many.
+    /// A shard remembers ended leases, and ends them on other holders too. The test detects such records by overflowing their limit,
+    /// which a metric counts.
     /// </summary>
     [Fact]
-    public async Task A_lease_of_the_same_name_on_another_node_is_not_ended_later()
+    public async Task Untracking_a_lease_owner_does_not_end_that_lease_on_other_nodes()
     {
         const int rememberedMax = 1_024;
         const string forgotten = "presence.leases.ends.forgotten";
@@ -180,7 +180,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task One_more_than_a_node_may_hold_is_refused_with_the_limit_and_what_is_there_is_renewed_and_updated()
+    public async Task The_presence_limit_rejects_new_presences_but_allows_renewals_and_updates()
     {
         var lease = Owner.Lease(TimeSpan.FromHours(1));
         await using var full = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Hocon = "presence.limits.presences = 2" });
@@ -190,7 +190,7 @@ public sealed class TrackTests(SingleNode node)
             new TrackRequest("room:1", "ben", lease, Meta.Empty),
         ]);
 
-        var refused = await Assert.ThrowsAsync<LimitExceededException>(() => tracker.TrackAsync("room:1", "cleo", lease));
+        var rejected = await Assert.ThrowsAsync<LimitExceededException>(() => tracker.TrackAsync("room:1", "cleo", lease));
         await Assert.ThrowsAsync<LimitExceededException>(() =>
             tracker.TrackManyAsync([
                 new TrackRequest("room:1", "ann", lease, Meta.Empty),
@@ -200,7 +200,7 @@ public sealed class TrackTests(SingleNode node)
 
         Assert.Equal(
             "Limit exceeded for presences: 3 on this node. Allowed: at most 2 (option: presence.limits.presences).",
-            refused.Message
+            rejected.Message
         );
         Assert.Equal(TrackStatus.AlreadyTracked, (await tracker.TrackAsync("room:1", "ann", lease)).Status);
         Assert.Equal(TrackStatus.Updated, (await tracker.TrackOrUpdateAsync("room:1", "ann", lease, new { away = true })).Status);
@@ -209,7 +209,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task A_key_comes_with_its_first_meta_and_goes_with_its_last()
+    public async Task A_key_joins_with_its_first_presence_and_leaves_with_its_last()
     {
         await using var subscription = await _tracker.SubscribeAsync(_topic);
         await _tracker.TrackAsync(_topic, "alice", _owner);
@@ -230,7 +230,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Many_at_once_are_one_diff_and_answer_in_their_order()
+    public async Task TrackMany_and_UntrackMany_cause_one_diff_and_return_results_in_order()
     {
         var second = node.NewTopic();
         await _tracker.TrackAsync(_topic, "b", _owner);
@@ -266,7 +266,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task Many_that_are_tracked_or_updated_are_one_diff_and_answer_in_their_order()
+    public async Task TrackOrUpdateMany_causes_one_diff_and_returns_results_in_order()
     {
         await _tracker.TrackAsync(_topic, "a", _owner, new { n = 1 });
         await _tracker.TrackAsync(_topic, "b", _owner, new { n = 1 });
@@ -287,7 +287,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task None_of_many_is_nothing_to_do()
+    public async Task Empty_batches_return_no_results()
     {
         Assert.Empty(await _tracker.TrackOrUpdateManyAsync([]));
         Assert.Empty(await _tracker.TrackManyAsync([]));
@@ -295,7 +295,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task More_than_a_batch_are_all_tracked_in_their_order()
+    public async Task A_call_larger_than_one_shard_batch_returns_all_results_in_order()
     {
         var requests = Enumerable.Range(0, 2_500).Select(i => new TrackRequest(_topic, $"user{i:d4}", _owner, Meta.Empty)).ToList();
 
@@ -321,7 +321,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public async Task No_reader_sees_the_gap_inside_an_update()
+    public async Task A_reader_never_misses_a_presence_during_an_update()
     {
         await _tracker.TrackAsync(_topic, "alice", _owner, new { n = 0 });
         var isDone = false;
@@ -414,7 +414,7 @@ public sealed class TrackTests(SingleNode node)
     }
 
     [Fact]
-    public void A_single_node_knows_itself()
+    public void A_single_node_lists_itself_as_up()
     {
         var self = Assert.Single(_tracker.Nodes);
 

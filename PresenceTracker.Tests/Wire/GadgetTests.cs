@@ -1,16 +1,16 @@
 namespace PresenceTracker.Tests.Wire;
 
 /// <summary>
-/// What a hostile peer can send to a real node. Each probe is first shown to work against a node with Akka's defaults, or else that it was
-/// refused would say nothing.
+/// Deserialization attacks on a real node. Each is first shown to work against Akka.NET's defaults, so that its rejection proves
+/// something.
 /// </summary>
 [Collection(Gadgets.Collection)]
 public sealed class GadgetTests : IAsyncLifetime
 {
-    private readonly WireNode _node = WireNode.Ours();
-    private readonly WireNode _peer = WireNode.Ours();
-    private readonly WireNode _hostile = WireNode.Careless();
-    private readonly WireNode _defaults = WireNode.Careless();
+    private readonly WireNode _node = WireNode.WithTrackerConfig();
+    private readonly WireNode _peer = WireNode.WithTrackerConfig();
+    private readonly WireNode _hostile = WireNode.WithAkkaDefaults();
+    private readonly WireNode _defaults = WireNode.WithAkkaDefaults();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -26,8 +26,8 @@ public sealed class GadgetTests : IAsyncLifetime
     [InlineData(1, "")]
     [InlineData(1, Gadgets.TypeName)]
     [InlineData(2, Gadgets.TypeName)]
-    public Task An_object_that_a_peer_names_is_built_by_Akkas_defaults_and_not_here(int serializer, string manifest) =>
-        BuiltByDefaultsAlone(
+    public Task A_type_named_by_a_peer_is_not_instantiated(int serializer, string manifest) =>
+        AssertOnlyDefaultsAreVulnerable(
             node => _hostile.InboxOf(node).Tell(new RawMessage(serializer, manifest, serializer == 1 ? Gadgets.Json : [])),
             async () =>
             {
@@ -40,16 +40,16 @@ public sealed class GadgetTests : IAsyncLifetime
         );
 
     [Fact]
-    public Task An_object_within_a_selection_is_not_built() =>
-        BuiltByDefaultsAlone(
+    public Task A_type_inside_an_actor_selection_is_not_instantiated() =>
+        AssertOnlyDefaultsAreVulnerable(
             node => _hostile.System.ActorSelection($"{node.Address}/user/inbox").Tell(new RawMessage(1, "", Gadgets.Json)),
             async () => Assert.IsType<Gadget>(await _defaults.Received()),
             "serializer id [6]"
         );
 
     [Fact]
-    public Task An_exception_that_a_peer_names_is_not_built() =>
-        BuiltByDefaultsAlone(
+    public Task An_exception_named_by_a_peer_is_not_instantiated() =>
+        AssertOnlyDefaultsAreVulnerable(
             node => _hostile.InboxOf(node).Tell(new Status.Failure(new GadgetException())),
             async () => Assert.IsType<GadgetException>(Assert.IsType<Status.Failure>(await _defaults.Received()).Cause),
             "serializer id [16]"
@@ -57,19 +57,19 @@ public sealed class GadgetTests : IAsyncLifetime
 
     [Fact]
     public Task An_actor_that_a_peer_deploys_is_not_started() =>
-        BuiltByDefaultsAlone(
+        AssertOnlyDefaultsAreVulnerable(
             node => _hostile.System.ActorOf(Props.Create<GadgetActor>().WithDeploy(Deploy.None.WithScope(new RemoteScope(node.Address)))),
             () => Task.CompletedTask,
             "serializer id [3]"
         );
 
     [Fact]
-    public async Task System_messages_are_not_taken()
+    public async Task System_messages_are_rejected()
     {
         var watched = _hostile.InboxOf(_node);
         _hostile.System.ActorOf(Props.Create(() => new Watcher(watched)));
         await _node.Logged("id [22]");
-        await StillTalksToItsPeer();
+        await AssertPeerTrafficWorks();
     }
 
     [Theory]
@@ -78,23 +78,23 @@ public sealed class GadgetTests : IAsyncLifetime
     [InlineData(PresenceSerializer.Number, "zz")]
     [InlineData(PresenceSerializer.Number, Gadgets.TypeName)]
     [InlineData(PresenceSerializer.Number, "gp")]
-    public async Task What_is_not_on_the_list_is_refused_and_the_connection_stays(int serializer, string manifest)
+    public async Task An_unknown_or_malformed_message_is_rejected_without_closing_the_connection(int serializer, string manifest)
     {
         _hostile.InboxOf(_node).Tell(new RawMessage(serializer, manifest, Gadgets.Json));
         await _node.Logged($"serializer id [{serializer}]");
         Assert.Equal(serializer == PresenceSerializer.Number ? 1 : 0, _node.Serializer.Refused);
 
-        // The same connection: it takes a good message right behind the bad one.
+        // The same connection still delivers a valid message.
         var good = new GossipEnvelope(Sender(_hostile), new GossipMessage.PushAck(1));
         _hostile.InboxOf(_node).Tell(good);
         Assert.Equal(good, await _node.Received());
-        await StillTalksToItsPeer();
+        await AssertPeerTrafficWorks();
     }
 
     [Fact]
     public async Task Selections_within_selections_do_not_exhaust_the_stack()
     {
-        // Read by Akka's own serializer, each level takes stack and a copy of what is within.
+        // Akka.NET's own serializer would recurse and copy the content at each level.
         byte[] nested = [];
         for (var level = 0; level < 5_000; level++)
         {
@@ -103,7 +103,7 @@ public sealed class GadgetTests : IAsyncLifetime
 
         _hostile.InboxOf(_node).Tell(new RawMessage(6, "Akka.Actor.ActorSelectionMessage, Akka", nested));
         await _node.Logged("serializer id [6]");
-        await StillTalksToItsPeer();
+        await AssertPeerTrafficWorks();
     }
 
     private static byte[] Prefixed(byte[] bytes) =>
@@ -112,10 +112,10 @@ public sealed class GadgetTests : IAsyncLifetime
     private static NodeId Sender(WireNode node) => new($"{node.Address.Host}:{node.Address.Port}", new Incarnation(1, 2));
 
     /// <summary>
-    /// A node with Akka's defaults builds something of what it is sent. One of ours says that it refuses that, and goes on.
+    /// Asserts that the attack creates a gadget on a node with Akka.NET's defaults, while our node rejects it and keeps working.
     /// </summary>
-    /// <param name="received">What else is to be seen of it at the node with the defaults.</param>
-    private async Task BuiltByDefaultsAlone(Action<WireNode> sendTo, Func<Task> received, string refusal)
+    /// <param name="received">Checks the attack's other effects on the node with the defaults.</param>
+    private async Task AssertOnlyDefaultsAreVulnerable(Action<WireNode> sendTo, Func<Task> received, string expectedLog)
     {
         var before = Gadgets.Built;
         sendTo(_defaults);
@@ -124,20 +124,20 @@ public sealed class GadgetTests : IAsyncLifetime
 
         before = Gadgets.Built;
         sendTo(_node);
-        await _node.Logged(refusal);
+        await _node.Logged(expectedLog);
         Assert.Equal(before, Gadgets.Built);
-        await StillTalksToItsPeer();
+        await AssertPeerTrafficWorks();
     }
 
-    private async Task StillTalksToItsPeer()
+    private async Task AssertPeerTrafficWorks()
     {
         Assert.True(_node.HasReceivedNothing);
-        var question = new GossipEnvelope(Sender(_peer), new GossipMessage.DigestEqual(true));
-        _peer.InboxOf(_node).Tell(question);
-        Assert.Equal(question, await _node.Received());
-        var answer = new GossipEnvelope(Sender(_node), new GossipMessage.DigestEqual(false));
-        _node.InboxOf(_peer).Tell(answer);
-        Assert.Equal(answer, await _peer.Received());
+        var request = new GossipEnvelope(Sender(_peer), new GossipMessage.DigestEqual(true));
+        _peer.InboxOf(_node).Tell(request);
+        Assert.Equal(request, await _node.Received());
+        var response = new GossipEnvelope(Sender(_node), new GossipMessage.DigestEqual(false));
+        _node.InboxOf(_peer).Tell(response);
+        Assert.Equal(response, await _peer.Received());
         Assert.False(_node.System.WhenTerminated.IsCompleted);
     }
 }

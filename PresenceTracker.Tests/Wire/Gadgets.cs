@@ -3,26 +3,26 @@ using System.Runtime.Serialization;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>Counts how often a peer has made this process build something.</summary>
+/// <summary>Counts the activations of gadgets: types with side effects, which a deserialization attack tries to instantiate.</summary>
 public static class Gadgets
 {
-    /// <summary>The tests that read the count do not run at one time.</summary>
+    /// <summary>The test collection that keeps the users of the counter from running in parallel.</summary>
     public const string Collection = "gadgets";
 
-    /// <summary>By which a peer names a <see cref="Gadget"/>.</summary>
+    /// <summary>The type name that an attacker sends for a <see cref="Gadget"/>.</summary>
     public const string TypeName = "PresenceTracker.Tests.Wire.Gadget, PresenceTracker.Tests";
 
     private static int _built;
 
     public static int Built => Volatile.Read(ref _built);
 
-    /// <summary>A <see cref="Gadget"/>, as a serializer of JSON builds it that believes what it reads.</summary>
+    /// <summary>JSON that creates a <see cref="Gadget"/> in a serializer that trusts <c>$type</c>.</summary>
     public static byte[] Json { get; } = Encoding.UTF8.GetBytes($$"""{"$type":"{{TypeName}}","Name":"x"}""");
 
     public static void Count() => Interlocked.Increment(ref _built);
 }
 
-/// <summary>What a peer wants built: it does something in its constructor, and in a setter.</summary>
+/// <summary>A type with side effects in its constructor and its setter.</summary>
 public sealed class Gadget
 {
     public Gadget() => Gadgets.Count();
@@ -42,7 +42,9 @@ public sealed class GadgetActor : UntypedActor
     protected override void OnReceive(object message) { }
 }
 
-/// <summary>A gadget that travels in a failure: Akka builds whatever type the failure names by this constructor.</summary>
+/// <summary>
+/// A gadget for <c>Status.Failure</c>. Akka.NET calls the serialization constructor of any exception type that the message names.
+/// </summary>
 public sealed class GadgetException : Exception
 {
     public GadgetException() { }
@@ -51,7 +53,7 @@ public sealed class GadgetException : Exception
         : base(info, context) => Gadgets.Count();
 }
 
-/// <summary>Watches an actor of another node, which takes system messages between the two.</summary>
+/// <summary>Watches a remote actor, which sends a system message to its node.</summary>
 public sealed class Watcher : UntypedActor
 {
     public Watcher(IActorRef watched) => Context.Watch(watched);

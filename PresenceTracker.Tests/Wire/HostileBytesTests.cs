@@ -5,12 +5,12 @@ using Schema = PresenceTracker.Wire.Schema;
 namespace PresenceTracker.Tests.Wire;
 
 /// <summary>
-/// Messages made to be expensive: they cost no more memory than twice the longest message; where they are full of the smallest of
-/// presences, what those presences cost. Random bytes are in <c>Fuzz</c>.
+/// Messages crafted to be expensive to decode. Each may allocate twice the message size limit, or a fixed budget per valid element.
+/// Random input is tested in <c>Fuzz</c>.
 /// </summary>
 public sealed class HostileBytesTests : IDisposable
 {
-    // What is built of a well-formed message is more than its bytes: objects, and texts of two bytes a letter.
+    // A decoded message is larger than its encoding, because of object headers and UTF-16 strings.
     private const long BytesAllocatedMax = 2 * WireLimits.MessageBytesMax;
 
     private readonly ActorSystem _system = ActorSystem.Create("hostile");
@@ -21,7 +21,7 @@ public sealed class HostileBytesTests : IDisposable
     public void Dispose() => _system.Dispose();
 
     [Fact]
-    public void The_length_is_looked_at_first() =>
+    public void The_length_is_checked_before_the_content() =>
         Assert.Equal("65537 bytes, more than 65536", Refusal("gp", new byte[WireLimits.MessageBytesMax + 1]));
 
     [Theory]
@@ -52,17 +52,17 @@ public sealed class HostileBytesTests : IDisposable
     [InlineData("cr", 3, 0)]
     [InlineData("cn", 5, 0)]
     [InlineData("pn", 2, 0)]
-    public void A_message_full_of_the_smallest_of_things_costs_no_more_than_the_longest(string manifest, int field, int inner)
+    public void A_message_full_of_empty_fields_stays_within_the_allocation_budget(string manifest, int field, int inner)
     {
-        // Two bytes each: a field of no bytes. As such, and within the field that holds a list.
-        byte[] things = [.. Enumerable.Repeat(new[] { Tag(inner == 0 ? field : inner), (byte)0 }, 32_000).SelectMany(thing => thing)];
-        Decode(manifest, things);
-        Decode(manifest, [.. Sender(manifest), .. things.Take(65_000)]);
-        Decode(manifest, [.. Sender(manifest), Tag(field), .. Varint(64_000), .. things.Take(64_000)]);
+        // Each empty field takes two bytes. They are sent at the top level, and nested in another field.
+        byte[] emptyFields = [.. Enumerable.Repeat(new[] { Tag(inner == 0 ? field : inner), (byte)0 }, 32_000).SelectMany(bytes => bytes)];
+        Decode(manifest, emptyFields);
+        Decode(manifest, [.. Sender(manifest), .. emptyFields.Take(65_000)]);
+        Decode(manifest, [.. Sender(manifest), Tag(field), .. Varint(64_000), .. emptyFields.Take(64_000)]);
     }
 
     [Fact]
-    public void As_many_of_the_smallest_entries_as_fit_are_too_many()
+    public void Too_many_tiny_entries_are_rejected()
     {
         var dots = new Schema.Dots { ToStep = 10_000 };
         dots.Entries.AddRange(
@@ -81,7 +81,7 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     [Fact]
-    public void As_many_entries_as_are_taken_cost_what_presences_cost()
+    public void The_maximum_number_of_entries_stays_within_the_budget_per_presence()
     {
         var dots = new Schema.Dots { ToStep = 10_000 };
         var entry = new Schema.Entry
@@ -99,7 +99,7 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     [Fact]
-    public void A_digest_full_of_the_longest_addresses_costs_no_more_than_the_longest()
+    public void A_digest_full_of_long_addresses_is_rejected_or_stays_within_the_budget()
     {
         var digest = new Schema.DigestContexts { From = Alpha(), BucketsPerShard = 1 };
         digest.Nodes.AddRange(
@@ -118,7 +118,7 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     [Fact]
-    public void A_welcome_full_of_addresses_costs_no_more_than_the_longest()
+    public void A_welcome_full_of_addresses_is_rejected_or_stays_within_the_budget()
     {
         var record = new Schema.NodeRecord { Node = Alpha() };
         record.Epochs.AddRange(
@@ -143,7 +143,7 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     [Fact]
-    public void A_digest_names_no_node_without_a_context()
+    public void A_digest_with_more_nodes_than_contexts_is_rejected()
     {
         var digest = new Schema.DigestContexts
         {
@@ -156,7 +156,7 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     [Fact]
-    public void As_many_calls_and_results_as_are_taken_cost_what_they_are()
+    public void Lease_calls_and_results_are_limited_in_number_and_allocation()
     {
         var request = new Schema.LeaseRequest { From = Alpha() };
         request.Calls.AddRange(
@@ -180,7 +180,7 @@ public sealed class HostileBytesTests : IDisposable
     }
 
     [Fact]
-    public void A_call_about_anything_but_a_lease_within_its_limits_is_refused()
+    public void An_invalid_lease_call_is_rejected()
     {
         (Schema.LeaseCall Call, string Refusal)[] wrong =
         [
@@ -205,7 +205,7 @@ public sealed class HostileBytesTests : IDisposable
     [InlineData("", "k", "o", "an entry without its topic")]
     [InlineData("t", "", "o", "an entry without its key")]
     [InlineData("t", "k", "", "an entry without its owner")]
-    public void An_entry_without_a_name_is_refused(string topic, string key, string owner, string refusal)
+    public void An_entry_without_a_topic_key_or_owner_is_rejected(string topic, string key, string owner, string refusal)
     {
         var entry = new Schema.Entry
         {
@@ -268,7 +268,7 @@ public sealed class HostileBytesTests : IDisposable
     private void Decode(string manifest, byte[] bytes, long bytesAllocatedMax = BytesAllocatedMax)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
-        FuzzRun.TakeOrRefuse<WireFormatException>(() => Assert.NotNull(_serializer.FromBinary(bytes, manifest)));
+        FuzzRun.AcceptOrReject<WireFormatException>(() => Assert.NotNull(_serializer.FromBinary(bytes, manifest)));
 
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         Assert.True(allocated <= bytesAllocatedMax, $"{allocated} bytes allocated for {bytes.Length} of {manifest}");

@@ -3,8 +3,7 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Wire;
 
 /// <summary>
-/// What a hostile peer sends to three of the actors of a running node that other nodes speak to, and to its port. That these probes do harm
-/// elsewhere is shown in <see cref="GadgetTests"/>.
+/// Attacks on the actors and the port of a running node. <see cref="GadgetTests"/> shows that they work against Akka.NET's defaults.
 /// </summary>
 [Collection(Gadgets.Collection)]
 public sealed class HostilePeerTests : IAsyncLifetime
@@ -15,7 +14,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
         new PresenceTrackerOptions { NodePort = 0, Hocon = "akka { stdout-loglevel = OFF, loggers = [] }" }
     );
 
-    private readonly WireNode _hostile = WireNode.Careless("presence");
+    private readonly WireNode _hostile = WireNode.WithAkkaDefaults("presence");
 
     public async Task InitializeAsync()
     {
@@ -33,7 +32,7 @@ public sealed class HostilePeerTests : IAsyncLifetime
     [InlineData("heartbeat")]
     [InlineData("monitor")]
     [InlineData("leases")]
-    public async Task Nothing_that_a_hostile_peer_sends_to_an_actor_of_the_node_builds_anything_or_ends_it(string actor)
+    public async Task Malicious_messages_instantiate_nothing_and_do_not_stop_the_node(string actor)
     {
         var path = $"{((ExtendedActorSystem)_node.System).Provider.DefaultAddress}/system/presence/{actor}";
         var target = ((ExtendedActorSystem)_hostile.System).Provider.ResolveActorRef(path);
@@ -57,18 +56,18 @@ public sealed class HostilePeerTests : IAsyncLifetime
         foreach (var (message, refusal) in probes)
         {
             target.Tell(message);
-            await log.SaidAsync(refusal);
+            await log.WaitForAsync(refusal);
         }
 
         _hostile.System.ActorSelection(path).Tell(new RawMessage(1, "", Gadgets.Json));
-        await log.SaidAsync("serializer id [6]");
+        await log.WaitForAsync("serializer id [6]");
         Assert.Equal(before, Gadgets.Built);
         Assert.Equal(probes.Count(probe => probe.Message.SerializerId == PresenceSerializer.Number), Refused());
         await StillTracksAsync();
     }
 
     [Fact]
-    public async Task What_is_not_Akka_at_all_leaves_the_node_as_it_was()
+    public async Task Bytes_of_another_protocol_do_not_affect_the_node()
     {
         byte[][] garbage =
         [

@@ -3,13 +3,13 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>What is not Akka at all, on the port of a real node.</summary>
+/// <summary>Connections to a real node's port that do not use the Akka.Remote protocol.</summary>
 public sealed class NodePortTests : IAsyncLifetime
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly WireNode _node = WireNode.Ours();
-    private readonly WireNode _peer = WireNode.Ours();
+    private readonly WireNode _node = WireNode.WithTrackerConfig();
+    private readonly WireNode _peer = WireNode.WithTrackerConfig();
 
     public static TheoryData<string, byte[]> Garbage =>
         new()
@@ -34,21 +34,21 @@ public sealed class NodePortTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Garbage))]
-    public async Task Garbage_ends_its_connection_and_nothing_else(string what, byte[] bytes)
+    public async Task Garbage_closes_only_its_own_connection(string what, byte[] bytes)
     {
-        await TalkToTheNode();
+        await AssertPeerTrafficWorks();
         using var client = await Connect();
         await client.GetStream().WriteAsync(bytes);
         Assert.True(await IsClosedByTheNode(client), what);
-        await TalkToTheNode();
+        await AssertPeerTrafficWorks();
     }
 
     [Fact]
-    public async Task A_connection_that_says_nothing_is_closed()
+    public async Task An_idle_connection_is_closed()
     {
         using var client = await Connect();
         Assert.True(await IsClosedByTheNode(client));
-        await TalkToTheNode();
+        await AssertPeerTrafficWorks();
     }
 
     [Fact]
@@ -57,17 +57,17 @@ public sealed class NodePortTests : IAsyncLifetime
         using var client = await Connect();
         await client.GetStream().WriteAsync(Frame(Bytes(1_000)).AsMemory(0, 500));
         Assert.True(await IsClosedByTheNode(client));
-        await TalkToTheNode();
+        await AssertPeerTrafficWorks();
     }
 
     [Fact]
-    public async Task Many_connections_that_say_nothing_leave_the_node_to_its_peer()
+    public async Task Many_idle_connections_do_not_block_a_real_peer()
     {
         var clients = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => Connect()));
-        await TalkToTheNode();
+        await AssertPeerTrafficWorks();
         Assert.All(await Task.WhenAll(clients.Select(IsClosedByTheNode)), Assert.True);
         Array.ForEach(clients, client => client.Dispose());
-        await TalkToTheNode();
+        await AssertPeerTrafficWorks();
     }
 
     internal static byte[] Bytes(int count)
@@ -93,7 +93,7 @@ public sealed class NodePortTests : IAsyncLifetime
         {
             while (await client.GetStream().ReadAsync(buffer, timeout.Token) > 0)
             {
-                // The node may say something before it hangs up.
+                // Discard anything that the node sends before it closes the connection.
             }
 
             return true;
@@ -115,11 +115,11 @@ public sealed class NodePortTests : IAsyncLifetime
         return client;
     }
 
-    private async Task TalkToTheNode()
+    private async Task AssertPeerTrafficWorks()
     {
-        var question = new GossipEnvelope(new NodeId("peer:1", new Incarnation(1, 2)), new GossipMessage.DigestEqual(true));
-        _peer.InboxOf(_node).Tell(question);
-        Assert.Equal(question, await _node.Received());
+        var message = new GossipEnvelope(new NodeId("peer:1", new Incarnation(1, 2)), new GossipMessage.DigestEqual(true));
+        _peer.InboxOf(_node).Tell(message);
+        Assert.Equal(message, await _node.Received());
         Assert.False(_node.System.WhenTerminated.IsCompleted);
     }
 }

@@ -17,7 +17,7 @@ public sealed class PresenceSerializerTests : IDisposable
     public void Dispose() => _system.Dispose();
 
     [Fact]
-    public void Every_message_comes_out_as_it_went_in()
+    public void Every_message_round_trips()
     {
         HashSet<string> seen = [];
         WireGen.Any.ForAll(
@@ -31,7 +31,7 @@ public sealed class PresenceSerializerTests : IDisposable
 
                 KnowSender(envelope);
                 var read = _serializer.FromBinary(_serializer.ToBinary(envelope), manifest);
-                Assert.Equal(Described.Whole(envelope), Described.Whole(read));
+                Assert.Equal(DeepText.Of(envelope), DeepText.Of(read));
             },
             iter: Suite.SampleSize(5_000)
         );
@@ -39,15 +39,15 @@ public sealed class PresenceSerializerTests : IDisposable
     }
 
     [Fact]
-    public void What_is_broadcast_comes_out_as_it_went_in_wherever_it_has_passed()
+    public void Broadcast_payloads_round_trip_and_must_match_their_origin()
     {
         WireGen
             .Gossip.Where(envelope => envelope.Message is GossipMessage.Push)
             .ForAll(
                 envelope =>
                     Assert.Equal(
-                        Described.Whole(((GossipMessage.Push)envelope.Message).Dots),
-                        Described.Whole(
+                        DeepText.Of(((GossipMessage.Push)envelope.Message).Dots),
+                        DeepText.Of(
                             PayloadCodec.Decode(
                                 PayloadCodec.Encode(((GossipMessage.Push)envelope.Message).Dots, envelope.From),
                                 envelope.From
@@ -61,8 +61,8 @@ public sealed class PresenceSerializerTests : IDisposable
         var payload = PayloadCodec.Encode(announcement, Alpha);
 
         Assert.Equal(
-            Described.Whole(announcement),
-            Described.Whole(Assert.IsType<MembershipEnvelope>(PayloadCodec.Decode(payload, Alpha)).Message)
+            DeepText.Of(announcement),
+            DeepText.Of(Assert.IsType<MembershipEnvelope>(PayloadCodec.Decode(payload, Alpha)).Message)
         );
         var other = Alpha with { Address = "beta:4053" };
         Assert.Throws<WireFormatException>(() => PayloadCodec.Decode(payload, other));
@@ -86,9 +86,9 @@ public sealed class PresenceSerializerTests : IDisposable
         Assert.Equal(envelope, _system.Serialization.Deserialize(_serializer.ToBinary(envelope), PresenceSerializer.Number, "ga"));
     }
 
-    // Akka makes all serializers anew from the configuration then, as when a user starts DistributedPubSub after the tracker.
+    // Akka.NET then recreates all serializers, for example when DistributedPubSub starts after the tracker.
     [Fact]
-    public void It_is_still_found_and_counts_on_when_an_extension_has_added_to_the_configuration()
+    public void The_serializer_and_its_counter_survive_a_configuration_change()
     {
         Assert.Throws<WireFormatException>(() => _serializer.FromBinary([], "zz"));
 
@@ -101,7 +101,7 @@ public sealed class PresenceSerializerTests : IDisposable
     }
 
     [Fact]
-    public void Every_message_of_the_cores_is_on_the_list() =>
+    public void Every_protocol_message_has_a_wire_kind() =>
         Assert.Equal(
             new[]
             {
@@ -121,7 +121,7 @@ public sealed class PresenceSerializerTests : IDisposable
         );
 
     [Fact]
-    public void What_a_later_version_adds_is_ignored() =>
+    public void Unknown_fields_are_ignored() =>
         WireGen.Any.ForAll(
             envelope =>
             {
@@ -130,13 +130,13 @@ public sealed class PresenceSerializerTests : IDisposable
                 var manifest = _serializer.Manifest(envelope);
                 KnowSender(envelope);
                 var read = _serializer.FromBinary([.. _serializer.ToBinary(envelope), .. added], manifest);
-                Assert.Equal(Described.Whole(envelope), Described.Whole(read));
+                Assert.Equal(DeepText.Of(envelope), DeepText.Of(read));
             },
             iter: Suite.SampleSize(500)
         );
 
     [Fact]
-    public void A_track_costs_few_bytes_beside_its_texts()
+    public void A_pushed_presence_has_little_overhead_over_its_texts()
     {
         const string json = """{"name":"Alice","avatar":"https://cdn.example/a/123456789.png","status":"online","since":1700000000}""";
         var meta = Meta.TryParse(json, out _)!;
@@ -153,7 +153,7 @@ public sealed class PresenceSerializerTests : IDisposable
     }
 
     [Fact]
-    public void A_brief_message_is_of_nobody_where_its_sender_is_not_known()
+    public void A_brief_message_resolves_its_sender_only_while_that_peer_is_known()
     {
         var bytes = _serializer.ToBinary(new GossipEnvelope(Alpha, new GossipMessage.PushAck(7)) { TakesBrief = true });
 
@@ -165,7 +165,7 @@ public sealed class PresenceSerializerTests : IDisposable
     }
 
     [Fact]
-    public void A_brief_probe_names_its_sender_once()
+    public void A_brief_probe_omits_the_duplicate_sender_address()
     {
         var self = new NodeRecord(Alpha, 1, []);
         MembershipMessage[] messages =
@@ -198,7 +198,7 @@ public sealed class PresenceSerializerTests : IDisposable
     }
 
     [Fact]
-    public void What_is_encoded_and_decoded_is_counted_and_is_the_same_message_all_the_same()
+    public void Traffic_is_counted_without_affecting_envelope_equality()
     {
         var traffic = new PeerTraffic();
         var message = new GossipMessage.PushAck(7);
@@ -216,7 +216,7 @@ public sealed class PresenceSerializerTests : IDisposable
 
     private NodeId SenderOf(byte[] ack) => ((GossipEnvelope)_serializer.FromBinary(ack, "ga")).From;
 
-    // By whom a brief message may be.
+    // A brief message can only be decoded if its sender is known.
     private void KnowSender(object envelope)
     {
         if (envelope is GossipEnvelope gossip)
@@ -226,7 +226,7 @@ public sealed class PresenceSerializerTests : IDisposable
     }
 
     [Fact]
-    public void A_message_that_no_node_would_take_is_not_sent()
+    public void An_oversized_message_is_not_sent()
     {
         var members = Enumerable.Repeat(Alpha with { Address = new string('h', 249) + ":65535" }, 1_000);
         var welcome = new MembershipMessage.Welcome(new NodeRecord(Alpha, 0, []), "alpha:4053", [.. members], 0);

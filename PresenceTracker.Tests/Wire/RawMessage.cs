@@ -2,10 +2,13 @@ using Akka.Serialization;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>Goes on the wire exactly as it says.</summary>
+/// <summary>A message that is sent with exactly this serializer id, manifest and content.</summary>
 public sealed record RawMessage(int SerializerId, string Manifest, byte[] Bytes);
 
-/// <summary>Lets a hostile peer name any serializer: Akka asks for the number right after the bytes, on the same thread.</summary>
+/// <summary>
+/// Sends a <see cref="RawMessage"/> under any serializer id. This works because Akka.NET reads the id right after the bytes, on the
+/// same thread.
+/// </summary>
 public sealed class RawSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     [ThreadStatic]

@@ -3,31 +3,31 @@ using Akka.Event;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>An ear for what the log of an actor system says in warnings and errors.</summary>
+/// <summary>Records the warnings and errors that an actor system logs.</summary>
 internal sealed class WarningLog : IDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly Channel<string> _said = Channel.CreateUnbounded<string>();
+    private readonly Channel<string> _entries = Channel.CreateUnbounded<string>();
     private readonly ActorSystem _system;
-    private readonly IActorRef _ear;
+    private readonly IActorRef _listener;
 
     public WarningLog(ActorSystem system)
     {
         _system = system;
-        _ear = system.ActorOf(Props.Create(() => new Ear(_said.Writer)));
-        system.EventStream.Subscribe(_ear, typeof(Warning));
-        system.EventStream.Subscribe(_ear, typeof(Error));
+        _listener = system.ActorOf(Props.Create(() => new Listener(_entries.Writer)));
+        system.EventStream.Subscribe(_listener, typeof(Warning));
+        system.EventStream.Subscribe(_listener, typeof(Error));
     }
 
-    /// <summary>Waits until the log has said something with this text in it, after what was waited for before.</summary>
-    public async Task SaidAsync(string text)
+    /// <summary>Consumes log entries until one contains the text.</summary>
+    public async Task WaitForAsync(string text)
     {
         using var timeout = new CancellationTokenSource(WaitTimeout);
         List<string> other = [];
         try
         {
-            while (await _said.Reader.ReadAsync(timeout.Token) is var entry)
+            while (await _entries.Reader.ReadAsync(timeout.Token) is var entry)
             {
                 if (entry.Contains(text, StringComparison.Ordinal))
                 {
@@ -39,21 +39,21 @@ internal sealed class WarningLog : IDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"the log did not say '{text}' but {other.Count} others: {string.Join(" | ", other)}");
+            throw new TimeoutException($"No log entry contains '{text}'. There were {other.Count} others: {string.Join(" | ", other)}");
         }
     }
 
-    /// <summary>As <see cref="SaidAsync"/>, and nothing else before.</summary>
-    public async Task SaidFirstAsync(string text)
+    /// <summary>Asserts that the next log entry contains the text.</summary>
+    public async Task ExpectNextAsync(string text)
     {
-        var first = await _said.Reader.ReadAsync().AsTask().WaitAsync(WaitTimeout);
+        var first = await _entries.Reader.ReadAsync().AsTask().WaitAsync(WaitTimeout);
         Assert.True(first.Contains(text, StringComparison.Ordinal), first);
     }
 
-    public void Dispose() => _system.Stop(_ear);
+    public void Dispose() => _system.Stop(_listener);
 
-    private sealed class Ear : ReceiveActor
+    private sealed class Listener : ReceiveActor
     {
-        public Ear(ChannelWriter<string> said) => Receive<LogEvent>(entry => said.TryWrite($"{entry.Message}"));
+        public Listener(ChannelWriter<string> entries) => Receive<LogEvent>(entry => entries.TryWrite($"{entry.Message}"));
     }
 }

@@ -4,13 +4,11 @@ using PresenceTracker.Wire.Schema;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>
-/// The wire as text, so that a change of it is read by people before other nodes read it. The approved text is changed by hand.
-/// </summary>
+/// <summary>Compares the wire format with wire.approved.txt, so that every change to it is deliberate and visible in review.</summary>
 public sealed class WireContractTests
 {
     [Fact]
-    public void The_wire_is_as_approved()
+    public void The_wire_format_matches_the_approved_file()
     {
         var approved = File.ReadAllText(ApprovedPath());
         var actual = Contract();
@@ -19,7 +17,7 @@ public sealed class WireContractTests
             var added = actual.Split('\n').Except(approved.Split('\n')).Select(line => "+ " + line);
             var gone = approved.Split('\n').Except(actual.Split('\n')).Select(line => "- " + line);
             Assert.Fail(
-                $"the wire is not as approved:\n{string.Join('\n', gone.Concat(added))}\n\nIf it shall change, this is the new "
+                $"The wire format has changed:\n{string.Join('\n', gone.Concat(added))}\n\nIf that is intended, this is the new "
                     + $"text:\n{actual}"
             );
         }

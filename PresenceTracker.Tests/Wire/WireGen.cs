@@ -6,10 +6,10 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>Everything that may be on the wire, small and at its limits.</summary>
+/// <summary>Generators for every wire message, with both small values and values at the limits.</summary>
 internal static class WireGen
 {
-    // Small, of every length as a varint, and the largest.
+    // Covers small numbers, every varint length, and the maximum.
     public static readonly Gen<ulong> Number = Gen.OneOf(
         Gen.ULong[0, 3],
         Gen.Int[0, 63].Select(bits => 1UL << bits),
@@ -127,19 +127,19 @@ internal static class WireGen
         new string('r', WireLimits.RefBytesMax)
     );
 
-    // Such as nodes make.
-    private static Gen<string> RefOf(NodeId maker) =>
+    // Refs in the format of RefSource, which the brief encoding abbreviates.
+    private static Gen<string> RefOf(NodeId node) =>
         Gen.OneOf(Gen.ULong[0, 300], Gen.Const(RefSource.NumberMax))
             .Select(number =>
             {
-                var made = new byte[RefSource.Length];
-                RefSource.Write(maker.Incarnation.ProcessId, number, made);
-                return Encoding.ASCII.GetString(made);
+                var utf8 = new byte[RefSource.Length];
+                RefSource.Write(node.Incarnation.ProcessId, number, utf8);
+                return Encoding.ASCII.GetString(utf8);
             });
 
     private static readonly Gen<int> Term = Gen.OneOf(Gen.Int[0, 3], Gen.Const(int.MaxValue));
 
-    // With its prefix, of every length.
+    // The limit includes the prefix.
     private static readonly Gen<string> LeaseOwner = Text(WireLimits.OwnerBytesMax - 6).Select(name => "lease:" + name);
 
     private static readonly Gen<string> ConnectionOwner = Text(WireLimits.OwnerBytesMax - 11).Select(name => "connection:" + name);
@@ -147,7 +147,7 @@ internal static class WireGen
     private static readonly Gen<MonotonicTime> Time = Gen.OneOf(Gen.Long[0, 3], Gen.Const(long.MaxValue))
         .Select(ticks => new MonotonicTime(ticks));
 
-    private static readonly Gen<MonotonicTime?> SomeTime = Gen.OneOf(
+    private static readonly Gen<MonotonicTime?> OptionalTime = Gen.OneOf(
         Gen.Const((MonotonicTime?)null),
         Time.Select(time => (MonotonicTime?)time)
     );
@@ -157,18 +157,18 @@ internal static class WireGen
         from key in Name(WireLimits.KeyBytesMax)
         from owner in LeaseOwner
         from duration in Gen.OneOf(Gen.Const(0), Gen.Int[1_000, 86_400_000])
-        from meta in Gen.Bool.SelectMany(some => some ? MetaObject.Select(meta => (Meta?)meta) : Gen.Const((Meta?)null))
-        from since in SomeTime
-        from until in SomeTime
+        from meta in Gen.Bool.SelectMany(hasValue => hasValue ? MetaObject.Select(meta => (Meta?)meta) : Gen.Const((Meta?)null))
+        from since in OptionalTime
+        from until in OptionalTime
         from isUpdate in meta is not null && duration > 0 ? Gen.Bool : Gen.Const(false)
         select new LeaseCall(new PresenceId(topic, key, owner), TimeSpan.FromMilliseconds(duration), meta, since, until, isUpdate);
 
     private static readonly Gen<TrackResult> Result =
         from status in Gen.Enum<TrackStatus>()
-        from @ref in Gen.Bool.SelectMany(some => some ? Ref.Select(text => (string?)text) : Gen.Const((string?)null))
+        from @ref in Gen.Bool.SelectMany(hasValue => hasValue ? Ref.Select(text => (string?)text) : Gen.Const((string?)null))
         select new TrackResult(status, @ref);
 
-    private static readonly Gen<PresenceId> Held = Gen.Select(
+    private static readonly Gen<PresenceId> AnyPresenceId = Gen.Select(
             Name(WireLimits.TopicBytesMax),
             Name(WireLimits.KeyBytesMax),
             Name(WireLimits.OwnerBytesMax)
@@ -179,7 +179,7 @@ internal static class WireGen
         Node,
         Gen.OneOf(
             Gen.Select(Number, Call.Array[0, 12]).Select((token, calls) => (LeaseMessage)new LeaseMessage.LeaseRequest(token, [.. calls])),
-            Gen.Select(Number, Gen.Enum<HolderAction>(), Held.Array[0, 12], Text(WireLimits.RemovalTextBytesMax))
+            Gen.Select(Number, Gen.Enum<HolderAction>(), AnyPresenceId.Array[0, 12], Text(WireLimits.RemovalTextBytesMax))
                 .Select(
                     (token, action, ids, text) =>
                         (LeaseMessage)new LeaseMessage.HolderRequest(token, new HolderCall(action, [.. ids], text))
@@ -248,7 +248,7 @@ internal static class WireGen
         (from, message) => new DeliveryEnvelope(from, message)
     );
 
-    private static readonly Gen<Presence> Listed =
+    private static readonly Gen<Presence> AnyPresence =
         from replica in AnyReplica
         from dot in Gen.ULong[1, ulong.MaxValue]
         from id in Gen.Select(Name(WireLimits.TopicBytesMax), Name(WireLimits.KeyBytesMax), Name(WireLimits.OwnerBytesMax))
@@ -266,8 +266,8 @@ internal static class WireGen
         );
 
     private static readonly Gen<PresenceEvent> Event = Gen.OneOf(
-        Listed.Select(PresenceEvent.Joined),
-        Gen.Select(Listed, Gen.Enum<LeaveReason>(), Text(WireLimits.RemovalTextBytesMax))
+        AnyPresence.Select(PresenceEvent.Joined),
+        Gen.Select(AnyPresence, Gen.Enum<LeaveReason>(), Text(WireLimits.RemovalTextBytesMax))
             .Select(
                 (presence, reason, text) =>
                     PresenceEvent.Left(presence, reason) with
@@ -275,11 +275,11 @@ internal static class WireGen
                         ReasonText = reason == LeaveReason.Removed ? text : null,
                     }
             ),
-        Gen.Select(Listed, Listed).Select(PresenceEvent.Updated)
+        Gen.Select(AnyPresence, AnyPresence).Select(PresenceEvent.Updated)
     );
 
-    private static readonly Gen<string?> Refusal = Gen.Bool.SelectMany(some =>
-        some ? Name(WireLimits.RefusalBytesMax).Select(text => (string?)text) : Gen.Const((string?)null)
+    private static readonly Gen<string?> Refusal = Gen.Bool.SelectMany(hasValue =>
+        hasValue ? Name(WireLimits.RefusalBytesMax).Select(text => (string?)text) : Gen.Const((string?)null)
     );
 
     private static readonly Gen<ClientResult> ClientResult = Gen.Select(Result, Refusal)
@@ -294,8 +294,8 @@ internal static class WireGen
             Gen.Select(Number, ClientResult.Array[0, 12], Count.Array[0, 12])
                 .Select((token, leases, topics) => (ClientMessage)new ClientMessage.ClientResults(token, [.. leases], [.. topics])),
             Gen.Select(Number, Number, Text(WireLimits.TopicBytesMax))
-                .Select((session, reading, topic) => (ClientMessage)new ClientMessage.Follow(session, reading, topic)),
-            Gen.Select(Number, Number).Select((session, reading) => (ClientMessage)new ClientMessage.Unfollow(session, reading)),
+                .Select((session, subscription, topic) => (ClientMessage)new ClientMessage.Follow(session, subscription, topic)),
+            Gen.Select(Number, Number).Select((session, subscription) => (ClientMessage)new ClientMessage.Unfollow(session, subscription)),
             Gen.Select(Number, Number).Select((session, number) => (ClientMessage)new ClientMessage.Heard(session, number)),
             Gen.Select(Gen.Select(Number, Number, Number), Gen.Enum<NewsKind>(), Event.Array[0, 4], Refusal)
                 .Select(
@@ -350,17 +350,17 @@ internal static class WireGen
     private static Gen<BroadcastMessage> BroadcastOf(Gen<BroadcastId> id) =>
         Gen.OneOf(
             Gen.Select(id, Hops, Gen.Byte.Array[0, 200])
-                .Select((of, hops, payload) => (BroadcastMessage)new BroadcastMessage.Gossip(of, hops, [.. payload])),
+                .Select((subject, hops, payload) => (BroadcastMessage)new BroadcastMessage.Gossip(subject, hops, [.. payload])),
             Gen.Select(id, Hops)
                 .Array[0, 20]
                 .Select(announced =>
                     (BroadcastMessage)new BroadcastMessage.IHave([.. announced.Select(each => new Announcement(each.Item1, each.Item2))])
                 ),
-            Gen.Select(id, Gen.Bool).Select((of, some) => (BroadcastMessage)new BroadcastMessage.Graft(some ? of : null)),
+            Gen.Select(id, Gen.Bool).Select((subject, hasValue) => (BroadcastMessage)new BroadcastMessage.Graft(hasValue ? subject : null)),
             Gen.Const((BroadcastMessage)new BroadcastMessage.Prune())
         );
 
-    /// <summary>From no bytes to as many as allowed, with letters of one to four bytes.</summary>
+    /// <summary>Text from empty to the maximum length, with characters of one to four UTF-8 bytes.</summary>
     private static Gen<string> Text(int bytesMax) =>
         Gen.OneOf(
             Gen.OneOf("a", "ß", "\u2603", "😀", "/", "%", " ", "\0").Array[0, 12].Select(string.Concat),
@@ -368,7 +368,7 @@ internal static class WireGen
             Gen.Const(string.Concat(Enumerable.Repeat("😀", bytesMax / 4)))
         );
 
-    /// <summary>As a text, but not empty.</summary>
+    /// <summary>Like <see cref="Text"/>, but never empty.</summary>
     private static Gen<string> Name(int bytesMax) => Text(bytesMax).Where(text => text.Length > 0);
 
     private static Gen<GossipMessage> MessageOf(NodeId sender)
@@ -386,12 +386,13 @@ internal static class WireGen
             ContextsOf(replica),
             Gen.Select(Number, replica, Number, Number, Number)
                 .Select(
-                    (token, of, context, coveredTo, coveredAsOf) =>
-                        (GossipMessage)new GossipMessage.Pull(token, of, new PullPosition(context, coveredTo, coveredAsOf))
+                    (token, subject, context, coveredTo, coveredAsOf) =>
+                        (GossipMessage)new GossipMessage.Pull(token, subject, new PullPosition(context, coveredTo, coveredAsOf))
                 ),
             Gen.Select(Number, replica.SelectMany(DotsOf), Gen.Bool, Gen.Bool)
                 .Select(
-                    (token, dots, some, last) => (GossipMessage)new GossipMessage.PullReply(token, dots.Replica, some ? dots : null, last)
+                    (token, dots, hasValue, last) =>
+                        (GossipMessage)new GossipMessage.PullReply(token, dots.Replica, hasValue ? dots : null, last)
                 )
         );
     }
@@ -424,7 +425,7 @@ internal static class WireGen
     private static Gen<Dots> DotsOf(ReplicaId replica) =>
         from start in Gen.OneOf(Gen.ULong[0, 5], Gen.ULong[0, ulong.MaxValue / 2])
         from width in Gen.ULong[0, 60]
-        from beyond in Gen.ULong[0, 3]
+        from steps in Gen.ULong[0, 3]
         from isDelta in Gen.Bool
         from entries in Gen.Select(
             Gen.ULong[1, 20],
@@ -441,12 +442,12 @@ internal static class WireGen
             Gen.Enum<RemovalCause>(),
             Text(WireLimits.RemovalTextBytesMax)
         ).Array[0, 6]
-        select DotsFrom(replica, (start, start + width), (isDelta ? 0 : beyond, beyond), entries, isDelta ? removals : null);
+        select DotsFrom(replica, (start, start + width), (isDelta ? 0 : steps, steps), entries, isDelta ? removals : null);
 
     private static Dots DotsFrom(
         ReplicaId replica,
         (ulong From, ulong To) range,
-        (ulong AsOf, ulong Horizon) beyond,
+        (ulong AsOf, ulong Horizon) steps,
         (ulong Step, string Topic, string Key, string Owner, string Ref, Meta Meta, (int Grace, int Term) Lease)[] entries,
         (ulong Step, ulong Distance, RemovalCause Cause, string Text)[]? removals
     )
@@ -479,8 +480,8 @@ internal static class WireGen
             replica,
             range.From,
             range.To,
-            range.To + beyond.AsOf,
-            range.To + beyond.AsOf + beyond.Horizon,
+            range.To + steps.AsOf,
+            range.To + steps.AsOf + steps.Horizon,
             live.DrainToImmutable(),
             removals is null ? default : removed.DrainToImmutable()
         );

@@ -2,7 +2,7 @@ using System.Threading.Channels;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>A real actor system with remoting on loopback, an actor that takes anything, and an ear for what its log says.</summary>
+/// <summary>A real actor system with remoting on loopback. It records its warnings, and the messages to its inbox actor.</summary>
 internal sealed class WireNode : IAsyncDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -18,8 +18,8 @@ internal sealed class WireNode : IAsyncDisposable
         _log = new WarningLog(System);
     }
 
-    /// <summary>Configured as our nodes are.</summary>
-    public static WireNode Ours() =>
+    /// <summary>Creates a system with the configuration of a tracker node.</summary>
+    public static WireNode WithTrackerConfig() =>
         new(
             "node",
             PresenceConfig.ForNewSystem(
@@ -28,10 +28,8 @@ internal sealed class WireNode : IAsyncDisposable
             )
         );
 
-    /// <summary>
-    /// With Akka's defaults, by which it builds what it is sent; and it can send whatever a <see cref="RawMessage"/> says.
-    /// </summary>
-    public static WireNode Careless(string name = "node")
+    /// <summary>Creates a system with Akka.NET's unsafe default serializers. It can also send a <see cref="RawMessage"/>.</summary>
+    public static WireNode WithAkkaDefaults(string name = "node")
     {
         var node = new WireNode(
             name,
@@ -66,8 +64,8 @@ internal sealed class WireNode : IAsyncDisposable
 
     public bool HasReceivedNothing => _received.Reader.Count == 0;
 
-    /// <summary>Waits until the log has said something with this text in it.</summary>
-    public Task Logged(string text) => _log.SaidAsync(text);
+    /// <summary>Waits for a warning or error that contains the text.</summary>
+    public Task Logged(string text) => _log.WaitForAsync(text);
 
     public async ValueTask DisposeAsync()
     {

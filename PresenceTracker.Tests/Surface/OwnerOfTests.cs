@@ -2,8 +2,8 @@ using Akka.Actor.Dsl;
 
 namespace PresenceTracker.Tests.Surface;
 
-/// <summary>Who holds no more than a presence that was listed can update and end it.</summary>
-public sealed class ReadOwnerTests : IDisposable
+/// <summary><see cref="Owner.Of"/> lets code that only has a listed presence update and untrack it.</summary>
+public sealed class OwnerOfTests : IDisposable
 {
     private const string Room = "room:1";
 
@@ -26,20 +26,20 @@ public sealed class ReadOwnerTests : IDisposable
         };
         await tracker.TrackAsync(Room, "alice", owner).InTime();
 
-        var read = Owner.Of(Assert.Single(tracker.List(Room)));
+        var listedOwner = Owner.Of(Assert.Single(tracker.List(Room)));
 
-        Assert.Equal(owner.Id, read.Id);
-        Assert.Equal(TrackStatus.Updated, (await tracker.UpdateAsync(Room, "alice", read, new { n = 1 }).InTime()).Status);
+        Assert.Equal(owner.Id, listedOwner.Id);
+        Assert.Equal(TrackStatus.Updated, (await tracker.UpdateAsync(Room, "alice", listedOwner, new { n = 1 }).InTime()).Status);
         if (!canTrack)
         {
             Assert.Contains(
                 "Owner.Lease",
-                (await Assert.ThrowsAsync<ArgumentException>(() => tracker.TrackAsync(Room, "bob", read))).Message,
+                (await Assert.ThrowsAsync<ArgumentException>(() => tracker.TrackAsync(Room, "bob", listedOwner))).Message,
                 StringComparison.Ordinal
             );
         }
 
-        Assert.Equal(TrackStatus.Untracked, (await tracker.UntrackAsync(Room, "alice", read).InTime()).Status);
+        Assert.Equal(TrackStatus.Untracked, (await tracker.UntrackAsync(Room, "alice", listedOwner).InTime()).Status);
         Assert.Empty(tracker.List(Room));
     }
 }

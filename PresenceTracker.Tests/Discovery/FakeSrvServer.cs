@@ -3,8 +3,8 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Tests.Discovery;
 
-/// <summary>A name server that has SRV records, the same whatever it is asked for. Disposing it ends it.</summary>
-internal sealed class NameServerWithServices : IDisposable
+/// <summary>A DNS server on loopback that answers every query with the same SRV records.</summary>
+internal sealed class FakeSrvServer : IDisposable
 {
     private const int HeaderBytes = 12;
 
@@ -13,13 +13,13 @@ internal sealed class NameServerWithServices : IDisposable
 
     private readonly UdpClient _socket = new(new IPEndPoint(IPAddress.Loopback, 0));
 
-    public NameServerWithServices() => _ = AnswerAsync();
+    public FakeSrvServer() => _ = AnswerAsync();
 
     public IPEndPoint Address => (IPEndPoint)_socket.Client.LocalEndPoint!;
 
     public IReadOnlyList<(string Target, ushort Port)> Records { get; set; } = [];
 
-    public List<string> Asked { get; } = [];
+    public List<string> Queries { get; } = [];
 
     public void Dispose() => _socket.Dispose();
 
@@ -29,8 +29,8 @@ internal sealed class NameServerWithServices : IDisposable
         {
             while (true)
             {
-                var asked = await _socket.ReceiveAsync();
-                await _socket.SendAsync(AnswerTo(asked.Buffer), asked.RemoteEndPoint);
+                var query = await _socket.ReceiveAsync();
+                await _socket.SendAsync(AnswerTo(query.Buffer), query.RemoteEndPoint);
             }
         }
         catch (Exception ended) when (ended is ObjectDisposedException or SocketException)
@@ -49,11 +49,11 @@ internal sealed class NameServerWithServices : IDisposable
             labels.Add(Encoding.ASCII.GetString(question, end + 1, question[end]));
         }
 
-        Asked.Add(string.Join('.', labels));
+        Queries.Add(string.Join('.', labels));
         end += 1 + TypeAndClassBytes;
         var answer = new List<byte>(question[..end]);
 
-        // A response without an error, to one question, with so many records and nothing else.
+        // Flags for a successful response, then the counts: one question, the answers, and no other records.
         byte[] header = [0x81, 0x80, 0, 1, 0, (byte)Records.Count, 0, 0, 0, 0];
         answer.RemoveRange(2, header.Length);
         answer.InsertRange(2, header);
@@ -61,7 +61,7 @@ internal sealed class NameServerWithServices : IDisposable
         {
             byte[] name = [.. target.Split('.').SelectMany(label => Encoding.ASCII.GetBytes(label).Prepend((byte)label.Length)), 0];
 
-            // The name of the question, SRV (33) of the internet, no time to live, and the length of what follows.
+            // A pointer to the question's name, type SRV (33), class IN, a TTL of 0, and the length of the data.
             answer.AddRange([0xC0, HeaderBytes, 0, 33, 0, 1, 0, 0, 0, 0, 0, (byte)(6 + name.Length)]);
 
             // Priority and weight.

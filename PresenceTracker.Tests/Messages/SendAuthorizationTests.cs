@@ -2,20 +2,20 @@ using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.Messages;
 
-/// <summary>An application that decides who may send messages, and is asked at every door.</summary>
-public sealed class SpeakerTests
+/// <summary>The application's authorizer decides who can send messages, on every endpoint.</summary>
+public sealed class SendAuthorizationTests
 {
     private const string Room = "room:1";
 
     [Fact]
-    public async Task The_authorizer_of_the_application_decides_who_sends_by_the_hub_the_socket_and_HTTP()
+    public async Task The_authorizer_controls_sending_through_the_hub_the_socket_and_HTTP()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IPresenceAuthorizer, HostSpeaks>());
+        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IPresenceAuthorizer, HostOrBellAuthorizer>());
         await using var messages = await app.Tracker.SubscribeMessagesAsync(Room);
         await using var ann = await SignalRClient.ConnectAsync(app);
         await ann.JoinAsync(Room, "ann");
-        var refused = await Assert.ThrowsAsync<HubException>(() => ann.CallAsync("SendToTopic", Room, "new_msg", 1));
-        Assert.Contains("ann may only ring", refused.Message, StringComparison.Ordinal);
+        var rejected = await Assert.ThrowsAsync<HubException>(() => ann.CallAsync("SendToTopic", Room, "new_msg", 1));
+        Assert.Contains("ann may only ring", rejected.Message, StringComparison.Ordinal);
         await ann.CallAsync("SendToTopic", Room, "bell", 1);
 
         using var socket = await SocketClient.ConnectAsync(app.Url);
@@ -28,8 +28,8 @@ public sealed class SpeakerTests
         Assert.Contains("nobody may only ring", replies[3], StringComparison.Ordinal);
 
         using var http = new HttpClient { BaseAddress = app.Url };
-        Assert.Equal("nobody may only ring", await RefusedAsync("new_msg"));
-        Assert.Equal("Setting the query parameter 'sender' requires the API key.", await RefusedAsync("bell&sender=host"));
+        Assert.Equal("nobody may only ring", await RejectionDetailAsync("new_msg"));
+        Assert.Equal("Setting the query parameter 'sender' requires the API key.", await RejectionDetailAsync("bell&sender=host"));
         using var sent = await PostAsync("bell");
         Assert.Equal(HttpStatusCode.NoContent, sent.StatusCode);
 
@@ -41,15 +41,15 @@ public sealed class SpeakerTests
         Task<HttpResponseMessage> PostAsync(string name) =>
             http.PostAsync($"/api/topics/{Room}/messages?name={name}", new StringContent("3"));
 
-        async Task<string?> RefusedAsync(string name)
+        async Task<string?> RejectionDetailAsync(string name)
         {
             using var answer = await PostAsync(name);
             return (string?)(await Problem.OfAsync(answer, HttpStatusCode.Forbidden))["detail"];
         }
     }
 
-    /// <summary>The host says anything, and everybody else rings the bell.</summary>
-    private sealed class HostSpeaks : IPresenceAuthorizer
+    /// <summary>Lets the key "host" send any message, and other callers only "bell".</summary>
+    private sealed class HostOrBellAuthorizer : IPresenceAuthorizer
     {
         public ValueTask<PresenceAccess> MayJoinAsync(
             PresenceCaller caller,

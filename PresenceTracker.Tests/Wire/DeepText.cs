@@ -3,19 +3,17 @@ using System.Reflection;
 
 namespace PresenceTracker.Tests.Wire;
 
-/// <summary>
-/// The whole content of a message as text, so that two can be compared: presences and arrays are equal by reference only.
-/// </summary>
-internal static class Described
+/// <summary>Formats a message deeply as text for comparisons, because presences and arrays have only reference equality.</summary>
+internal static class DeepText
 {
-    public static string Whole(object? value) =>
+    public static string Of(object? value) =>
         value switch
         {
             null => "null",
             string text => $"\"{text}\"",
             IConvertible or TimeSpan => value.ToString()!,
             IEnumerable items when IsDefault(items) => "default",
-            IEnumerable items => $"[{string.Join(", ", items.Cast<object>().Select(Whole))}]",
+            IEnumerable items => $"[{string.Join(", ", items.Cast<object>().Select(Of))}]",
             Protocol.Presences.Meta meta => meta.ToString(),
             ReadOnlyMemory<byte> bytes => Convert.ToHexString(bytes.Span),
             _ => $"{value.GetType().Name}({string.Join(", ", Properties(value))})",
@@ -26,7 +24,7 @@ internal static class Described
             .GetType()
             .GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Where(property => property.GetIndexParameters().Length == 0)
-            .Select(property => $"{property.Name}={Whole(property.GetValue(value))}");
+            .Select(property => $"{property.Name}={Of(property.GetValue(value))}");
 
     private static bool IsDefault(IEnumerable items) => items.GetType().GetProperty("IsDefault")?.GetValue(items) is true;
 }
