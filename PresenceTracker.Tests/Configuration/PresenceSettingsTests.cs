@@ -195,6 +195,10 @@ public sealed class PresenceSettingsTests
             + NodeAddress.Form
             + ", or _service._proto.name"
     )]
+    [InlineData(
+        @"discovery.file = ""C:\temp\nodes""",
+        @"presence.discovery.file = C:\u0009emp\u000aodes: expected a file path without control characters; write a backslash as \\ or /"
+    )]
     [InlineData("discovery.file = nodes", "presence.discovery.file = nodes: expected no value, or an absolute file path")]
     [InlineData("discovery.file = /etc/", "presence.discovery.file = /etc/: expected no value, or an absolute file path")]
     [InlineData("discovery.multicast-group = \"10.0.0.1:4053\"", "presence.discovery.multicast-group = 10.0.0.1:4053: expected " + Groups)]

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.Configuration;
 
@@ -84,9 +85,14 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     /// <summary>Reads an absolute file path. Null if the value is empty.</summary>
     public string? AbsolutePath(string key)
     {
-        var path = Read(key, "no value, or an absolute file path", text =>
-            text.Length == 0 || (Path.IsPathFullyQualified(text) && Path.GetFileName(text).Length > 0) ? text : null
-        );
+        // HOCON and JSON read "C:\temp\nodes" as text with a tab and a line break.
+        if (Text(key) is { } escaped && escaped.Any(char.IsControl))
+        {
+            ReportError(key, LogText.Escape(escaped), @"a file path without control characters; write a backslash as \\ or /");
+            return null;
+        }
+
+        var path = Read(key, "no value, or an absolute file path", text => text.Length == 0 || IsAbsoluteFile(text) ? text : null);
         return path is "" ? null : path;
     }
 
@@ -215,6 +221,10 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
             ReportError(key, shown, expected);
         return parsed;
     }
+
+    // Windows resolves /etc/presence/ca.crt on the current drive, so one configuration file works on every system.
+    private static bool IsAbsoluteFile(string path) =>
+        (path.StartsWith('/') || Path.IsPathFullyQualified(path)) && Path.GetFileName(path).Length > 0;
 
     private static bool HasBytes(string text, int min, int max) => Within(Encoding.UTF8.GetByteCount(text), min, max) is not null;
 

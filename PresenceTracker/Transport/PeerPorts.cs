@@ -17,8 +17,9 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     // How many messages may wait for a probe. A live node responds within milliseconds, or within a second with TLS.
     private const int WaitingMax = 64;
 
-    // TCP retransmits a lost packet after 1 s. The next contact attempt comes sooner than that.
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(1);
+    // TCP retransmits a lost packet after 1 s. The next contact attempt comes sooner than that. Windows needs longer, because it
+    // retries a refused connection for about 2 s, and only a refusal shows that a quarantined process has ended.
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(OperatingSystem.IsWindows() ? 4 : 1);
 
     // A TLS connection takes three round trips, and a busy machine needs a while for the computation.
     private static readonly TimeSpan TlsTimeout = TimeSpan.FromSeconds(5);
@@ -140,7 +141,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     /// </returns>
     public async Task<SocketError> DialAsync(string address)
     {
-        using var timeout = new CancellationTokenSource(tls is null ? WaitTimeout : TlsTimeout);
+        using var timeout = new CancellationTokenSource(tls is null ? ConnectTimeout : TlsTimeout);
         try
         {
             // Inside the try block, because this throws if the process is out of handles.

@@ -102,7 +102,8 @@ internal sealed class HoconDocument
     /// <exception cref="IOException">The file cannot be read or is too long.</exception>
     public static string ReadFile(string file)
     {
-        using var reader = new StreamReader(file);
+        // On Windows, the default sharing would conflict with a tool that is rewriting or deleting a secret file.
+        using var reader = new StreamReader(file, new FileStreamOptions { Share = FileShare.ReadWrite | FileShare.Delete });
         var text = new char[LengthMax + 1];
         var length = reader.ReadBlock(text);
         return length <= LengthMax
