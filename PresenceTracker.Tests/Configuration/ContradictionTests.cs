@@ -4,9 +4,9 @@ namespace PresenceTracker.Tests.Configuration;
 public sealed class ContradictionTests
 {
     [Theory]
-    [InlineData("127.0.0.1", "10.0.0.4:4053", true)]
-    [InlineData("localhost", "[fd00::4]:4053", true)]
-    [InlineData("10.0.0.5", "10.0.0.4:4053", false)]
+    [InlineData("127.0.0.1", "192.0.2.4:4053", true)]
+    [InlineData("localhost", "[2001:db8::4]:4053", true)]
+    [InlineData("192.0.2.5", "192.0.2.4:4053", false)]
     [InlineData("127.0.0.1", "127.0.0.1:4054", false)]
     [InlineData("127.0.0.1", "a.example:4053", false)]
     public void A_node_that_advertises_a_loopback_address_rejects_a_remote_seed(string host, string seed, bool isRejected)
@@ -30,24 +30,24 @@ public sealed class ContradictionTests
     [Fact]
     public void The_loopback_check_uses_the_advertised_host_from_any_source()
     {
-        Assert.Empty(new PresenceTrackerOptions { NodePublicHost = "10.0.0.5", Seeds = { "10.0.0.4:4053" } }.Faults());
+        Assert.Empty(new PresenceTrackerOptions { NodePublicHost = "192.0.2.5", Seeds = { "192.0.2.4:4053" } }.Faults());
         Assert.Empty(
             new PresenceTrackerOptions
             {
-                Hocon = "akka.remote.dot-netty.tcp.public-hostname = 10.0.0.5",
-                Seeds = { "10.0.0.4:4053" },
+                Hocon = "akka.remote.dot-netty.tcp.public-hostname = 192.0.2.5",
+                Seeds = { "192.0.2.4:4053" },
             }.Faults()
         );
         Assert.Empty(
             new PresenceTrackerOptions
             {
-                NodeHost = "10.0.0.5",
+                NodeHost = "192.0.2.5",
                 Hocon = "akka.remote.dot-netty.tcp.hostname = 127.0.0.1",
-                Seeds = { "10.0.0.4:4053" },
+                Seeds = { "192.0.2.4:4053" },
             }.Faults()
         );
         Assert.Single(
-            new PresenceTrackerOptions { Hocon = "akka.remote.dot-netty.tcp.hostname = 10.0.0.5", Seeds = { "10.0.0.4:4053" } }.Faults()
+            new PresenceTrackerOptions { Hocon = "akka.remote.dot-netty.tcp.hostname = 192.0.2.5", Seeds = { "192.0.2.4:4053" } }.Faults()
         );
     }
 

@@ -52,16 +52,14 @@ public sealed class ListenAddressTests
 
     [Theory]
     [InlineData("::1 127.0.0.1", SocketError.Success)]
-    [InlineData("127.0.0.2 127.0.0.1", SocketError.ConnectionRefused)]
     [InlineData("::1", SocketError.AddressFamilyNotSupported)]
-    public async Task Reachability_is_tested_on_the_address_that_Akka_dials(string resolved, SocketError expected)
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, port: 0);
-        listener.Start();
-        var ports = new PeerPorts { Resolver = new PeerResolver(AddressFamily.InterNetwork, (_, _) => Task.FromResult(Parse(resolved))) };
+    public async Task Reachability_is_tested_on_the_address_that_Akka_dials(string resolved, SocketError expected) =>
+        Assert.Equal(expected, await DialAsync(resolved));
 
-        Assert.Equal(expected, await ports.DialAsync($"peer.example:{((IPEndPoint)listener.LocalEndpoint).Port}"));
-    }
+    /// <summary>Linux and Windows refuse the connection to 127.0.0.2. macOS does not have that address, so the attempt times out.</summary>
+    [Fact]
+    public async Task Reachability_does_not_fall_back_to_a_second_address() =>
+        Assert.NotEqual(SocketError.Success, await DialAsync("127.0.0.2 127.0.0.1"));
 
     [Fact]
     public async Task A_seed_that_is_given_by_name_logs_no_error()
@@ -85,6 +83,15 @@ public sealed class ListenAddressTests
             "the node to join after it tried the name"
         );
         Assert.DoesNotContain(log.Entries, entry => entry.Level >= LogLevel.Error);
+    }
+
+    private static async Task<SocketError> DialAsync(string resolved)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, port: 0);
+        listener.Start();
+        var ports = new PeerPorts { Resolver = new PeerResolver(AddressFamily.InterNetwork, (_, _) => Task.FromResult(Parse(resolved))) };
+
+        return await ports.DialAsync($"peer.example:{((IPEndPoint)listener.LocalEndpoint).Port}");
     }
 
     private static IPAddress[] Parse(string addresses) =>

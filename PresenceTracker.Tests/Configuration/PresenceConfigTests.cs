@@ -75,13 +75,15 @@ public sealed class PresenceConfigTests : IDisposable
     [Fact]
     public void Akka_defaults_that_differ_from_our_recommendations_are_listed_with_their_effects()
     {
+        // Akka.Remote's default is "off-for-windows".
+        string[] reuseAddress = OperatingSystem.IsWindows() ? [] : ["akka.remote.dot-netty.tcp.tcp-reuse-addr"];
         var differences = PresenceConfig.DifferencesFrom(_defaults.Settings.Config);
 
         Assert.Equal(
             [
                 "akka.remote.retry-gate-closed-for",
                 "akka.remote.quarantine-after-silence",
-                "akka.remote.dot-netty.tcp.tcp-reuse-addr",
+                .. reuseAddress,
                 "akka.remote.default-remote-dispatcher.executor",
             ],
             differences.Select(difference => difference.Key)

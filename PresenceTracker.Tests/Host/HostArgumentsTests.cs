@@ -26,12 +26,6 @@ public sealed class HostArgumentsTests
     [InlineData("--urls nowhere: ", "--urls", "nowhere", "--api-key", "secret")]
     [InlineData("--allowed-origins nowhere: ", "--allowed-origins", "nowhere")]
     [InlineData("--allowed-origins https://a.example/path: ", "--allowed-origins", "https://a.example/path")]
-    [InlineData(
-        "HoconFile = /no/such/file (Could not find a part of the path '/no/such/file'.): expected a readable file (option: "
-            + "--config or PRESENCE_CONFIG)",
-        "--config",
-        "/no/such/file"
-    )]
     [InlineData("--path-base https://a.example/presence: ", "--path-base", "https://a.example/presence")]
     [InlineData("--otlp-endpoint nowhere: ", "--otlp-endpoint", "nowhere")]
     [InlineData("--api-key or PRESENCE_API_KEY is empty", "--api-key", "")]
@@ -80,6 +74,19 @@ public sealed class HostArgumentsTests
             Assert.Throws<HostStartException>(() => HostApplication.Build(arguments)).Message,
             StringComparison.Ordinal
         );
+
+    [Fact]
+    public void A_missing_configuration_file_is_reported_with_its_full_path()
+    {
+        var path = Path.GetFullPath("/no/such/file");
+
+        Assert.StartsWith(
+            $"HoconFile = {path} (Could not find a part of the path '{path}'.): expected a readable file "
+                + "(option: --config or PRESENCE_CONFIG)",
+            Assert.Throws<HostStartException>(() => HostApplication.Build(["--config", "/no/such/file"])).Message,
+            StringComparison.Ordinal
+        );
+    }
 
     [Fact]
     public void All_invalid_arguments_and_settings_are_reported_together()
@@ -140,11 +147,11 @@ public sealed class HostArgumentsTests
             $"{file}, line 2: presence.membership.probe-timeout = 500 ms: expected a duration from 10 ms to 180 ms, such as 500 "
                 + $"ms, 30 s, 5 m or 00:00:30, or preset",
             $"{file}, line 3: presence.limits.topic = 10 KiB: expected 1 b to 512 b, such as 512 b or 4 KiB",
-            $"{file}, line 4: presence.tls.certificate = /no/such.crt (Could not find a part of the path '/no/such.crt'.): "
+            $"{file}, line 4: presence.tls.certificate = /no/such.crt (Could not find a part of the path '{Path.GetFullPath("/no/such.crt")}'.): "
                 + $"expected a readable file",
-            $"{file}, line 4: presence.tls.key = /no/such.key (Could not find a part of the path '/no/such.key'.): expected a "
+            $"{file}, line 4: presence.tls.key = /no/such.key (Could not find a part of the path '{Path.GetFullPath("/no/such.key")}'.): expected a "
                 + $"readable file",
-            $"{file}, line 4: presence.tls.authority = /no/such/ca.crt (Could not find a part of the path '/no/such/ca.crt'.): "
+            $"{file}, line 4: presence.tls.authority = /no/such/ca.crt (Could not find a part of the path '{Path.GetFullPath("/no/such/ca.crt")}'.): "
                 + $"expected a readable file",
         ];
         Assert.Equal(string.Join("; ", expected), message);

@@ -63,7 +63,11 @@ public sealed class NodePortTests : IAsyncLifetime
     [Fact]
     public async Task Many_idle_connections_do_not_block_a_real_peer()
     {
-        var clients = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => Connect()));
+        // Connect one at a time, because a burst would overflow the listen backlog of macOS, which is 128.
+        var clients = new TcpClient[200];
+        for (var i = 0; i < clients.Length; i++)
+            clients[i] = await Connect();
+
         await AssertPeerTrafficWorks();
         Assert.All(await Task.WhenAll(clients.Select(IsClosedByTheNode)), Assert.True);
         Array.ForEach(clients, client => client.Dispose());
