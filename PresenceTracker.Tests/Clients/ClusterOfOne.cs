@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>An Akka.Cluster of one node with a gateway, and a program outside of it.</summary>
+/// <summary>An Akka.Cluster of one node with a gateway, and a client connected to it.</summary>
 public sealed class ClusterOfOne : IAsyncLifetime
 {
     private PresenceNode? _node;
@@ -14,7 +14,7 @@ public sealed class ClusterOfOne : IAsyncLifetime
 
     public string NewTopic() => $"room:{Interlocked.Increment(ref _topics)}";
 
-    /// <summary>One more program outside.</summary>
+    /// <summary>Starts another client.</summary>
     public PresenceClient NewClient(TimeSpan? lease = null) =>
         PresenceClient.Start(
             new PresenceClientOptions

@@ -8,7 +8,7 @@ using PresenceTracker.Tests.AkkaHosting;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The receptionist tells programs outside Akka.Cluster of the members with its role: of those that have a tracker.</summary>
+/// <summary>The receptionist must have the trackers' role, so that it directs clients only to members that run a tracker.</summary>
 public sealed class ReceptionistRoleTests
 {
     private const string Key = "akka.cluster.client.receptionist.role";
@@ -22,7 +22,7 @@ public sealed class ReceptionistRoleTests
         """;
 
     [Fact]
-    public async Task It_is_that_of_the_trackers_in_a_system_of_ours()
+    public async Task PresenceNode_sets_the_receptionist_role()
     {
         var port = FreePorts.Take();
         await using var node = PresenceNode.Start(
@@ -39,7 +39,7 @@ public sealed class ReceptionistRoleTests
     }
 
     [Fact]
-    public async Task It_is_that_of_the_trackers_with_Akka_Hosting()
+    public async Task WithPresenceTracker_sets_the_receptionist_role()
     {
         using var host = WithPresenceTrackerTests.BuildHost(akka =>
             akka.WithRemoting("127.0.0.1", 0)
@@ -55,7 +55,7 @@ public sealed class ReceptionistRoleTests
     [Theory]
     [InlineData("", 1)]
     [InlineData($"{Key} = chat", 0)]
-    public async Task In_any_other_system_the_log_says_which_line_is_missing(string line, int count)
+    public async Task Another_actor_system_logs_the_missing_setting(string line, int count)
     {
         using var system = ActorSystem.Create("mine", ConfigurationFactory.ParseString($"{InCluster}\n{line}"));
         var told = new ConcurrentQueue<string>();

@@ -147,10 +147,10 @@ internal sealed class NodeRuntime : INodeContext
     public void BecameSynced()
     {
         _synced.TrySetResult();
-        Task prerequisite;
+        Task prerequisites;
         lock (_readyPrerequisites)
-            prerequisite = Task.WhenAll(_readyPrerequisites);
-        prerequisite.ContinueWith(
+            prerequisites = Task.WhenAll(_readyPrerequisites);
+        prerequisites.ContinueWith(
             all =>
             {
                 _ = all.Exception;
