@@ -182,15 +182,21 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
             return false;
         }
 
-        cluster.StartNode(node.Slot);
+        var rival = cluster.StartNode(node.Slot);
         if (prng.Chance(0.5))
-        {
-            // Akka.Remote notifies the older process that its peers no longer accept its messages.
-            cluster.Events.After(TimeSpan.FromSeconds(1), () => node.Tell(Part.Monitor, new MembershipInput.Supplanted()));
-        }
-
+            ReportQuarantine(node, rival);
         return true;
     }
+
+    /// <summary>Akka.Remote notifies the older process each time a peer rejects it in favor of the newer one.</summary>
+    private void ReportQuarantine(SimulatedNode node, SimulatedNode rival) => cluster.Events.After(TimeSpan.FromSeconds(1), () =>
+        {
+            if (!node.IsAlive || !rival.IsAlive)
+                return;
+
+            node.Tell(Part.Monitor, new MembershipInput.Supplanted());
+            ReportQuarantine(node, rival);
+        });
 
     private TimeSpan SomeStep() => prng.Chance(0.5) ? TimeSpan.FromHours(1) : TimeSpan.FromDays(365 * prng.NextDouble());
 }

@@ -86,6 +86,16 @@ public sealed class RefutationTests
     }
 
     [Fact]
+    public void Node_keeps_running_if_its_members_fail_just_after_reporting_an_address_conflict()
+    {
+        var driver = With(B);
+
+        driver.Give(new MembershipInput.Supplanted());
+
+        Assert.Null(driver.Advance(TimeSpan.FromSeconds(30)).CauseOfStop());
+    }
+
+    [Fact]
     public void Node_ignores_a_reported_address_conflict_if_members_keep_responding()
     {
         var driver = With(B);

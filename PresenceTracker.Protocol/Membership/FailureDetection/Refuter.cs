@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, PeerContacts contacts)
 {
     private MonotonicTime? _supplantedAt;
+    private MonotonicTime _lastSupplantedAt;
     private MonotonicTime _lastMessageAt;
 
     /// <summary>
@@ -69,7 +70,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     /// Records that a peer's transport has replaced this node with another process at the same address. Raising the counter would not
     /// help, because our messages no longer reach that peer.
     /// </summary>
-    public void OnSupplanted(MembershipStep step) => _supplantedAt ??= step.Now;
+    public void OnSupplanted(MembershipStep step) => (_supplantedAt, _lastSupplantedAt) = (_supplantedAt ?? step.Now, step.Now);
 
     /// <summary>
     /// Runs with every contact attempt. Stops this node if the transport has reported another process at its address, and all members have
@@ -80,7 +81,10 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         if (_supplantedAt is not { } supplantedAt || state.Members.Count == 0)
             return;
 
-        if (step.Now - (_lastMessageAt > supplantedAt ? _lastMessageAt : supplantedAt) >= silenceMax)
+        // A running peer repeats the report at each attempt to reach it. If the reports have ceased, the members are silent because they
+        // have failed, and this node may be the last one left.
+        var silentSince = _lastMessageAt > supplantedAt ? _lastMessageAt : supplantedAt;
+        if (step.Now - silentSince >= silenceMax && _lastSupplantedAt - silentSince >= silenceMax / 2)
         {
             StopForAddressConflict(step);
         }
