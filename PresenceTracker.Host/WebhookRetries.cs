@@ -11,7 +11,7 @@ internal sealed class WebhookRetries(TimeProvider clock)
     // Short enough that a receiver is up to date within 30 seconds after it has recovered.
     private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(10);
 
-    // A receiver that rejects a batch will hardly accept it later, and other batches wait behind it.
+    // A receiver that rejects a batch is unlikely to accept it later, and other batches wait behind it.
     private static readonly TimeSpan RetryTimeIfRejected = TimeSpan.FromMinutes(1);
 
     private readonly long _began = clock.GetTimestamp();

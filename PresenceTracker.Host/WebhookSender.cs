@@ -129,9 +129,9 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
         var body = BodyOf(write);
         var id = $"msg_{Guid.NewGuid():N}";
         var retries = new WebhookRetries(_clock);
-        for (var isFirst = true; await MaySendAsync(cancellationToken); isFirst = false)
+        for (var isFirst = true; await WaitUntilAllowedAsync(cancellationToken); isFirst = false)
         {
-            var (error, status) = await TryAsync(id, body, cancellationToken);
+            var (error, status) = await TryPostAsync(id, body, cancellationToken);
             if (error is null)
             {
                 _sent.Add(count, _node);
@@ -174,7 +174,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
     /// <summary>Waits for as long as the receiver has asked.</summary>
     /// <returns>False if the receiver wants no more requests.</returns>
-    private async Task<bool> MaySendAsync(CancellationToken cancellationToken)
+    private async Task<bool> WaitUntilAllowedAsync(CancellationToken cancellationToken)
     {
         while (TimeSpan.FromTicks(Volatile.Read(ref _pausedUntilTicks)) - Now is var pause && pause > TimeSpan.Zero)
         {
@@ -185,7 +185,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     }
 
     /// <returns>The error, or null on success; and the status, if the receiver answered.</returns>
-    private async Task<(string? Error, HttpStatusCode? Status)> TryAsync(string id, byte[] body, CancellationToken cancellationToken)
+    private async Task<(string? Error, HttpStatusCode? Status)> TryPostAsync(string id, byte[] body, CancellationToken cancellationToken)
     {
         var timestamp = _clock.GetUtcNow().ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
         using var request = new HttpRequestMessage(HttpMethod.Post, _url) { Content = new ByteArrayContent(body) };
@@ -201,7 +201,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             if (response.IsSuccessStatusCode)
                 return (null, response.StatusCode);
 
-            var pause = Pause(response) is { } time ? $" and asked for a pause of {time.TotalSeconds:f0} s" : "";
+            var pause = ApplyRetryAfter(response) is { } time ? $" and asked for a pause of {time.TotalSeconds:f0} s" : "";
             return ($"The receiver answered {(int)response.StatusCode}{pause}.", response.StatusCode);
         }
         catch (HttpRequestException error)
@@ -222,7 +222,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
     /// <summary>Applies the <c>Retry-After</c> header of a failure.</summary>
     /// <returns>Null if the response asks for no pause.</returns>
-    private TimeSpan? Pause(HttpResponseMessage response)
+    private TimeSpan? ApplyRetryAfter(HttpResponseMessage response)
     {
         var header = response.Headers.RetryAfter;
         if ((header?.Delta ?? header?.Date - _clock.GetUtcNow()) is not { Ticks: > 0 } asked)

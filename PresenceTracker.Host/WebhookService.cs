@@ -21,7 +21,7 @@ internal sealed class WebhookService : IHostedLifecycleService, IDisposable
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _ = StopWhenGoneAsync();
+        _tracker.Background.Observe("webhook-stop", StopWhenGoneAsync());
         return Task.CompletedTask;
     }
 

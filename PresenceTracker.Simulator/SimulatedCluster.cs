@@ -32,7 +32,7 @@ internal sealed class SimulatedCluster
         _localDelays = prng.Fork();
         _running = [.. Enumerable.Range(0, options.Nodes).Select(_ => new List<SimulatedNode>())];
         _startCounts = new int[options.Nodes];
-        _wallClockOffsets = new TimeSpan[options.Nodes];
+        _wallClockOffsets = options.ClockSkews.IsEmpty ? new TimeSpan[options.Nodes] : [.. options.ClockSkews];
         _haveSteppedClocks = new bool[options.Nodes];
         _driftMax = options.Faults.Contains(FaultKind.ClockDrift) ? 0.02 : 0;
         Trace = new TraceWriter(Events, isTraced, trace);
@@ -61,7 +61,7 @@ internal sealed class SimulatedCluster
 
     public SimulatedReceiver Receiver { get; }
 
-    /// <summary>The true time in Unix milliseconds. Reports use it, because receivers require that the nodes' clocks agree.</summary>
+    /// <summary>The true time in Unix milliseconds.</summary>
     public long UnixMilliseconds => (long)(WallClockStart + Events.Elapsed).TotalMilliseconds;
 
     public LinkDisruptions Silences { get; }
@@ -131,6 +131,9 @@ internal sealed class SimulatedCluster
 
     /// <summary>What the wall clock of a machine shows, as the time since 1970.</summary>
     public TimeSpan WallClockOf(int slot) => WallClockStart + (Events.Now - default(MonotonicTime)) + _wallClockOffsets[slot];
+
+    /// <summary>The time of a machine's reports and presences. It includes the clock skew, but not the faults that set the clock.</summary>
+    public long UnixMillisecondsOf(int slot) => UnixMilliseconds + (long)Options.ClockSkews.ElementAtOrDefault(slot).TotalMilliseconds;
 
     /// <summary>Returns a random delay for a message between two parts of a node.</summary>
     public TimeSpan LocalDelay(SimulatedNode node) => (LocalDelayMax + node.Slowness) * _localDelays.NextDouble();

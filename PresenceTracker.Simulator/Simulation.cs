@@ -51,7 +51,7 @@ internal sealed class Simulation
     public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null)
     {
         var options = SwarmOptions.Draw(seed);
-        var (deadline, excuses) = (new RecoveryDeadline(), new ReceiverExcuses());
+        var (deadline, outsiders) = (new RecoveryDeadline(), new OutsiderReports());
         var cluster = new SimulatedCluster(
             options,
             [
@@ -71,8 +71,8 @@ internal sealed class Simulation
                 new OverlayChecker(),
                 new AnswerChecker(),
                 new ReadyChecker(),
-                excuses,
-                new ReceiverChecker(deadline, excuses),
+                outsiders,
+                new ReceiverChecker(deadline, outsiders),
                 new EventIdChecker(),
                 new BacklogChecker(),
             ],
@@ -136,13 +136,19 @@ internal sealed class Simulation
         var missing = "not checked";
         while (_cluster.Events.Now - _faultsEndedAt < DownWithin + CatchesUpWithin)
         {
+            // A node that is still stopping has yet to be replaced.
             _cluster.Faults.StartMissing();
+            var isStopping = _cluster.Running.Any(node => node.Reporter is { IsStopping: true });
             Advance(PollInterval, PollInterval);
-            missing = Convergence.Missing(_cluster);
+            missing = isStopping ? "a node is still stopping" : Convergence.Missing(_cluster);
             if (missing is null)
             {
                 _convergedAfter = _cluster.Events.Now - _faultsEndedAt;
                 _cluster.Trace.Write("converged");
+
+                // A ban from a node with a fast clock expires that much later on the others.
+                if (_cluster.Options.ClockSkews is { IsEmpty: false } skews)
+                    Advance(skews.Max() - skews.Min(), Second);
                 return;
             }
         }

@@ -64,6 +64,9 @@ internal sealed record SwarmOptions
     /// <summary>The settings with which the nodes report events to a receiver; null if they do not.</summary>
     public ReportingOptions? Reporting { get; init; }
 
+    /// <summary>How far the wall clock of each machine is ahead of the true time; empty if the clocks are synchronized.</summary>
+    public ImmutableArray<TimeSpan> ClockSkews { get; init; } = [];
+
     /// <summary>Whether the cluster is too large for a full mesh.</summary>
     public bool IsOverlay => Nodes > Topology.FullMeshLimit;
 
@@ -78,7 +81,7 @@ internal sealed record SwarmOptions
 
     /// <summary>Whether all wall clocks show the same time throughout the run.</summary>
     public bool HasTrueWallClocks =>
-        !Faults.Any(kind => kind is FaultKind.ClockSetBack or FaultKind.ClockSetForward or FaultKind.ClockStep);
+        ClockSkews.IsEmpty && !Faults.Any(kind => kind is FaultKind.ClockSetBack or FaultKind.ClockSetForward or FaultKind.ClockStep);
 
     public int Shards => Gossip.ShardCount;
 
@@ -115,7 +118,7 @@ internal sealed record SwarmOptions
     {
         var prng = new Prng(seed).Fork();
         if (seed % FewFaultsEvery == 0)
-            return DrawFewFaults(seed, prng);
+            return ReportingDraws.WithClockSkews(DrawFewFaults(seed, prng));
 
         var faults = DrawFaults(prng);
         var shards = prng.Between(1, 2);
@@ -179,7 +182,7 @@ internal sealed record SwarmOptions
 
         var limits = new Prng(seed ^ LimitsSalt);
         options = limits.Chance(LimitsShare) ? DrawLimits(options, limits) : options;
-        return options with { Reporting = SimulatedReporter.DrawOptions(options) };
+        return ReportingDraws.WithReporters(options);
     }
 
     public override string ToString() =>
@@ -201,6 +204,7 @@ internal sealed record SwarmOptions
                 + $"log {Replication.Set.OperationLogBytesMax} B, message {Replication.Set.MessageBytesMax} B, slice "
                 + $"{Replication.Set.WalkEntriesMax}, "
                 + $"{(Reporting is null ? "no reports" : $"reports within {Reporting.BytesMax} B")}, "
+                + $"clock skews [{string.Join(", ", ClockSkews.Select(skew => (long)skew.TotalMilliseconds))}] ms, "
                 + $"faults {(Faults.IsEmpty ? "none" : string.Join(", ", Faults))}"
         );
 
@@ -214,6 +218,7 @@ internal sealed record SwarmOptions
             [FaultKind.Partition, FaultKind.AsymmetricPartition, FaultKind.Pause],
             [FaultKind.GracefulLeave],
             [FaultKind.GracefulLeave, FaultKind.RestartLate],
+            [FaultKind.GracefulLeave, FaultKind.Partition],
         ];
         return options with
         {

@@ -290,15 +290,7 @@ public sealed partial class Tracker
     public void ConnectionTimedOut(string connectionId, TimeSpan silence)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(silence, TimeSpan.Zero);
-
-        // Failures are ignored. They mean that the node or the shard has stopped, which removes the presences anyway.
-        _ = StartLeaveGraceAsync(connectionId, silence, CancellationToken.None)
-            .ContinueWith(
-                static failed => failed.Exception,
-                CancellationToken.None,
-                TaskContinuationOptions.OnlyOnFaulted,
-                TaskScheduler.Default
-            );
+        Background.Observe("connection-lost", StartLeaveGraceAsync(connectionId, silence, CancellationToken.None));
     }
 
     /// <summary>

@@ -214,6 +214,11 @@ public sealed partial class Tracker
 
     internal PeerPorts Ports => _runtime.Ports;
 
+    internal Diagnostics.BackgroundTasks Background => _runtime.Background;
+
+    /// <summary>Raised before a graceful leave, which waits for the returned tasks.</summary>
+    internal event Func<Task>? Leaving;
+
     /// <summary>
     /// Makes <see cref="Ready"/> wait for the task. If the node is already synced it is too late for that, so the caller waits.
     /// </summary>
@@ -273,7 +278,9 @@ public sealed partial class Tracker
         cancellationToken.ThrowIfCancellationRequested();
         if (!Interlocked.Exchange(ref _isLeaving, true) && !Stopped.IsCompleted)
         {
+            var notified = Task.WhenAll(Leaving?.GetInvocationList().Cast<Func<Task>>().Select(handler => handler()) ?? []);
             await _runtime.Messages.DrainAsync().ConfigureAwait(false);
+            await notified.ConfigureAwait(false);
             _supervisor.Tell(new MembershipInput.LeaveRequested(), ActorRefs.NoSender);
         }
 

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LastSeenOptions
 {
-    /// <summary>The table keeps at least this many of the latest keys, and at most twice as many. Default 100,000. Our choice.</summary>
+    /// <summary>The table keeps at least this many of the latest keys, and at most twice as many. Default 100,000.</summary>
     public int KeysMin { get; init; } = 100_000;
 
     /// <summary>How long changes are collected before they are sent. Default 250 ms, so a busy link carries four pages a second.</summary>
@@ -18,7 +18,7 @@ public sealed record LastSeenOptions
     /// </summary>
     public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long a node may have been silent before its presences leave. Default 1 min: twice the longest on a LAN.</summary>
+    /// <summary>How long a node may have been silent before its presences leave. Default 1 min: twice the maximum on a LAN.</summary>
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a synced node waits for its neighbours' tables before it becomes ready without them. Default 5 s.</summary>

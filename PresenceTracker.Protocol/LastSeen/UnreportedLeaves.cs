@@ -15,10 +15,10 @@ internal sealed class UnreportedLeaves
 
     public void Add(string key, SeenLeave leave)
     {
-        ref var place = ref _young.Leaves.PlaceOf(key);
-        if (place.Node is null)
+        ref var entry = ref _young.Leaves.PlaceOf(key);
+        if (entry.Node is null)
             _young.Keys.Add(key);
-        place = leave;
+        entry = leave;
     }
 
     /// <returns>When this node last saw the key leave, in UTC ticks; 0 if that was not recently.</returns>

@@ -36,7 +36,7 @@ internal sealed class EndedLeases(int max, TimeSpan keptFor)
     /// Records that the lease was tracked again under this term. A holder with a higher term took over the new lease, so the end does not
     /// apply to it.
     /// </summary>
-    public void TrackedAnew(PresenceId id, int term)
+    public void TrackedAgain(PresenceId id, int term)
     {
         if (_latest.TryGet(id, out var latest))
             _latest[id] = latest with { TermMax = term };

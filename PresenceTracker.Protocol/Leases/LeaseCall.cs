@@ -57,7 +57,7 @@ public sealed record LeaseCall(
     public static LeaseCall EndAgain(PresenceId id, MonotonicTime unrenewedSince) => new(id, TimeSpan.Zero, Meta: null, unrenewedSince);
 }
 
-/// <summary>Asks a node to act on presences that it holds, whoever owns them. A late or duplicate call is harmless.</summary>
+/// <summary>Asks a node to act on presences that it holds, regardless of their owners. A late or duplicate call is harmless.</summary>
 /// <param name="Text">The reason for <see cref="HolderAction.Remove"/> or <see cref="HolderAction.Disconnect"/>; may be empty.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> Ids, string Text = "")
@@ -78,7 +78,7 @@ public sealed record HolderCall(HolderAction Action, ImmutableArray<PresenceId> 
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum HolderAction
 {
-    /// <summary>Announce the presences again to everybody.</summary>
+    /// <summary>Give the presences new refs, so that all subscribers receive an update.</summary>
     Refresh = 0,
 
     /// <summary>End the presences.</summary>

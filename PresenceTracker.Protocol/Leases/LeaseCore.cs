@@ -4,8 +4,8 @@ namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>
 /// Sends requests about leases and other presences to the nodes that hold them, and serves such requests from other nodes. The core never
-/// retries a caller's request, and settles it once: on the answer, on the loss of the holder, or on a timeout. It ignores a later answer. A
-/// lease moves only when a node asks in vain and then tracks the lease itself: see <see cref="PresenceSet.NextTerm"/>.
+/// retries a caller's request, and completes it once: on the answer, the loss of the holder, or a timeout. It ignores a later answer. A
+/// lease moves only when a node gets no answer and then tracks the lease itself: see <see cref="PresenceSet.NextTerm"/>.
 /// </summary>
 /// <param name="firstToken">Must differ between runs of the process, so that an answer to an earlier run matches no new request.</param>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
@@ -29,15 +29,15 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         var bytes = 0;
         foreach (var call in calls)
         {
-            var more = call.EncodedBytesMax;
-            if (part.Count > 0 && (bytes + more > options.MessageBytesMax || part.Count == options.CallsMax))
+            var callBytes = call.EncodedBytesMax;
+            if (part.Count > 0 && (bytes + callBytes > options.MessageBytesMax || part.Count == options.CallsMax))
             {
                 yield return part.DrainToImmutable();
                 bytes = 0;
             }
 
             part.Add(call);
-            bytes += more;
+            bytes += callBytes;
         }
 
         if (part.Count > 0)
@@ -59,29 +59,29 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
             case LeaseInput.PeerGone(var peer, var mayReturn):
                 if (!mayReturn)
                     _clocks.Remove(peer.Address);
-                Forget(peer, effects);
+                OnPeerGone(peer, effects);
                 break;
             case LeaseInput.Asked(var number, var at, var calls):
                 if (PeerFor(number, at, effects) is { } asked)
-                    Ask(number, asked, calls, now + options.AnswerWait, now, effects);
+                    SendCalls(number, asked, calls, now + options.AnswerWait, now, effects);
                 break;
             case LeaseInput.HolderAsked(var number, var at, var call):
                 if (PeerFor(number, at, effects) is { } holder)
-                    Ask(number, holder, call, now, effects);
+                    SendCalls(number, holder, call, now, effects);
                 break;
             case LeaseInput.RepeatEnds(var at, var ends):
-                Repeat(at, ends, clock: null, now, effects);
+                ResendEnds(at, ends, clock: null, now, effects);
                 break;
             case LeaseInput.Served served:
                 Answer(served, now, effects);
                 break;
             case LeaseInput.AnswerOverdue(var token) when _repeated.Remove(token, out var silent):
-                Repeat(silent.Holder, silent.Ends, clock: null, now, effects);
+                ResendEnds(silent.Holder, silent.Ends, clock: null, now, effects);
                 break;
             case LeaseInput.AnswerOverdue(var token):
                 Settle(token, LeaseOutcome.Unanswered, default, effects);
                 break;
-            case LeaseInput.MessageReceived(var from, var message) when !MaySend(from, message):
+            case LeaseInput.MessageReceived(var from, var message) when !IsValidSender(from, message):
                 effects.Add(new LeaseEffect.ReportViolation(LeaseViolation.NotAPeer, from));
                 break;
             case LeaseInput.MessageReceived(var from, LeaseMessage.LeaseRequest(var token, var calls)):
@@ -91,7 +91,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 Serve(from, call.Ids.Length, new LeaseEffect.ServeHolder(from, token, call), effects);
                 break;
             case LeaseInput.MessageReceived(var from, LeaseMessage.LeaseAnswer answer):
-                TakeAnswer(from, answer, now, effects);
+                OnAnswer(from, answer, now, effects);
                 break;
             default:
                 throw new InvariantViolationException($"Unknown lease input {input}.");
@@ -100,14 +100,14 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
     private bool IsPeer(NodeId node) => _peers.TryGetValue(node.Address, out var peer) && peer == node;
 
-    private bool MaySend(NodeId from, LeaseMessage message) =>
+    private bool IsValidSender(NodeId from, LeaseMessage message) =>
         message is LeaseMessage.LeaseAnswer ? _peers.TryGetValue(from.Address, out var peer) && IsAnswerOf(peer, from) : IsPeer(from);
 
     /// <summary>A starting node may answer under its initial incarnation, although its peers have made it take a higher one.</summary>
     private static bool IsAnswerOf(NodeId peer, NodeId from) =>
         from.Address == peer.Address && from.Incarnation.ProcessId == peer.Incarnation.ProcessId && from.Incarnation <= peer.Incarnation;
 
-    private void Forget(NodeId peer, List<LeaseEffect> effects)
+    private void OnPeerGone(NodeId peer, List<LeaseEffect> effects)
     {
         if (IsPeer(peer))
         {
@@ -138,7 +138,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         return null;
     }
 
-    private void Ask(ulong number, NodeId holder, HolderCall call, MonotonicTime now, List<LeaseEffect> effects)
+    private void SendCalls(ulong number, NodeId holder, HolderCall call, MonotonicTime now, List<LeaseEffect> effects)
     {
         _outstanding[_nextToken] = new OutstandingLeaseRequest(
             number,
@@ -152,7 +152,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <param name="until">When the caller stops waiting.</param>
-    private void Ask(
+    private void SendCalls(
         ulong number,
         NodeId holder,
         ImmutableArray<LeaseCall> calls,
@@ -195,10 +195,10 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     /// <summary>
     /// Resends the ends that a holder has missed, in two rounds. The first round ends nothing, and its answer carries the holder's clock.
     /// The second round names the leases that the holder still has, with the time of each end on that clock. A holder that goes away is
-    /// told when it returns.
+    /// notified when it returns.
     /// </summary>
     /// <param name="clock">A current or past reading of the holder's clock; null if none is known.</param>
-    private void Repeat(NodeId at, ImmutableArray<LeaseEnd> ends, MonotonicTime? clock, MonotonicTime now, List<LeaseEffect> effects)
+    private void ResendEnds(NodeId at, ImmutableArray<LeaseEnd> ends, MonotonicTime? clock, MonotonicTime now, List<LeaseEffect> effects)
     {
         if (!_peers.TryGetValue(at.Address, out var holder))
         {
@@ -206,17 +206,17 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
 
         var sent = 0;
-        var repeated = ends.Select(end => LeaseCall.EndAgain(end.Id, clock is { } shown ? AtHolder(end.At, now, shown) : default));
+        var repeated = ends.Select(end => LeaseCall.EndAgain(end.Id, clock is { } shown ? ToHolderClock(end.At, now, shown) : default));
         foreach (var calls in Split(repeated, options))
         {
-            // Repeated ends have their own limit, so that a silent holder cannot cause callers' requests to be refused.
+            // Repeated ends have their own limit, so that a silent holder cannot cause callers' requests to be rejected.
             if (_repeated.Count >= options.RepeatedMax)
             {
                 effects.Add(new LeaseEffect.ReportEndsForgotten(ends.Length - sent));
                 return;
             }
 
-            _repeated[_nextToken] = new RepeatedEnds(holder, ends.Slice(sent, calls.Length), IsDecisive: clock is not null, now);
+            _repeated[_nextToken] = new RepeatedEnds(holder, ends.Slice(sent, calls.Length), HasEndTimes: clock is not null, now);
             Request(holder, new LeaseMessage.LeaseRequest(_nextToken, calls), options.AnswerWait, effects);
             sent += calls.Length;
         }
@@ -248,11 +248,11 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
     }
 
-    private void TakeAnswer(NodeId from, LeaseMessage.LeaseAnswer answer, MonotonicTime now, List<LeaseEffect> effects)
+    private void OnAnswer(NodeId from, LeaseMessage.LeaseAnswer answer, MonotonicTime now, List<LeaseEffect> effects)
     {
         if (_repeated.TryGetValue(answer.Token, out var repeated))
         {
-            TakeAnswer(from, answer, repeated, now, effects);
+            OnAnswer(from, answer, repeated, now, effects);
             return;
         }
 
@@ -268,7 +268,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
             return;
         }
 
-        Learn(from, request.SentAt, answer);
+        RecordClock(from, request.SentAt, answer);
         if (request.Next.IsDefault)
         {
             Settle(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
@@ -276,17 +276,11 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         else if (now < request.Until)
         {
             _outstanding.Remove(answer.Token);
-            Ask(request.Number, request.Holder, request.Next, request.Until, now, effects);
+            SendCalls(request.Number, request.Holder, request.Next, request.Until, now, effects);
         }
     }
 
-    private void TakeAnswer(
-        NodeId from,
-        LeaseMessage.LeaseAnswer answer,
-        RepeatedEnds repeated,
-        MonotonicTime now,
-        List<LeaseEffect> effects
-    )
+    private void OnAnswer(NodeId from, LeaseMessage.LeaseAnswer answer, RepeatedEnds repeated, MonotonicTime now, List<LeaseEffect> effects)
     {
         if (!IsAnswerOf(repeated.Holder, from) || repeated.Ends.Length != answer.Results.Length)
         {
@@ -295,7 +289,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
 
         _repeated.Remove(answer.Token);
-        Learn(from, repeated.SentAt, answer);
+        RecordClock(from, repeated.SentAt, answer);
         ImmutableArray<LeaseEnd> held =
         [
             .. repeated
@@ -303,17 +297,17 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 .Where(entry => entry.Second.Status == TrackStatus.AlreadyTracked)
                 .Select(entry => entry.First),
         ];
-        if (repeated.IsDecisive && !held.IsEmpty)
+        if (repeated.HasEndTimes && !held.IsEmpty)
         {
             effects.Add(new LeaseEffect.ForgetEnds(held));
         }
         else
         {
-            Repeat(from, held, answer.Clock, now, effects);
+            ResendEnds(from, held, answer.Clock, now, effects);
         }
     }
 
-    private void Learn(NodeId peer, MonotonicTime askedAt, LeaseMessage.LeaseAnswer answer) =>
+    private void RecordClock(NodeId peer, MonotonicTime askedAt, LeaseMessage.LeaseAnswer answer) =>
         _clocks[peer.Address] = new PeerClock(peer.Incarnation.ProcessId, askedAt, answer.Clock);
 
     /// <summary>
@@ -322,7 +316,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     /// the reading.
     /// </summary>
     /// <param name="clock">The time that the other clock showed at <paramref name="now"/> or before.</param>
-    private static MonotonicTime AtHolder(MonotonicTime time, MonotonicTime now, MonotonicTime clock)
+    private static MonotonicTime ToHolderClock(MonotonicTime time, MonotonicTime now, MonotonicTime clock)
     {
         // Computer clocks drift apart by less than 0.1%.
         var ago = (now - time) * 1.001;
@@ -352,15 +346,15 @@ internal readonly record struct OutstandingLeaseRequest(
 );
 
 /// <summary>Ends of leases that were resent to a holder and are not answered yet.</summary>
-/// <param name="IsDecisive">
-/// Whether the request gave the time of each end on the holder's clock. If not, it only asks for that clock.
+/// <param name="HasEndTimes">
+/// Whether the request gave the time of each end on the holder's clock. Otherwise it only reads that clock.
 /// </param>
-internal readonly record struct RepeatedEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends, bool IsDecisive, MonotonicTime SentAt);
+internal readonly record struct RepeatedEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends, bool HasEndTimes, MonotonicTime SentAt);
 
 /// <summary>A reading of another process's clock, taken between a request and its answer.</summary>
-internal readonly record struct PeerClock(ulong ProcessId, MonotonicTime AskedAt, MonotonicTime Shown)
+internal readonly record struct PeerClock(ulong ProcessId, MonotonicTime AskedAt, MonotonicTime Reading)
 {
-    // Far more than real clock drift. A deadline that is too late does little harm, but one that is too early would move leases needlessly.
+    // Far callBytes than real clock drift. A deadline that is too late does little harm, but one that is too early would move leases needlessly.
     private const double Drift = 1.05;
 
     /// <summary>
@@ -370,6 +364,6 @@ internal readonly record struct PeerClock(ulong ProcessId, MonotonicTime AskedAt
     public MonotonicTime? LatestAt(MonotonicTime time)
     {
         var since = (time - AskedAt) * Drift;
-        return since.Ticks <= long.MaxValue - Shown.Ticks ? Shown + since : null;
+        return since.Ticks <= long.MaxValue - Reading.Ticks ? Reading + since : null;
     }
 }

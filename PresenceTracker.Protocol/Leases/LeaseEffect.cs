@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>An action that the lease core asks its shell to carry out. Closed.</summary>
+/// <summary>An action that the caller of <see cref="LeaseCore"/> must execute. The set of subtypes is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseEffect
 {
@@ -29,7 +29,7 @@ public abstract record LeaseEffect
     /// <param name="Results">In the order of the calls if they were answered; default otherwise.</param>
     public sealed record Settle(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
 
-    /// <summary>Tell the shards: a holder has tracked or renewed these leases since they were ended.</summary>
+    /// <summary>Notify the shards that a holder has tracked or renewed these leases since they were ended.</summary>
     public sealed record ForgetEnds(ImmutableArray<LeaseEnd> Ends) : LeaseEffect;
 
     /// <summary>Count these ends as dropped. The core does not resend them, because too many requests already wait for an answer.</summary>

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>An input to the lease core. Closed.</summary>
+/// <summary>An input to the lease core. The set of subtypes is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseInput
 {

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>A message between the lease cores of two nodes. Closed: the wire format has exactly these messages.</summary>
+/// <summary>A message between the lease cores of two nodes. The wire format has exactly these messages.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseMessage
 {

@@ -27,7 +27,7 @@ public sealed record LeaseOptions
     /// </summary>
     public int ServingMax { get; init; } = 1_280;
 
-    /// <summary>The most calls in one message. Default 1,000: one batch for a shard's turn. The answers stay far below 64 KB.</summary>
+    /// <summary>The most calls in one message. Default 1,000: one batch of a shard. The answers stay far below 64 KB.</summary>
     public int CallsMax { get; init; } = 1_000;
 
     /// <summary>The most bytes of calls in one message. Default 60,000, which keeps the message and its envelope below 64 KB.</summary>

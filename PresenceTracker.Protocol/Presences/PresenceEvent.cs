@@ -40,8 +40,8 @@ public readonly record struct PresenceEvent(
     }
 
     /// <summary>
-    /// When the reporting node observed the event, on that node's clock. Use it to order the events that several nodes report for one key.
-    /// Null in the diffs of a subscription.
+    /// When the reporting node observed the event, on that node's clock. Handlers that receive each event on only one node get the time of
+    /// the fastest clock among their nodes. Use it to order the events of one key. Null in the diffs of a subscription.
     /// </summary>
 #pragma warning disable RS0030 // The library sets this time. Nothing here reads a clock.
     public DateTimeOffset? At

@@ -28,7 +28,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         {
             // A remembered end still applies to a holder that is partitioned and whose presence is older than the new one.
             var term = set.NextTerm(track.Id);
-            _ended.TrackedAnew(track.Id, term);
+            _ended.TrackedAgain(track.Id, term);
             return set.Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, term, track.Since);
         }
 

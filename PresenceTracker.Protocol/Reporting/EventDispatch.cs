@@ -5,25 +5,31 @@ internal sealed class EventDispatch
 {
     private readonly ReportingOptions _options;
     private readonly ulong _process;
+    private readonly UnstableReports _unstable;
     private readonly Lane[] _lanes;
     private long _lastId;
 
-    public EventDispatch(ReportingOptions options, ulong process)
+    public EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
     {
-        (_options, _process) = (options, process);
-        _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new Outbox(WithFreshId)))];
+        (_options, _process, _unstable) = (options, process, unstable);
+
+        // The process id stays the same when a failed reporter restarts, so each run needs its own range of ids.
+        _lastId = (long)options.Restarts << 40;
+        _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(WithFreshId, unstable)))];
     }
 
-    public long Bytes => _lanes.Sum(lane => lane.Outbox.Bytes);
+    public long Bytes => _lanes.Sum(lane => lane.Backlog.Bytes);
 
     public bool IsFull => Bytes >= _options.BytesMax;
 
+    public bool IsCoalescing => _lanes.Any(lane => lane.Backlog.IsCoalescingAnyTopic);
+
     public bool HasDroppedKeys => _lanes.Any(lane => lane.Dropped.Count > 0 || lane.InFlight is { IsRetry: true });
 
-    public MonotonicTime? OldestSince => _lanes.Min(lane => lane.Outbox.OldestSince);
+    public MonotonicTime? OldestSince => _lanes.Min(lane => lane.Backlog.OldestSince);
 
     public int CountEvents() =>
-        _lanes.Sum(lane => lane.Outbox.CountEvents() + (lane.InFlight is { IsRetry: false } sent ? sent.Events.Count : 0));
+        _lanes.Sum(lane => lane.Backlog.CountEvents() + (lane.InFlight is { IsRetry: false } sent ? sent.Events.Count : 0));
 
     /// <summary>
     /// Whether the reports of one diff may be queued. A diff can be as large as its topic, for example when a node fails.
@@ -33,7 +39,7 @@ internal sealed class EventDispatch
 
     public IReadOnlyList<KeyEvent> InFlightOf(int shard) => _lanes[shard].InFlight?.Events ?? [];
 
-    public Outbox OutboxOf(string topic) => _lanes[StableHash.ShardOf(topic, _lanes.Length)].Outbox;
+    public EventBacklog BacklogOf(string topic) => _lanes[StableHash.ShardOf(topic, _lanes.Length)].Backlog;
 
     /// <summary>Gives the event an id that no node has used, so that the receiver does not skip it as a duplicate.</summary>
     public KeyEvent WithFreshId(KeyEvent report) =>
@@ -43,7 +49,7 @@ internal sealed class EventDispatch
             HasFreshId = true,
         };
 
-    public void Backdate(MonotonicTime since) => Array.ForEach(_lanes, lane => lane.Outbox.Backdate(since));
+    public void Backdate(MonotonicTime since) => Array.ForEach(_lanes, lane => lane.Backlog.Backdate(since));
 
     /// <summary>Sends the next batch of each idle shard.</summary>
     /// <param name="stateOf">Returns the events that state the current presences of the key; null if those are unknown.</param>
@@ -56,7 +62,8 @@ internal sealed class EventDispatch
                 continue;
 
             var retry = stateOf is null ? null : TakeRetry(lane, now, stateOf);
-            var events = retry ?? (lane.Outbox.OldestSince is null ? null : lane.Outbox.Take());
+            retry?.ForEach(_unstable.Add);
+            var events = retry ?? (lane.Backlog.OldestSince is null ? null : lane.Backlog.Take());
             if (events is { Count: > 0 })
                 effects.Add(lane.InFlight = new ReportingEffect.Send(shard, events, IsRetry: retry is not null));
         }
@@ -68,7 +75,7 @@ internal sealed class EventDispatch
         var lane = _lanes[shard];
         var batch = lane.InFlight ?? throw new InvariantViolationException($"Shard {shard} has no batch in flight.");
         lane.InFlight = null;
-        lane.Outbox.Complete();
+        lane.Backlog.Complete();
         if (isDelivered)
         {
             if (batch.IsRetry)
@@ -108,7 +115,7 @@ internal sealed class EventDispatch
         {
             // A net change that is still open would not undo a state that was reported in between.
             var dropped = lane.Dropped.Take();
-            if (lane.Outbox.IsCoalescing(dropped.Presence.Topic))
+            if (lane.Backlog.IsCoalescing(dropped.Presence.Topic))
                 lane.Dropped.Add(dropped);
             else
                 events.AddRange(stateOf(dropped).Take(ReportingOptions.BatchMax - events.Count));
@@ -117,9 +124,10 @@ internal sealed class EventDispatch
         return events.Count > 0 ? events : null;
     }
 
-    private sealed class Lane(Outbox outbox)
+    /// <summary>The delivery state of one shard.</summary>
+    private sealed class Lane(EventBacklog backlog)
     {
-        public Outbox Outbox { get; } = outbox;
+        public EventBacklog Backlog { get; } = backlog;
 
         public DroppedKeys Dropped { get; } = new();
 

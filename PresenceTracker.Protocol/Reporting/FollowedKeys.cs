@@ -9,14 +9,14 @@ namespace PresenceTracker.Protocol.Reporting;
 /// different times, so the receiver could skip a shared id and keep the opposite state. Those changes therefore get fresh ids.
 /// </remarks>
 /// <param name="evicted">
-/// Called when a key is forgotten early for lack of memory, with whether it needed a correction and was disputed.
+/// Called when a key is forgotten early for lack of memory, with its topic, whether it needed a correction, and whether it was disputed.
 /// </param>
 internal sealed class FollowedKeys(
     long bytesMax,
     ReportingClock clock,
     EventDispatch dispatch,
     IReadOnlyDictionary<string, TopicView> topics,
-    Action<bool, bool> evicted
+    Action<string, bool, bool> evicted
 )
 {
     private static readonly TimeSpan ForgottenAreKeptFor = TimeSpan.FromMinutes(1);
@@ -32,6 +32,9 @@ internal sealed class FollowedKeys(
     public MonotonicTime? LastChangedAt => _byAge.Last?.Value.ChangedAt;
 
     public bool HasCorrections => _toCorrect.Count > 0;
+
+    /// <summary>The last key change of each followed key.</summary>
+    public IEnumerable<KeyEvent> LastEvents => _byAge.Select(key => key.Last);
 
     public bool Contains(Presence presence) => Find(presence) is not null;
 
@@ -57,8 +60,8 @@ internal sealed class FollowedKeys(
         key.NeedsCorrection &= !isFresh;
     }
 
-    /// <summary>Records a join or leave that is no key change here, but may be one in another node's view.</summary>
-    public void Notice(KeyEvent seen, bool isContested)
+    /// <summary>Records a join or leave that is not a key change here, but may be one in another node's view.</summary>
+    public void RecordPossibleKeyChange(KeyEvent seen, bool isContested)
     {
         var known = Find(seen.Presence);
         if (known is null && !isContested)
@@ -71,7 +74,7 @@ internal sealed class FollowedKeys(
     }
 
     /// <summary>Records the repetition of an event that a vanished reporter may have sent.</summary>
-    /// <param name="isHandedOver">Whether that reporter has sent all that it saw, and the copy has the current time if it is true.</param>
+    /// <param name="isHandedOver">Whether that reporter stopped gracefully and had no backlog.</param>
     public void Inherit(KeyEvent copy, bool isHandedOver)
     {
         // A presence joins before it leaves on every node. Any other sequence with a leave may have looked different to that reporter.
@@ -99,7 +102,14 @@ internal sealed class FollowedKeys(
     /// <summary>Plans a correction of the event's key.</summary>
     public void MarkUncertain(KeyEvent seen) => MarkUncertain(Find(seen.Presence) ?? Touch(seen));
 
-    /// <summary>Another node may have been reporting the same topics since this time, in Unix milliseconds.</summary>
+    /// <summary>Plans a correction of every followed key.</summary>
+    public void MarkAllUncertain()
+    {
+        foreach (var key in _byAge)
+            MarkUncertain(key);
+    }
+
+    /// <summary>Marks the keys that were reported since this time, in Unix milliseconds, as disputed.</summary>
     public void Dispute(long since)
     {
         foreach (var key in _byAge.Where(key => key.Last.At >= since))
@@ -131,11 +141,11 @@ internal sealed class FollowedKeys(
         foreach (var key in keys.Where(key => key.NeedsCorrection))
         {
             var topic = key.Last.Presence.Topic;
-            var outbox = dispatch.OutboxOf(topic);
-            if (dispatch.IsFull || outbox.IsCoalescing(topic))
+            var backlog = dispatch.BacklogOf(topic);
+            if (dispatch.IsFull || backlog.IsCoalescing(topic))
                 _toCorrect.Add(key);
             else
-                StateOf(key.Last).ForEach(report => outbox.Add(report, clock.Now));
+                StateOf(key.Last).ForEach(report => backlog.Add(report, clock.Now));
         }
     }
 
@@ -163,13 +173,15 @@ internal sealed class FollowedKeys(
         return reports;
     }
 
-    public void ForgetStable(Stability stability, MemberHistory members)
+    public void ForgetStable(Stability stability, MemberHistory members, ReporterTable reporters)
     {
         // The leave grace of an ended node runs out at a different time on each node, so the owner may have reported that leave already.
         var stable = _byAge
             .TakeWhile(key => stability.Covers(key.ChangedAt))
             .Where(key =>
-                !key.NeedsCorrection && !(key.IsDisputed && PresencesOf(key.Last).Any(presence => members.HasEnded(presence.Node)))
+                !key.NeedsCorrection
+                && !reporters.IsOwnerCoalescing(key.Last.Presence.Topic)
+                && !(key.IsDisputed && PresencesOf(key.Last).Any(presence => members.HasEnded(presence.Node)))
             )
             .ToList();
         foreach (var key in stable)
@@ -209,7 +221,7 @@ internal sealed class FollowedKeys(
         while (Bytes + key.Last.Bytes > bytesMax && _byAge.First?.Value is { } oldest)
         {
             Remove(oldest);
-            evicted(oldest.NeedsCorrection, oldest.IsDisputed);
+            evicted(oldest.Last.Presence.Topic, oldest.NeedsCorrection, oldest.IsDisputed);
             oldest.NeedsCorrection = false;
         }
 

@@ -83,6 +83,8 @@ internal sealed class MemberHistory(NodeDirectory directory)
     /// <summary>Whether all reporters have had this member at some point since that time.</summary>
     public bool WasAgreedSince(NodeId node, MonotonicTime time) => Find(node) is not { } member || member.AgreedAt >= time;
 
+    public bool HasConnectedSince(NodeId node, MonotonicTime time) => Find(node)?.AliveSince >= time;
+
     public bool HasEnded(NodeId node) => Find(node) is { IsAlive: false };
 
     public bool HasEndedBefore(NodeId node, MonotonicTime? time) => Find(node)?.LastAlive < time;

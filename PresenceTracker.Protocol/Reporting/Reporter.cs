@@ -18,10 +18,10 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>When this node first saw its registration; null if it was there before this node.</summary>
     public MonotonicTime? JoinedAt { get; init; }
 
-    /// <summary>Since when this node leaves events to it; null if it does not.</summary>
+    /// <summary>Since when this node assigns events to it; null if it does not.</summary>
     public MonotonicTime? ActiveSince { get; set; }
 
-    /// <summary>Since when this node knows all that the reporter's first snapshot reflected; null if it does not yet.</summary>
+    /// <summary>Since when this node has every change that was in the reporter's first snapshot; null if it may not yet.</summary>
     public MonotonicTime? CaughtUpSince { get; set; }
 
     /// <summary>The earliest time from which it may have undelivered events; null if it keeps up.</summary>
@@ -33,11 +33,8 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>Since when it has been suspected or missing.</summary>
     public MonotonicTime? SuspectedSince { get; set; }
 
-    /// <summary>When this node learned that its process has ended.</summary>
-    public MonotonicTime? EndedAt { get; set; }
-
-    /// <summary>Whether it may have undelivered or future events of which this node has no copy.</summary>
-    public bool HasUncopiedBacklog { get; set; }
+    /// <summary>Whether its port is closed or it is no longer a member.</summary>
+    public bool HasExited { get; set; }
 
     /// <summary>False for the leaves that the end of its own node causes.</summary>
     public bool MayHaveSeen(KeyEvent seen) =>

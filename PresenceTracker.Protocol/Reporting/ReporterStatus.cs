@@ -22,6 +22,15 @@ internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long
     /// <summary>Whether it is about to stop, so that <see cref="BehindSeconds"/> is precise to a second.</summary>
     public bool IsStopping { get; init; }
 
+    /// <summary>Whether it merges changes into net changes, which omit the keys that came and went in between.</summary>
+    public bool IsCoalescing { get; init; }
+
+    /// <summary>Its encoded <see cref="UnstableReports"/> while it is stopping; null otherwise, and before release 0.4.0.</summary>
+    public string? Unstable { get; init; }
+
+    /// <summary>Its <see cref="ReportingClock.UnixNow"/> when it wrote this status; null before release 0.4.0.</summary>
+    public long? Clock { get; init; }
+
     /// <returns>Null for a node of release 0.2.0 that has not started reporting yet.</returns>
     public static ReporterStatus? Read(Meta meta)
     {
@@ -38,6 +47,9 @@ internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long
         {
             Round = Field("round") is { ValueKind: JsonValueKind.Number } count && count.TryGetInt64(out var round) ? round : null,
             View = Field("view") is { ValueKind: JsonValueKind.Number } sum && sum.TryGetUInt64(out var view) ? view : null,
+            Clock = TimeOf("clock"),
+            Unstable = Field("unstable") is { ValueKind: JsonValueKind.String } unstable ? unstable.GetString() : null,
+            IsCoalescing = Field("coalescing").ValueKind == JsonValueKind.True,
             IsStopping = Field("stopping").ValueKind == JsonValueKind.True,
         };
 
@@ -63,8 +75,14 @@ internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long
                 json.WriteString("resetBefore", DateTimeOffset.FromUnixTimeMilliseconds(reset));
             if (IsRepairing)
                 json.WriteBoolean("repairing", true);
+            if (IsCoalescing)
+                json.WriteBoolean("coalescing", true);
             if (IsStopping)
                 json.WriteBoolean("stopping", true);
+            if (Unstable is not null)
+                json.WriteString("unstable", Unstable);
+            if (Clock is { } clock)
+                json.WriteString("clock", DateTimeOffset.FromUnixTimeMilliseconds(clock));
             if (Round is { } round)
                 json.WriteNumber("round", round);
             if (View is { } view)

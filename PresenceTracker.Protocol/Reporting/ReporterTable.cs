@@ -4,19 +4,17 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Follows the other reporters, assigns each event to one reporter, and decides what it means when a reporter disappears.
+/// Tracks the other reporters, assigns each event to one reporter, and decides what it means when a reporter disappears.
 /// </summary>
 internal sealed class ReporterTable(
     ReportingOptions options,
     NodeDirectory directory,
+    ReportingClock clock,
     MemberHistory members,
     Stability stability,
     IReporterChanges changes
 )
 {
-    // A crash closes the node port at once. A reporter that was silent for longer may have been reporting behind a partition.
-    private static readonly TimeSpan CrashIsProvenWithin = TimeSpan.FromSeconds(3);
-
     private readonly SortedDictionary<ulong, Reporter> _byProcess = [];
     private readonly List<(Reporter Reporter, MonotonicTime At)> _vanished = [];
     private MonotonicTime _startedAt;
@@ -30,32 +28,37 @@ internal sealed class ReporterTable(
     /// <summary>Whether this node still reports changes in the topics of a new reporter.</summary>
     public bool IsHandingOver => Listed.Any(reporter => reporter.CaughtUpSince is null);
 
-    public bool IsAnyOfFormerRelease => Listed.Any(reporter => reporter.Status.StartedAt is null);
+    public bool IsAnyCoalescing => Listed.Any(reporter => reporter.Status.IsCoalescing);
+
+    /// <summary>Whether a reporter runs release 0.2.0.</summary>
+    public bool HasLegacyReporter => Listed.Any(reporter => reporter.Status.StartedAt is null);
 
     /// <summary>Whether this node is about to leave.</summary>
     public bool IsStopping { get; set; }
 
     /// <summary>When this node last reported every key that it lists.</summary>
-    public MonotonicTime ReportedEveryoneAt { get; set; }
+    public MonotonicTime ReportedAllKeysAt { get; set; }
 
-    public void Start(TopicView registry, MonotonicTime now, long unixNow)
+    public void Start(TopicView registry, MonotonicTime now)
     {
-        (_startedAt, _startedAtUnix) = (now, unixNow);
-        NoteMembers(now);
+        RefreshMembers(now);
         foreach (var (presence, status) in RegistrationsIn(registry))
         {
+            clock.Observe(status.Clock);
+
             // These reporters see every change that this node sees from now on.
             var reporter = Add(presence, status, joinedAt: null);
             Update(reporter, presence, status, activeSince: now + -options.SettleTime, now);
             reporter.CaughtUpSince = reporter.ActiveSince;
         }
 
+        (_startedAt, _startedAtUnix) = (now, clock.UnixNow);
         Synchronize(now);
     }
 
-    public void Apply(TopicDiff diff, MonotonicTime now, long unixNow)
+    public void Apply(TopicDiff diff, MonotonicTime now)
     {
-        NoteMembers(now);
+        RefreshMembers(now);
         var registrations = RegistrationsIn(diff.After).ToList();
         foreach (var (presence, status) in registrations)
         {
@@ -63,11 +66,12 @@ internal sealed class ReporterTable(
             var previous = known?.State;
             var reporter = known ?? Add(presence, status, joinedAt: now);
             Update(reporter, presence, status, activeSince: now, now);
+            changes.ClockObserved(reporter, clock.Observe(status.Clock));
             if (previous == ReporterState.Listed)
                 continue;
 
             changes.Appeared(reporter, previous);
-            (reporter.State, reporter.SuspectedSince, reporter.EndedAt) = (ReporterState.Listed, null, null);
+            (reporter.State, reporter.SuspectedSince, reporter.HasExited) = (ReporterState.Listed, null, false);
         }
 
         var listed = new SortedSet<ulong>(registrations.Select(registration => ProcessOf(registration.Presence.Node)));
@@ -80,7 +84,7 @@ internal sealed class ReporterTable(
                 && ProcessOf(leave.Presence.Node) == ProcessOf(reporter.Node)
                 && leave.Reason is not (LeaveReason.NodeDown or LeaveReason.Unobserved)
             );
-            Disappear(reporter, isGraceful, now, unixNow);
+            OnUnregistered(reporter, isGraceful, now);
         }
 
         if (gone.Count > 0)
@@ -95,7 +99,7 @@ internal sealed class ReporterTable(
             var reporter in _byProcess.Values.Where(reporter => reporter.Node.Address == address && reporter.SuspectedSince is not null)
         )
         {
-            reporter.EndedAt ??= now;
+            reporter.HasExited = true;
         }
 
         Review(now, probes: null);
@@ -105,7 +109,7 @@ internal sealed class ReporterTable(
     /// <param name="probes">Receives a probe for each reporter that may have crashed; null to send none.</param>
     public void Review(MonotonicTime now, List<ReportingEffect>? probes)
     {
-        NoteMembers(now);
+        RefreshMembers(now);
         members.Expire(now);
         var states = new LookupTable<ulong, MemberState>();
         foreach (var (record, state) in directory.Nodes)
@@ -116,7 +120,7 @@ internal sealed class ReporterTable(
             var isUp = isMember && state == MemberState.Up;
             if (isUp && reporter.State == ReporterState.Listed)
             {
-                (reporter.SuspectedSince, reporter.EndedAt) = (null, null);
+                (reporter.SuspectedSince, reporter.HasExited) = (null, false);
                 continue;
             }
 
@@ -127,11 +131,10 @@ internal sealed class ReporterTable(
             }
 
             reporter.SuspectedSince ??= now;
-            if (!isMember)
-                reporter.EndedAt ??= now;
-            if (!isUp && reporter.EndedAt is null)
+            reporter.HasExited |= !isMember;
+            if (!isUp && !reporter.HasExited)
                 probes?.Add(new ReportingEffect.Probe(reporter.Node.Address));
-            Judge(reporter, now);
+            ResolveMissing(reporter, now);
             if (!isMember && reporter.State == ReporterState.Ended)
                 _byProcess.Remove(ProcessOf(reporter.Node));
         }
@@ -141,6 +144,9 @@ internal sealed class ReporterTable(
 
     /// <summary>Returns the reporter of a topic; null for this node.</summary>
     public Reporter? OwnerOf(string topic) => Choose(topic, _ => true);
+
+    /// <summary>Whether another reporter owns the topic and may omit a change that reverses a report of this node.</summary>
+    public bool IsOwnerCoalescing(string topic) => IsAnyCoalescing && OwnerOf(topic) is { Status.IsCoalescing: true };
 
     /// <summary>Returns the reporter of an event in a topic of this owner; null for this node.</summary>
     public Reporter? ReporterOf(KeyEvent seen, Reporter? owner, MonotonicTime now) =>
@@ -170,10 +176,7 @@ internal sealed class ReporterTable(
     /// </summary>
     private bool SeesEndOfNode(Reporter reporter, KeyEvent seen) =>
         seen.Change.LeaveReason is not (LeaveReason.NodeDown or LeaveReason.NodeLeft)
-        || members.WasAgreedSince(
-            seen.Presence.Node,
-            reporter.JoinedAt > ReportedEveryoneAt ? reporter.JoinedAt.Value : ReportedEveryoneAt
-        );
+        || members.WasAgreedSince(seen.Presence.Node, reporter.JoinedAt > ReportedAllKeysAt ? reporter.JoinedAt.Value : ReportedAllKeysAt);
 
     /// <summary>Whether another node may report the event too, given that this node does.</summary>
     /// <param name="before">The topic before the event.</param>
@@ -205,7 +208,7 @@ internal sealed class ReporterTable(
     /// </summary>
     /// <returns>A reporter that stays; null if this node must decide as usual.</returns>
     public Reporter? SuccessorFor(KeyEvent seen) =>
-        IsStopping && ProcessOf(seen.Presence.Node) == ProcessOf(directory.Self) && !IsAnyOfFormerRelease
+        IsStopping && ProcessOf(seen.Presence.Node) == ProcessOf(directory.Self) && !HasLegacyReporter
             ? Listed.FirstOrDefault(reporter => !reporter.Status.IsStopping)
             : null;
 
@@ -232,7 +235,7 @@ internal sealed class ReporterTable(
     private bool Lists(Reporter reporter, Presence presence) => !members.HasEndedBefore(presence.Node, reporter.JoinedAt);
 
     /// <summary>A new member that fails before its registration has arrived counts as a missing reporter.</summary>
-    private void NoteMembers(MonotonicTime now)
+    private void RefreshMembers(MonotonicTime now)
     {
         foreach (var node in members.Update(now))
         {
@@ -249,9 +252,16 @@ internal sealed class ReporterTable(
         var view = StableHash.Of(others ^ self, members.Checksum ^ self);
         stability.Advance(view, listed.ConvertAll(reporter => reporter.Status), now);
 
-        // An older reporter may not have this node's registration yet, or not even have this node as a member.
-        ulong?[] equivalent = [null, view, StableHash.Of(others, members.Checksum ^ self), StableHash.Of(others, members.Checksum)];
-        _hasAgreedWithOlder |= listed.Exists(reporter => reporter.JoinedAt is null && equivalent.Contains(reporter.Status.View));
+        // An older reporter may not have this node's registration yet, or not even have this node as a member. It has then not seen this
+        // node's clock either, so the two must be synchronized.
+        ulong?[] withoutSelf = [null, StableHash.Of(others, members.Checksum ^ self), StableHash.Of(others, members.Checksum)];
+        _hasAgreedWithOlder |= listed.Exists(reporter =>
+            reporter is { JoinedAt: null, Status: var status }
+            && (
+                status.View == view
+                || (withoutSelf.Contains(status.View) && !(clock.UnixNow - status.Clock > ReportingClock.ToleranceMilliseconds))
+            )
+        );
         listed.ForEach(reporter => members.Registered(reporter.Node, reporter.Status, now));
         if (stability.IsAgreed)
             members.Agreed(now);
@@ -270,53 +280,42 @@ internal sealed class ReporterTable(
         return _byProcess.GetValueOrDefault(ProcessOf(chosen));
     }
 
-    private void Disappear(Reporter reporter, bool isGraceful, MonotonicTime now, long unixNow)
+    private void OnUnregistered(Reporter reporter, bool isGraceful, MonotonicTime now)
     {
         var suspectedSince = reporter.SuspectedSince ??= now;
         var isHandedOver = isGraceful && reporter.Status is { IsStopping: true, BehindSeconds: 0 };
         var hasAllCopies = changes.TakeOver(reporter, reporter.BacklogSince ?? suspectedSince + -options.LagMax, isHandedOver);
         _vanished.Add((reporter, now));
-
-        // A reporter that crashes cannot announce its last undelivered events. One of the survivors must have been there to copy them.
-        var crashWindow = now - suspectedSince + options.SettleTime;
-        var isCrashCovered =
-            now - _startedAt >= crashWindow || Listed.Any(other => TimeSpan.FromMilliseconds(unixNow - other.StartedAt) >= crashWindow);
-
-        // The older reporters may have known a failed node that this one has never met, and whose users nobody has reported as gone.
-        var isLastOlder = reporter.JoinedAt is null && !Listed.Any(other => other.JoinedAt is null);
-        reporter.HasUncopiedBacklog =
-            (isLastOlder && !_hasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < _startedAt || !(isGraceful || isCrashCovered);
         if (!isGraceful)
             return;
 
-        End(reporter);
+        // The older reporters may have known a failed node that this one has never met, and whose users no node has reported as gone.
+        var isLastOlder = reporter.JoinedAt is null && !Listed.Any(other => other.JoinedAt is null);
+        var hasUncopiedEvents = (isLastOlder && !_hasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < _startedAt;
+        if (hasUncopiedEvents || reporter.Status.IsRepairing || reporter.Status.ResetBefore is not null)
+            changes.NeedsReset(ResetCause.BacklogLost);
+
+        // Since release 0.4.0, a reporter waits for its stop notice to arrive. If that was lost, so were its last changes.
+        if (reporter.Status is { Clock: not null, IsStopping: false })
+            changes.NeedsReset(ResetCause.ReporterLost);
         _byProcess.Remove(ProcessOf(reporter.Node));
     }
 
-    private void Judge(Reporter reporter, MonotonicTime now)
+    private void ResolveMissing(Reporter reporter, MonotonicTime now)
     {
         if (reporter.State is ReporterState.Listed or ReporterState.Ended)
             return;
 
-        if (reporter.EndedAt is { } endedAt)
+        if (reporter.HasExited)
         {
-            End(reporter);
-            if (endedAt - reporter.SuspectedSince > CrashIsProvenWithin || reporter.Registration is null)
-                changes.NeedsReset(ResetCause.ReporterLost);
+            // It may have reported a change just before the crash, without replicating it.
+            reporter.State = ReporterState.Ended;
+            changes.NeedsReset(ResetCause.ReporterLost);
         }
         else if (reporter.State == ReporterState.Missing && now - reporter.SuspectedSince > options.WriteOffAfter)
         {
             reporter.State = ReporterState.WrittenOff;
             changes.NeedsReset(ResetCause.ReporterLost);
-        }
-    }
-
-    private void End(Reporter reporter)
-    {
-        reporter.State = ReporterState.Ended;
-        if (reporter.HasUncopiedBacklog || reporter.Status.IsRepairing || reporter.Status.ResetBefore is not null)
-        {
-            changes.NeedsReset(ResetCause.BacklogLost);
         }
     }
 
@@ -374,6 +373,9 @@ internal interface IReporterChanges
     /// <param name="isHandedOver">Whether it has stopped gracefully, and has announced that it has no backlog.</param>
     /// <returns>False if copies of events since that time were discarded for lack of memory.</returns>
     bool TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver);
+
+    /// <param name="jump">By how many milliseconds the reporter's registration has set this node's clock forward.</param>
+    void ClockObserved(Reporter reporter, long jump);
 
     void NeedsReset(ResetCause cause);
 }

@@ -11,12 +11,15 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <para>Each topic has one reporter, which sends each change under an id that all nodes share. The others keep copies, and the next in
 /// line sends them if that reporter disappears.</para>
 /// <para>Views can differ, so a node that has reported a key keeps reporting it until its last change is stable. The last report of every
-/// node is then true, whichever of them is the latest. If the affected keys are unknown, one node sends a reset and then everyone who is
-/// present.</para>
+/// node is then true, whichever of them is the latest. If the affected keys are unknown, one node sends a reset and then a join for
+/// every presence.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReportingCore : IReporterChanges
 {
+    // Smaller jumps of the clock are within the usual difference between the times at which two nodes see a change.
+    private const long HarmlessJumpMilliseconds = 50;
+
     private readonly ReportingOptions _options;
     private readonly NodeDirectory _directory;
     private readonly Stability _stability;
@@ -26,16 +29,14 @@ public sealed class ReportingCore : IReporterChanges
     private readonly FollowedKeys _keys;
     private readonly EventDispatch _dispatch;
     private readonly Takeover _takeover;
+    private readonly UnstableReports _unstable;
+    private readonly HandoverCheck _handover;
+    private readonly RecoveryWindows _recovery;
     private readonly ReportingClock _clock = new();
     private readonly ResetPlan _reset = new();
     private readonly ReturningPresences _returning = new();
     private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
     private long _startedAt;
-    private MonotonicTime _unsettledUntil;
-    private MonotonicTime? _repairedAt;
-
-    // In stable time.
-    private MonotonicTime? _followsAllKeysUntil;
     private MonotonicTime? _evictedAt;
     private ReporterStatus? _status;
     private bool _hasTicked;
@@ -47,10 +48,13 @@ public sealed class ReportingCore : IReporterChanges
         (_options, _directory) = (options, directory);
         _stability = new Stability(options);
         _members = new MemberHistory(directory);
-        _reporters = new ReporterTable(options, directory, _members, _stability, this);
+        _reporters = new ReporterTable(options, directory, _clock, _members, _stability, this);
         _standby = new StandbyLog(options);
-        _dispatch = new EventDispatch(options, directory.Self.Incarnation.ProcessId);
-        _keys = new FollowedKeys(options.BytesMax, _clock, _dispatch, _topics, Evicted);
+        _unstable = new UnstableReports(_clock);
+        _dispatch = new EventDispatch(options, directory.Self.Incarnation.ProcessId, _unstable);
+        _keys = new FollowedKeys(options.BytesMax, _clock, _dispatch, _topics, OnKeyEvicted);
+        _handover = new HandoverCheck(_keys, _standby, _topics);
+        _recovery = new RecoveryWindows(options, _clock, _stability, _keys);
         _takeover = new Takeover(options, _clock, _stability, _reporters, _standby, _dispatch, _keys);
     }
 
@@ -64,7 +68,7 @@ public sealed class ReportingCore : IReporterChanges
     internal bool OwesReports => !IsDrained || _reset.OwedSince is not null || _keys.HasCorrections || _dispatch.HasDroppedKeys;
 
     /// <summary>Whether the node has nothing left to deliver, correct or wait for.</summary>
-    internal bool IsSettled => !OwesReports && !IsUnsettled && _status is { BehindSeconds: 0, IsRepairing: false };
+    internal bool IsSettled => !OwesReports && !_recovery.IsUnsettled && _status is { BehindSeconds: 0, IsRepairing: false };
 
     /// <summary>Whether the node has settled and no longer updates its registration.</summary>
     internal bool IsIdle => IsSettled && _stability.IsIdle;
@@ -72,11 +76,8 @@ public sealed class ReportingCore : IReporterChanges
     /// <summary>The estimated memory of the standby copies and the followed keys.</summary>
     public long RememberedBytes => _standby.Bytes + _keys.Bytes;
 
-    /// <summary>Whether another reporter may be reporting the same topics from a different view.</summary>
-    private bool IsUnsettled => Now < _unsettledUntil;
-
-    /// <summary>Whether this node may have reported from a view that lacked another reporter, and may not have caught up since.</summary>
-    private bool IsRepairing => _repairedAt is { } time && (Now < time + _options.SettleTime || !_stability.Covers(time));
+    /// <summary>Whether the other reporters know that this node is stopping. If it leaves before that, they may send a reset.</summary>
+    public bool IsStopAcknowledged => _stability.IsAcknowledged;
 
     private MonotonicTime Now => _clock.Now;
 
@@ -85,7 +86,7 @@ public sealed class ReportingCore : IReporterChanges
     /// <summary>Counts the undelivered events. Call it only after the last input.</summary>
     public int CountUndelivered() => _dispatch.CountEvents() + (_reset.InFlight is null ? 0 : 1);
 
-    /// <param name="unixNow">The wall clock in Unix milliseconds, which orders the reports of different nodes at the receiver.</param>
+    /// <param name="unixNow">This machine's wall clock in Unix milliseconds.</param>
     public void Handle(ReportingInput input, MonotonicTime now, long unixNow, List<ReportingEffect> effects)
     {
         _clock.Advance(now, unixNow);
@@ -95,10 +96,10 @@ public sealed class ReportingCore : IReporterChanges
                 Start(started, effects);
                 break;
             case ReportingInput.TopicChanged(var diff):
-                Change(diff, effects);
+                OnTopicChanged(diff, effects);
                 break;
             case ReportingInput.RegistryChanged(var diff):
-                _reporters.Apply(diff, Now, unixNow);
+                _reporters.Apply(diff, Now);
                 ObserveReporters();
                 break;
             case ReportingInput.Tick:
@@ -121,13 +122,15 @@ public sealed class ReportingCore : IReporterChanges
                 break;
         }
 
+        if ((Now >= _handover.Deadline || _reporters.IsStopping) && !_handover.TryCorrect())
+            PlanReset(ResetCause.ReporterLost);
         if (!_isViewFrozen)
             _keys.Correct();
         if (_reset.InFlight is null)
             _dispatch.Send(Now, _isViewFrozen ? null : _keys.StateOf, effects);
         if (input is ReportingInput.TopicChanged || _keys.LastChangedAt == Now)
-            _stability.Await(Now);
-        if (input is not ReportingInput.TopicChanged)
+            _stability.KeepBarriersRunning(Now);
+        if (input is not ReportingInput.TopicChanged || _reporters.IsStopping)
             Register(effects);
     }
 
@@ -137,55 +140,79 @@ public sealed class ReportingCore : IReporterChanges
         _keys.Dispute(reporter.StartedAt);
         if (previous is null)
             _keys.MarkForgottenUncertain(reporter.StartedAt);
-        var apartSince = reporter.SuspectedSince + -_options.SettleTime;
-        if (previous is not null || Age(reporter.StartedAt) > _options.SettleTime)
-            Repair();
+        var partitionedSince = reporter.SuspectedSince + -_options.SettleTime;
+
+        // The start time of a new reporter with a slow clock looks older than it is.
+        var isNew =
+            reporter.Status is { Clock: not null, BehindSeconds: null }
+            && _members.HasConnectedSince(reporter.Node, Now + -_options.LagMax);
+        if (previous is not null || (!isNew && _clock.Age(reporter.StartedAt) > _options.SettleTime))
+            _recovery.BeginRepair();
 
         // A reset closes the sessions on both sides, but the joins that follow it cover only one.
-        var missedReset = previous is null ? reporter.StartedAt < _reset.Latest : Age(_reset.Latest) < Now - reporter.SuspectedSince;
+        var missedReset = previous is null ? reporter.StartedAt < _reset.Latest : _clock.Age(_reset.Latest) < Now - reporter.SuspectedSince;
         if (missedReset || previous is ReporterState.WrittenOff or ReporterState.Ended)
             PlanReset(ResetCause.ClustersMerged);
-        else if (_evictedAt >= apartSince)
+        else if (_evictedAt >= partitionedSince)
             PlanReset(ResetCause.TooManyKeys);
 
         // A reset just before the partition can only have missed keys that arrive now.
-        if (Age(_reset.Latest) < Now - apartSince)
+        if (_clock.Age(_reset.Latest) < Now - partitionedSince)
             FollowAllKeys(_options.StableWindow);
     }
 
-    bool IReporterChanges.TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver) =>
-        _takeover.TakeOver(reporter, undeliveredSince, isHandedOver);
+    bool IReporterChanges.TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
+    {
+        _handover.Begin(reporter, deadline: Now + _options.LagMax);
+        return _takeover.TakeOver(reporter, undeliveredSince, isHandedOver);
+    }
+
+    void IReporterChanges.ClockObserved(Reporter reporter, long jump)
+    {
+        if (jump > HarmlessJumpMilliseconds)
+            _keys.MarkAllUncertain();
+
+        // A new node that catches up with the cluster's clock needs no reset. Otherwise, the last reset had too early a time.
+        if (jump > ReportingClock.ToleranceMilliseconds && (reporter.JoinedAt is not null || _reset.WasEverPlanned))
+            PlanReset(ResetCause.ClockSkew);
+    }
 
     void IReporterChanges.NeedsReset(ResetCause cause) => PlanReset(cause);
 
     private void Start(ReportingInput.Started started, List<ReportingEffect> effects)
     {
+        _reporters.Start(started.Registry, Now);
         _startedAt = UnixNow;
-        _reporters.Start(started.Registry, Now, UnixNow);
         ObserveReporters();
         var isFirst = !_reporters.Listed.Any();
         foreach (var topic in started.Topics)
         {
             _topics[topic.Topic] = topic;
-            var outbox = _dispatch.OutboxOf(topic.Topic);
+            var backlog = _dispatch.BacklogOf(topic.Topic);
             if (isFirst)
             {
-                outbox.AddEveryone(topic, UnixNow, Now);
+                backlog.AddJoinsOfAll(topic, UnixNow, Now);
             }
             else if (_reporters.OwnerOf(topic.Topic) is null)
             {
                 // A presence has its time in whole seconds, so the other reporters leave all joins of this second to this node.
                 foreach (var joined in KeyEvent.Joins(topic, presence => presence.SinceUnixSeconds >= _startedAt / 1000, UnixNow))
                 {
-                    outbox.Add(joined, Now);
+                    backlog.Add(joined, Now);
                     if (joined.ChangesKey)
                         _keys.Report(joined, isFresh: false, isContested: true);
                 }
             }
         }
 
+        if (_options.Restarts > 0)
+            PlanReset(ResetCause.BacklogLost);
         if (!isFirst)
             return;
+
+        // A reporter that has ended may already have used the shared ids of these presences' leaves.
+        if (started.Topics.SelectMany(topic => topic).Any(presence => presence.Node.Address != _directory.Self.Address))
+            FollowAllKeys(_options.StableWindow);
 
         var before = UnixNow - 1;
         _reset.Plan(ResetCause.FirstReporter, Now, before);
@@ -195,16 +222,18 @@ public sealed class ReportingCore : IReporterChanges
     private void Stop()
     {
         _reporters.IsStopping = true;
+        _stability.RequestAcknowledgement();
+        _reporters.Review(Now, probes: null);
         if (_isViewFrozen)
             return;
 
         foreach (var left in _reporters.LeavesThatOnlyThisNodeKnows(_topics.Values, UnixNow))
         {
-            _dispatch.OutboxOf(left.Presence.Topic).Add(_dispatch.WithFreshId(left), Now);
+            _dispatch.BacklogOf(left.Presence.Topic).Add(_dispatch.WithFreshId(left), Now);
         }
     }
 
-    private void Change(TopicDiff diff, List<ReportingEffect> effects)
+    private void OnTopicChanged(TopicDiff diff, List<ReportingEffect> effects)
     {
         if (diff.After.MetaCount == 0)
             _topics.Remove(diff.Topic);
@@ -213,12 +242,14 @@ public sealed class ReportingCore : IReporterChanges
 
         var owner = _reporters.OwnerOf(diff.Topic);
         var events = KeyEvent.Of(diff, UnixNow);
+        Array.ForEach(events, _handover.Observe);
         var reports = events.Select(seen => Assign(seen, diff.Before, owner)).OfType<KeyEvent>().ToList();
-        var outbox = _dispatch.OutboxOf(diff.Topic);
-        if (outbox.IsCoalescing(diff.Topic) || !_dispatch.Accepts(reports))
+        var backlog = _dispatch.BacklogOf(diff.Topic);
+        if (backlog.IsCoalescing(diff.Topic) || !_dispatch.Accepts(reports))
         {
             // A net change reports every key of the topic that changes, under a fresh id.
-            outbox.Coalesce(diff, UnixNow, Now);
+            backlog.Coalesce(diff, UnixNow, Now);
+            Array.ForEach(events, _unstable.Add);
             foreach (var seen in events.Where(seen => seen.ChangesKey))
                 _keys.Report(seen, isFresh: true, isContested: true);
             if (reports.Count > 0)
@@ -226,18 +257,18 @@ public sealed class ReportingCore : IReporterChanges
             return;
         }
 
-        reports.ForEach(report => outbox.Add(report, Now));
+        reports.ForEach(report => backlog.Add(report, Now));
     }
 
     /// <param name="owner">The reporter of the topic; null for this node.</param>
     /// <returns>The event with its id if this node reports it; null otherwise.</returns>
     private KeyEvent? Assign(KeyEvent seen, TopicView before, Reporter? owner)
     {
-        var followsAll = _followsAllKeysUntil is { } until && !_stability.Covers(until);
+        var followsAll = _recovery.FollowsAllKeys;
         var isFollowed = seen.ChangesKey && (followsAll || _keys.Contains(seen.Presence));
         var isFresh =
             _returning.MayRepeat(seen)
-            || IsUnsettled
+            || _recovery.IsUnsettled
             || MayHaveBeenReset(seen)
             || _members.IsAtUnannouncedStop(seen)
             || (isFollowed && (followsAll || _keys.IsDisputed(seen.Presence)));
@@ -246,7 +277,7 @@ public sealed class ReportingCore : IReporterChanges
         {
             var isContested =
                 _reporters.ReporterOf(seen with { ChangesKey = true }, owner, Now) is null && _reporters.IsContested(seen, before, owner);
-            _keys.Notice(seen, isContested);
+            _keys.RecordPossibleKeyChange(seen, isContested);
 
             // The new owner may have had this presence from its start, and then it has reported no later join as the first one.
             if (isContested && owner is not null && !seen.IsLeave)
@@ -263,8 +294,8 @@ public sealed class ReportingCore : IReporterChanges
             return report;
 
         // A large cluster can take long to catch up. It has not settled while presences are still returning.
-        if (IsRepairing && ReturningPresences.IsLateJoin(seen) && _keys.WasInferredGone(seen.Presence))
-            Repair();
+        if (_recovery.IsRepairing && ReturningPresences.IsLateJoin(seen) && _keys.WasInferredGone(seen.Presence))
+            _recovery.BeginRepair();
 
         _keys.Report(report, isFresh, _reporters.IsContested(seen, before, owner));
         return report;
@@ -276,21 +307,31 @@ public sealed class ReportingCore : IReporterChanges
         && seen.Presence.Node != _directory.Self
         && seen.Presence.SinceUnixSeconds * 1000 < _reset.Latest;
 
-    private void Evicted(bool neededCorrection, bool wasDisputed)
+    private void OnKeyEvicted(string topic, bool neededCorrection, bool wasDisputed)
     {
         _evictedAt = Now;
-        if (neededCorrection || (wasDisputed && _reporters.IsHandingOver) || (IsRepairing && !_reporters.IsAnyMissing))
+        var mayBeOmitted = !_recovery.FollowsAllKeys && _reporters.IsOwnerCoalescing(topic);
+        if (
+            neededCorrection
+            || mayBeOmitted
+            || (wasDisputed && _reporters.IsHandingOver)
+            || (_recovery.IsRepairing && !_reporters.IsAnyMissing)
+        )
             PlanReset(ResetCause.TooManyKeys);
     }
 
     private void Tick(List<ReportingEffect> effects)
     {
         _hasTicked = true;
+        if (!_stability.IsIdle)
+            _clock.Decay();
         _reporters.Review(Now, effects);
         ObserveReporters();
+        if (_recovery.FollowsAllKeys && _reporters.IsAnyCoalescing)
+            _recovery.FollowAllKeys(_options.StableWindow);
         _standby.Expire(_stability, Now);
-        if (!IsUnsettled)
-            _keys.ForgetStable(_stability, _members);
+        if (!_recovery.IsUnsettled)
+            _keys.ForgetStable(_stability, _members, _reporters);
 
         // The joins that follow must be later than the reset, also in milliseconds.
         if (_reset.TakeDue(Now, UnixNow - 1) is { } reset)
@@ -300,37 +341,21 @@ public sealed class ReportingCore : IReporterChanges
     private void ObserveReporters()
     {
         if (_reporters.IsAnyMissing)
-            Repair();
+            _recovery.BeginRepair();
         foreach (var reporter in _reporters.Listed)
         {
             _reset.Observe(reporter, _directory.Self);
 
             // That reporter may have taken over from this one, which need not have noticed.
             if (reporter.Status.IsRepairing)
-                Unsettle(_options.LagMax);
+                _recovery.MarkUnsettled(_options.LagMax);
         }
     }
 
-    private void Repair()
+    private void FollowAllKeys(TimeSpan duration)
     {
-        _repairedAt = Now;
-        Unsettle(_options.SettleTime);
-    }
-
-    private void Unsettle(TimeSpan time)
-    {
-        if (!IsUnsettled)
-            _keys.Dispute(since: 0);
-        if (Now + time > _unsettledUntil)
-            _unsettledUntil = Now + time;
-        _stability.Await(Now);
-    }
-
-    private void FollowAllKeys(TimeSpan time)
-    {
-        _followsAllKeysUntil = Now + time;
-        _reporters.ReportedEveryoneAt = Now;
-        _stability.Await(Now);
+        _recovery.FollowAllKeys(duration);
+        _reporters.ReportedAllKeysAt = Now;
     }
 
     private void PlanReset(ResetCause cause) => _reset.Plan(cause, Now + ReportingOptions.ResetDelay, UnixNow);
@@ -352,7 +377,7 @@ public sealed class ReportingCore : IReporterChanges
         var reset = _reset.InFlight ?? throw new InvariantViolationException("No reset is in flight.");
         _reset.Complete(Now);
 
-        // The first reporter queued everyone when it started. That suffices unless another reporter's events overtook the reset.
+        // The first reporter queued all joins when it started. That suffices unless another reporter's events overtook the reset.
         var isFirst = reset is { Cause: ResetCause.FirstReporter, IsRetry: false };
         if (isDelivered && isFirst && (!_hasMetReporter || _topics.Count == 0))
             return;
@@ -363,7 +388,7 @@ public sealed class ReportingCore : IReporterChanges
         }
 
         foreach (var topic in _topics.Values)
-            _dispatch.OutboxOf(topic.Topic).AddEveryone(topic, UnixNow, Now);
+            _dispatch.BacklogOf(topic.Topic).AddJoinsOfAll(topic, UnixNow, Now);
 
         // This node has now reported every key, so it follows every key.
         FollowAllKeys(isFirst ? TimeSpan.Zero : _options.StableWindow);
@@ -379,22 +404,22 @@ public sealed class ReportingCore : IReporterChanges
         var behind = age < (_reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
 
         // Nodes of release 0.2.0 keep reporting this node's share until it has this field, including the leaves that only they see.
-        var isNew = !_hasTicked || (Now < default(MonotonicTime) + _options.SettleTime && _reporters.IsAnyOfFormerRelease);
-        var hasCorrections = _status is { IsRepairing: true } && oldest <= _repairedAt + _options.SettleTime;
+        var isNew = !_hasTicked || (Now < default(MonotonicTime) + _options.SettleTime && _reporters.HasLegacyReporter);
+        var hasCorrections = _status is { IsRepairing: true } && oldest <= _recovery.RepairEndsAt;
         var status = new ReporterStatus(
             isNew && behind == 0 && !_reporters.IsStopping ? null : behind,
             _startedAt,
             _reset.OwedSince,
-            IsRepairing || hasCorrections || _keys.HasCorrections || _dispatch.HasDroppedKeys
+            _recovery.IsRepairing || hasCorrections || _keys.HasCorrections || _dispatch.HasDroppedKeys
         )
         {
             IsStopping = _reporters.IsStopping,
+            IsCoalescing = _dispatch.IsCoalescing,
+            Unstable = _reporters.IsStopping ? _unstable.Encode(_stability) : null,
             Round = _stability.Round,
             View = _stability.View,
         };
         if (status != _status)
-            effects.Add(new ReportingEffect.Register((_status = status).ToMeta()));
+            effects.Add(new ReportingEffect.Register(((_status = status) with { Clock = UnixNow }).ToMeta()));
     }
-
-    private TimeSpan? Age(long? unixTime) => unixTime is { } time ? TimeSpan.FromMilliseconds(UnixNow - time) : null;
 }

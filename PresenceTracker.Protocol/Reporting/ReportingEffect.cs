@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>What the <see cref="ReportingCore"/> asks of its shell. The set of subtypes is closed.</summary>
+/// <summary>An action that the caller of <see cref="ReportingCore"/> must execute. The set of subtypes is closed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReportingEffect
 {
@@ -40,7 +40,7 @@ public enum ResetCause
     /// <summary>A reporter ended with undelivered events or corrections of which this node has no copy.</summary>
     BacklogLost,
 
-    /// <summary>A reporter was unreachable and did not return, so nobody knows what it reported meanwhile.</summary>
+    /// <summary>A reporter crashed or stayed unreachable, so it may have reported changes that no other node has seen.</summary>
     ReporterLost,
 
     /// <summary>A reporter became reachable after a reset that did not include the presences on its side.</summary>
@@ -48,4 +48,7 @@ public enum ResetCause
 
     /// <summary>More keys were affected than fit into <see cref="ReportingOptions.BytesMax"/>.</summary>
     TooManyKeys,
+
+    /// <summary>A reporter with a faster clock has joined. The receiver may have ignored events and resets with earlier times.</summary>
+    ClockSkew,
 }

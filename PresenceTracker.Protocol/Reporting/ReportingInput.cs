@@ -24,11 +24,11 @@ public abstract record ReportingInput
     public sealed record PortClosed(string Address) : ReportingInput;
 
     /// <summary>The answer to <see cref="ReportingEffect.Send"/>.</summary>
-    /// <param name="IsDelivered">False if the shell gave up.</param>
+    /// <param name="IsDelivered">False if the retries ran out.</param>
     public sealed record BatchCompleted(int Shard, bool IsDelivered) : ReportingInput;
 
     /// <summary>The answer to <see cref="ReportingEffect.SendReset"/>.</summary>
-    /// <param name="IsDelivered">False if the shell gave up.</param>
+    /// <param name="IsDelivered">False if the retries ran out.</param>
     public sealed record ResetCompleted(bool IsDelivered) : ReportingInput;
 
     /// <summary>The node is about to leave its cluster, so the other reporters must learn of its backlog now.</summary>

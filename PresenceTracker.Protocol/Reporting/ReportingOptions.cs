@@ -11,14 +11,20 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// <summary>The maximum number of events in a batch.</summary>
     public const int BatchMax = 100;
 
-    /// <summary>How often the shell sends <see cref="ReportingInput.Tick"/>.</summary>
+    /// <summary>How often the core must receive <see cref="ReportingInput.Tick"/>.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a stopping node keeps delivering its backlog.</summary>
     public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a stopping node waits for <see cref="ReportingCore.IsStopAcknowledged"/> before it leaves the cluster.</summary>
+    public static readonly TimeSpan StopNoticeTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>How long after a dropped batch or reset the next attempt follows.</summary>
     internal static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>How many earlier reporters of this process have failed with an exception.</summary>
+    public int Restarts { get; init; }
 
     /// <summary>The limit for each of: undelivered events, standby copies, followed keys, and keys to retry.</summary>
     public long BytesMax { get; init; } = 16 * 1024 * 1024;
@@ -35,7 +41,7 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// <summary>The longest window that is measured in stable time. With the delay of stability, it is about the settle time.</summary>
     internal TimeSpan StableWindow => SettleTime - LagMax;
 
-    /// <summary>A reset waits until a stopping node has sent its last event, and until the nodes have agreed who sends it.</summary>
+    /// <summary>A reset waits until a stopping node has sent its last event, and until the nodes have agreed which one sends it.</summary>
     internal static TimeSpan ResetDelay => DrainTime + TickInterval;
 
     private TimeSpan Period => ProtocolPeriod > TickInterval ? ProtocolPeriod : TickInterval;

@@ -11,12 +11,15 @@ internal sealed class ResetPlan
 
     public ReportingEffect.SendReset? InFlight { get; private set; }
 
+    /// <summary>Whether this node has ever planned a reset.</summary>
+    public bool WasEverPlanned { get; private set; }
+
     /// <summary>The time of the latest reset that this node has sent or seen announced, in Unix milliseconds.</summary>
     public long? Latest { get; private set; }
 
     /// <param name="isRetry">A retry keeps its time, so that a node that cannot deliver does not cancel the resets of the others.</param>
     public void Plan(ResetCause cause, MonotonicTime due, long unixNow, bool isRetry = false) =>
-        (_planned, OwedSince) = ((due, cause, isRetry), (isRetry ? OwedSince : null) ?? unixNow);
+        (_planned, OwedSince, WasEverPlanned) = ((due, cause, isRetry), (isRetry ? OwedSince : null) ?? unixNow, true);
 
     /// <summary>
     /// Leaves a planned reset to a reporter that plans a later one. If that reporter ends first, its status makes this node plan again.

@@ -19,8 +19,9 @@ internal sealed class Stability(ReportingOptions options)
     private readonly Queue<(MonotonicTime BegunAt, MonotonicTime EffectiveAt)> _passed = [];
     private (MonotonicTime BegunAt, long LastRound)? _barrier;
     private MonotonicTime? _lastPassed;
-    private MonotonicTime _awaited;
+    private MonotonicTime _neededUntil;
     private MonotonicTime _nextAt;
+    private long? _acknowledgingRound;
 
     public long Round { get; private set; }
 
@@ -36,28 +37,35 @@ internal sealed class Stability(ReportingOptions options)
     public MonotonicTime? Time { get; private set; }
 
     /// <summary>Whether this node needs no further round.</summary>
-    public bool IsIdle => Covers(_awaited) && Round % RoundsPerBarrier == 0;
+    public bool IsIdle => Covers(_neededUntil) && Round % RoundsPerBarrier == 0;
+
+    /// <summary>Whether all reporters have a registration that this node wrote after <see cref="RequestAcknowledgement"/>.</summary>
+    public bool IsAcknowledged { get; private set; }
+
+    /// <summary>Starts rounds at once. A reporter that is two rounds further has received this node's next round.</summary>
+    public void RequestAcknowledgement() => _acknowledgingRound = Round + 2;
 
     public bool Covers(MonotonicTime time) => time <= Time;
 
     /// <summary>Keeps the barriers going until every window that begins now has ended. An idle cluster has none.</summary>
-    public void Await(MonotonicTime now) => _awaited = now + options.StableWindow;
+    public void KeepBarriersRunning(MonotonicTime now) => _neededUntil = now + options.StableWindow;
 
     public void Advance(ulong view, IReadOnlyList<ReporterStatus> listed, MonotonicTime now)
     {
         if (view != View)
         {
             (View, _barrier, _nextAt) = (view, null, now);
-            Await(now);
+            KeepBarriersRunning(now);
         }
 
-        // Nodes of release 0.2.0 count no rounds, so a longer wait has to do.
+        // Nodes of release 0.2.0 count no rounds, so a longer margin replaces their part in the barrier.
         var peers = listed.Where(other => other.Round is not null).ToList();
         var margin = peers.Count < listed.Count ? options.SettleTime : options.LagMax;
         var (lowest, highest) = (peers.Min(other => other.Round) ?? long.MaxValue, peers.Max(other => other.Round) ?? 0);
         if (highest > Round + 1)
             (Round, _barrier) = (highest, null);
 
+        IsAcknowledged |= lowest >= _acknowledgingRound;
         IsAgreed = peers.TrueForAll(other => other.View == view);
         while (IsAgreed && lowest >= Round)
         {
@@ -69,7 +77,7 @@ internal sealed class Stability(ReportingOptions options)
 
             if (Round % RoundsPerBarrier == 0)
             {
-                var isDue = !(_awaited <= _lastPassed) && now >= _nextAt;
+                var isDue = (!(_neededUntil <= _lastPassed) && now >= _nextAt) || Round < _acknowledgingRound;
                 if (!isDue && highest <= Round)
                     break;
 

@@ -8,6 +8,8 @@ internal sealed class StandbyLog(ReportingOptions options)
 
     public long Bytes { get; private set; }
 
+    public IEnumerable<KeyEvent> Events => _byReporter.Values.SelectMany(copies => copies.Queue).Select(copy => copy.Event);
+
     /// <param name="seenAt">When this node saw the event.</param>
     /// <param name="now">Since when the reporter is responsible for it.</param>
     public void Add(Reporter reporter, KeyEvent seen, MonotonicTime seenAt, MonotonicTime now)
@@ -28,7 +30,7 @@ internal sealed class StandbyLog(ReportingOptions options)
     {
         foreach (var copies in _byReporter.Values.Where(copies => copies.Reporter.Stopping is null))
         {
-            // A reporter announces a backlog only after some seconds, so it must have been heard that long after the event.
+            // A reporter announces a backlog only after some seconds, so a copy is kept until a status that much later has arrived.
             var behind = TimeSpan.FromSeconds(copies.Reporter.Status.BehindSeconds ?? 0);
             var lastTrusted = copies.Reporter.SuspectedSince ?? now;
             while (

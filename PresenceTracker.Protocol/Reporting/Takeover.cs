@@ -34,7 +34,7 @@ internal sealed class Takeover(
             if (!isBackdated)
                 dispatch.Backdate(since);
             isBackdated = true;
-            dispatch.OutboxOf(copy.Presence.Topic).Add(Inherit(copy, reporter, isHandedOver), since);
+            dispatch.BacklogOf(copy.Presence.Topic).Add(Inherit(copy, reporter, isHandedOver), since);
         }
 
         copies.ForEach(copy => keys.Verify(copy.Event.Presence));

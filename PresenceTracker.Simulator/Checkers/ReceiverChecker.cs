@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>From the deadline on, the receiver has exactly the listed keys online, and no reporter owes it anything.</summary>
-internal sealed class ReceiverChecker(RecoveryDeadline deadline, ReceiverExcuses excuses) : Checker
+internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports outsiders) : Checker
 {
     // Leases and leave graces still end after the last fault, so a check can find one event in flight. Two in a row cannot.
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
@@ -23,7 +23,7 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, ReceiverExcuses
         var owing = cluster.Running.Where(node => node.Reporter!.Core is not { OwesReports: false }).ToList();
         if (deadline.IsDue(cluster))
         {
-            wrong.Intersect(_wereWrong).ToList().ForEach(name => RequireExcuse(cluster, name));
+            wrong.Intersect(_wereWrong).ToList().ForEach(name => RequireOutsider(cluster, name));
             if (owing.Intersect(_wereOwing).FirstOrDefault() is { } busy)
                 throw Breach($"{busy} is still reporting after {deadline.At}");
         }
@@ -41,7 +41,14 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, ReceiverExcuses
         if (cluster.Options.Reporting is null)
             return;
 
-        WrongKeys(cluster).ForEach(name => cluster.Marks.Add($"receiver wrong: {RequireExcuse(cluster, name)}"));
+        foreach (var name in WrongKeys(cluster))
+        {
+            RequireOutsider(cluster, name);
+            cluster.Marks.Add("receiver wrong: report from outside the cluster, stored after its last reset");
+        }
+
+        if (!cluster.Options.ClockSkews.IsEmpty)
+            cluster.Marks.Add("receiver compared with skewed clocks");
         cluster.Marks.Add(
             !deadline.IsExtended ? "receiver compared from 30 s after the last fault" : "receiver compared from 10 s after the last verdict"
         );
@@ -66,11 +73,11 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, ReceiverExcuses
         where isHolder(presence.Node.Incarnation.ProcessId)
         select ReceiverFold.NameOf(presence.Topic, presence.Key);
 
-    private string RequireExcuse(SimulatedCluster cluster, string name)
+    private void RequireOutsider(SimulatedCluster cluster, string name)
     {
         var last = cluster.Receiver.LastReportOf(name);
-        if (last is not null && excuses.For(name, last) is { } excuse)
-            return excuse;
+        if (last is not null && outsiders.Contains(last))
+            return;
 
         var state = cluster.Receiver.Fold.Online.Contains(name) ? "online" : "offline";
         var source = last is null ? "nobody" : $"{last.From} by {last.Event?.Change.Id ?? "a reset"} at {last.At}";

@@ -5,23 +5,19 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
 {
     public const string RegistryTopic = "presence:handlers";
 
-    // Any number. The options have their own generator, so that they do not change what is drawn for the cluster.
-    private const ulong Salt = 0x7265706f727473;
-
     // A host closes its web server between the two steps of a graceful shutdown.
     private static readonly TimeSpan LeavesAfter = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
-    private readonly SortedSet<string> _seenRefs = new(StringComparer.Ordinal);
-    private readonly SortedSet<ulong> _met = [];
     private Meta? _unwritten;
     private bool _isWriting;
-    private bool _isStopping;
     private MonotonicTime? _drainsUntil;
 
     /// <summary>Null until the node is synced.</summary>
     public ReportingCore? Core { get; private set; }
+
+    public bool IsStopping { get; private set; }
 
     public bool IsSettled => Core is { IsSettled: true } && !_isWriting;
 
@@ -45,30 +41,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
     public static ReportingOptions OptionsOf(SwarmOptions swarm) =>
         new("receiver", "connection:reporter", swarm.Shards, swarm.Membership.Swim.ProtocolPeriod);
 
-    /// <summary>Half of the runs report events, and a fifth of those have so little memory that every limit is reached.</summary>
-    public static ReportingOptions? DrawOptions(SwarmOptions swarm)
-    {
-        var prng = new Prng(swarm.Seed ^ Salt);
-        if (prng.Chance(0.5))
-            return null;
-
-        var options = OptionsOf(swarm);
-        if (prng.Chance(0.2))
-            options = options with { BytesMax = prng.Between(2_000, 30_000) };
-        return prng.Chance(0.2)
-            ? options with
-            {
-                WriteOffAfter = prng.Between(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(15)),
-            }
-            : options;
-    }
-
-    public bool HasSeen(Presence presence) => _seenRefs.Contains(presence.Ref);
-
-    /// <summary>Whether the node has ever listed the other one as a reporter.</summary>
-    public bool HasMet(SimulatedNode other) => _met.Contains(other.ProcessId);
-
-    /// <summary>Waits for the turns that are on their way to the publisher. In production, the snapshot comes from the shards.</summary>
+    /// <summary>Waits for the batches that are on their way to the publisher. In production, the snapshot comes from the shards.</summary>
     public void Start() => node.Schedule(TimeSpan.FromMilliseconds(1) + (2 * node.Slowness), () => Start(waited: TimeSpan.Zero));
 
     public void Take(TopicDiff diff)
@@ -77,9 +50,6 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
         if (Core is null)
             return;
 
-        _seenRefs.UnionWith(diff.Events.Select(change => change.Presence.Ref));
-        if (diff.Topic == RegistryTopic)
-            _met.UnionWith(diff.Joins.Select(registration => registration.Node.Incarnation.ProcessId));
         if (diff.Topic == RegistryTopic)
             Handle(new ReportingInput.RegistryChanged(diff));
         else if (IsApplicationTopic(diff.Topic))
@@ -91,10 +61,10 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
     public void Stop(Action then, TimeSpan? after = null) =>
         node.Call(() =>
         {
-            _isStopping = true;
+            IsStopping = true;
             if (Core is not null)
                 Handle(new ReportingInput.Stopping());
-            node.Schedule(after ?? LeavesAfter, then);
+            node.Schedule(after ?? LeavesAfter, () => AwaitStopAcknowledgement(then, waited: TimeSpan.Zero));
         });
 
     /// <summary>The node has left its cluster. Its process lives on to deliver the backlog, from a view that no longer changes.</summary>
@@ -122,7 +92,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
 
     private void Start(TimeSpan waited)
     {
-        if (Core is not null || _isStopping)
+        if (Core is not null || IsStopping)
             return;
 
         var registry = _topics.GetValueOrDefault(RegistryTopic) ?? TopicView.Empty(RegistryTopic);
@@ -133,10 +103,16 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
         }
 
         Core = new ReportingCore(options, node.Directory);
-        _met.UnionWith(registry.Select(registration => registration.Node.Incarnation.ProcessId));
-        _seenRefs.UnionWith(ApplicationTopics.SelectMany(topic => topic).Select(presence => presence.Ref));
         Handle(new ReportingInput.Started([.. ApplicationTopics.Where(topic => topic.MetaCount > 0)], registry));
         ScheduleTick();
+    }
+
+    private void AwaitStopAcknowledgement(Action then, TimeSpan waited)
+    {
+        if (Core is { IsStopAcknowledged: false } && waited < ReportingOptions.StopNoticeTimeout)
+            node.Schedule(RetryAfter, () => AwaitStopAcknowledgement(then, waited + RetryAfter));
+        else
+            then();
     }
 
     private void ScheduleTick() => node.Schedule(node.Clock.RealTime(ReportingOptions.TickInterval), () =>
@@ -148,7 +124,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
     private void Handle(ReportingInput input)
     {
         List<ReportingEffect> effects = [];
-        Core!.Handle(input, node.Clock.Now, node.Cluster.UnixMilliseconds, effects);
+        Core!.Handle(input, node.Clock.Now, node.Cluster.UnixMillisecondsOf(node.Slot), effects);
         effects.ForEach(Carry);
     }
 
@@ -197,7 +173,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
             meta,
             TimeSpan.Zero,
             OrUpdate: true,
-            Since: node.Cluster.UnixMilliseconds / 1000
+            Since: node.Cluster.UnixMillisecondsOf(node.Slot) / 1000
         );
         node.Tell(node.ShardOf(RegistryTopic).Name, new SimulatedRequest(node, [track], results =>
             {

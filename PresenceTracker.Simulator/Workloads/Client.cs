@@ -141,7 +141,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
             leaveGrace,
             orUpdate,
             Owner.Kind == OwnerKind.Lease ? Owner.Lease : TimeSpan.Zero,
-            Since: node.Cluster.UnixMilliseconds / 1000,
+            Since: node.Cluster.UnixMillisecondsOf(node.Slot) / 1000,
             Actor: Owner.Kind == OwnerKind.Actor ? Owner : null
         );
 

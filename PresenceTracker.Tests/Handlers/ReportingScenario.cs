@@ -14,14 +14,25 @@ internal sealed class ReportingScenario : Checker
     public const int Rooms = 12;
 
     private readonly SimulatedCluster _cluster;
+    private readonly OutsiderReports _outsiders = new();
 
     /// <param name="running">How many of the nodes start now; null for all.</param>
-    public ReportingScenario(int nodes, int? running = null, long? bytesMax = null, bool refusesConnections = true)
+    public ReportingScenario(
+        int nodes,
+        int? running = null,
+        long? bytesMax = null,
+        bool refusesConnections = true,
+        int[]? skewSeconds = null
+    )
     {
-        var options = SwarmOptions.Default(seed: 1, nodes, shards: 2) with { RefusesConnections = refusesConnections };
+        var options = SwarmOptions.Default(seed: 1, nodes, shards: 2) with
+        {
+            RefusesConnections = refusesConnections,
+            ClockSkews = [.. (skewSeconds ?? []).Select(seconds => TimeSpan.FromSeconds(seconds))],
+        };
         var reporting = SimulatedReporter.OptionsOf(options);
         options = options with { Reporting = reporting with { BytesMax = bytesMax ?? reporting.BytesMax } };
-        _cluster = new SimulatedCluster(options, [new EventIdChecker(), this]);
+        _cluster = new SimulatedCluster(options, [new EventIdChecker(), _outsiders, this]);
         _cluster.Workload.Stop();
         for (var slot = 0; slot < (running ?? nodes); slot++)
             Start(slot);
@@ -38,7 +49,7 @@ internal sealed class ReportingScenario : Checker
 
     public List<(int Slot, KeyEvent Event)> Reports { get; } = [];
 
-    /// <summary>How many events a receiver processes that skips known ids.</summary>
+    /// <summary>The number of events with different ids.</summary>
     public int DistinctEvents => Reports.Select(report => report.Event.Change.Id).Distinct().Count();
 
     private int FirstResets { get; }
@@ -46,6 +57,9 @@ internal sealed class ReportingScenario : Checker
     public SimulatedNode this[int slot] => _cluster.At(slot).Single();
 
     public override void Reported(SimulatedNode node, KeyEvent report) => Reports.Add((node.Slot, report));
+
+    /// <summary>Whether the simulator's checker would accept a wrong state of this key at the receiver.</summary>
+    public bool IsReportedByOutsider(string name) => _outsiders.Contains(Receiver.LastReportOf(name)!);
 
     public void Pass(double seconds) => _cluster.Events.Pass(TimeSpan.FromSeconds(seconds));
 
@@ -91,7 +105,7 @@ internal sealed class ReportingScenario : Checker
             Meta.Empty,
             leaveGrace,
             OrUpdate: false,
-            Since: _cluster.UnixMilliseconds / 1000
+            Since: _cluster.UnixMillisecondsOf(slot) / 1000
         ));
 
     public void Leave(int slot, string key) => Write(slot, key, id => new WriteOperation.Untrack(id, RemovalCause.Untracked));

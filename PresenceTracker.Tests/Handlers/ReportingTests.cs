@@ -4,7 +4,7 @@ using static PresenceTracker.Tests.Handlers.ReportingScenario;
 
 namespace PresenceTracker.Tests.Handlers;
 
-/// <summary>What the receiver of a simulated cluster gets in calm operation and after each kind of fault.</summary>
+/// <summary>What the receiver of a simulated cluster gets in normal operation and after each kind of fault.</summary>
 public sealed class ReportingTests
 {
     [Fact]
@@ -179,9 +179,10 @@ public sealed class ReportingTests
         cluster.Receiver.Health = ReceiverHealth.Healthy;
 
         cluster.AssertConverges("ann", "bob");
-        Assert.Equal(2 * Rooms, cluster.Reports.Select(report => report.Event.Change.Id).Distinct().Count());
-        Assert.Equal(Rooms, cluster.Reports.Count(report => report.Event.Change.Presence.Key == "ann"));
-        Assert.Equal(0, cluster.Resets);
+        var shared = cluster.Reports.Where(report => !report.Event.HasFreshId).ToList();
+        Assert.Equal(Rooms, shared.Count(report => report.Slot != 0 && report.Event.Presence.Key == "bob"));
+        Assert.Equal(Rooms, shared.Count(report => report.Event.Presence.Key == "ann"));
+        Assert.Equal(1, cluster.Resets);
     }
 
     [Fact]

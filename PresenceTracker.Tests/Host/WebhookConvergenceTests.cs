@@ -82,7 +82,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         );
         await SurvivesAsync(
             "kill -9",
-            hasReset: false,
+            hasReset: true,
             async () =>
             {
                 await crowd.MoveDuringAsync(cluster.Hosts[0].KillAsync());

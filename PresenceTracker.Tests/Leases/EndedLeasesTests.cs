@@ -71,7 +71,7 @@ public sealed class EndedLeasesTests
     public void An_end_does_not_count_for_whoever_took_over_what_was_tracked_after_it()
     {
         End("alice", 1);
-        _ended.TrackedAnew(Id("alice"), term: 3);
+        _ended.TrackedAgain(Id("alice"), term: 3);
 
         Assert.Equal([At(1), null], new[] { 3, 4 }.Select(term => _ended.EndOf(Id("alice"), term, At(2))?.At));
         End("alice", 3);

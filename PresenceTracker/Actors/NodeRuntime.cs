@@ -38,6 +38,7 @@ internal sealed class NodeRuntime : INodeContext
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
+        Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped);
         Messages = new MessageExchange(this, Metrics);
         Gauges = new NodeGauges(this);
     }
@@ -88,6 +89,8 @@ internal sealed class NodeRuntime : INodeContext
     public MessageExchange Messages { get; }
 
     public PresenceMetrics Metrics { get; }
+
+    public BackgroundTasks Background { get; }
 
     public NodeGauges Gauges { get; }
 

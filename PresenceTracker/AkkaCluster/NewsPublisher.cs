@@ -35,9 +35,9 @@ internal sealed class NewsPublisher : ReceiveActor
 
     protected override void PreStart()
     {
-        for (var shard = 0; shard < _tracker.Settings.ShardCount; shard++)
+        foreach (var shard in Enumerable.Range(0, _tracker.Settings.ShardCount))
         {
-            PublishAsync(shard).PipeTo(Self);
+            _tracker.Background.RunLoopAsync("cluster-publishing", () => PublishAsync(shard)).PipeTo(Self);
         }
     }
 

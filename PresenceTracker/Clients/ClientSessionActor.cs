@@ -48,7 +48,12 @@ internal sealed class ClientSessionActor : ReceiveActor
         });
 
         // The tracker or a shard has stopped. The client starts a new session, possibly on another node.
-        Receive<Status.Failure>(_ => Context.Stop(Self));
+        Receive<Status.Failure>(failure =>
+        {
+            if (failure.Cause is not (PresenceException or OperationCanceledException))
+                _tracker.Background.ReportFailure("gateway-subscription", failure.Cause);
+            Context.Stop(Self);
+        });
     }
 
     protected override void PostStop()

@@ -29,7 +29,7 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
         try
         {
             await using var channel = await tracker.OpenChannelAsync("presence:last-seen");
-            _ = AskAsync(tracker, channel);
+            tracker.Background.Observe("legacy-last-seen", AskAsync(tracker, channel));
             await foreach (var message in channel.Messages())
             {
                 if (message.Kind != NodeMessageKind.Content)

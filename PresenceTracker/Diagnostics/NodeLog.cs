@@ -254,4 +254,7 @@ internal static partial class NodeLog
         "This node is stopping before it has joined its cluster. {Count} messages were not sent to other nodes."
     )]
     public static partial void HeldMessagesAbandoned(this ILogger log, int count);
+
+    [LoggerMessage(1080, LogLevel.Error, "The background task {Task} failed with an unexpected exception.")]
+    public static partial void BackgroundTaskFailed(this ILogger log, Exception error, string task);
 }

@@ -31,6 +31,7 @@ internal sealed class PresenceMetrics : IDisposable
     private readonly Counter<long> _endsForgotten;
     private readonly Counter<long> _lagged;
     private readonly Counter<long> _shardsDown;
+    private readonly Counter<long> _backgroundFailures;
     private readonly Counter<long> _messagesDropped;
     private readonly Counter<long> _messagesUnread;
     private readonly Counter<long> _bansRejected;
@@ -110,6 +111,11 @@ internal sealed class PresenceMetrics : IDisposable
             "Times that a slow subscriber's queue overflowed, so that it skipped to the current presence list."
         );
         _bansRejected = Meter.CreateCounter<long>("presence.bans.rejected", "{ban}", "Bans rejected because the ban table is full.");
+        _backgroundFailures = Meter.CreateCounter<long>(
+            "presence.background.failures",
+            "{failure}",
+            "Unexpected exceptions in background tasks, by task. A failed loop is restarted."
+        );
         _shardsDown = Meter.CreateCounter<long>("presence.shards.down", "{shard}", "Shards that stay down after repeated crashes.");
         _messagesDropped = Meter.CreateCounter<long>(
             "presence.delivery.dropped",
@@ -163,6 +169,8 @@ internal sealed class PresenceMetrics : IDisposable
 
     public void LeaseForwarded(LeaseOutcome outcome) =>
         _leases.Add(1, _node, new KeyValuePair<string, object?>("outcome", outcome.ToString()));
+
+    public void BackgroundTaskFailed(string task) => _backgroundFailures.Add(1, _node, new("task", task));
 
     public void LeaseEndsForgotten(int count) => _endsForgotten.Add(count, _node);
 

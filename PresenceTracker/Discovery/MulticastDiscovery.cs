@@ -27,7 +27,7 @@ internal sealed class MulticastDiscovery : IDiscovery
     private readonly CancellationTokenSource _stopping = new();
     private Action _changed = () => { };
     private volatile Socket? _socket;
-    private volatile SocketException? _receiveError;
+    private volatile Exception? _receiveError;
 
     /// <param name="group">The IPv4 multicast group and port.</param>
     /// <param name="bindHost">
@@ -101,7 +101,7 @@ internal sealed class MulticastDiscovery : IDiscovery
         _stopping.Dispose();
     }
 
-    private static DiscoveryFault Unreachable(SocketException fault) =>
+    private static DiscoveryFault Unreachable(Exception fault) =>
         new(DiscoveryFaultKind.Unreachable, 1, $"the group is unreachable: {fault.Message}");
 
     private void Leave()
@@ -154,15 +154,15 @@ internal sealed class MulticastDiscovery : IDiscovery
                 await nextSecond;
             }
         }
-        catch (SocketException failed)
+        catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)
+        {
+            // The node is stopping, or the socket was replaced.
+        }
+        catch (Exception failed)
         {
             // The next poll reports the error and opens a new socket.
             if (_socket == socket)
                 _receiveError = failed;
-        }
-        catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)
-        {
-            // The node is stopping, or the socket was replaced.
         }
     }
 

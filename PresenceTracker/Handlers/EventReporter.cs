@@ -1,293 +1,77 @@
-using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Protocol.Reporting;
-using PresenceTracker.Protocol.Time;
-using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Handlers;
 
 /// <summary>
-/// Runs a <see cref="ReportingCore"/>: passes it every change of this node's lists, and carries out its effects. Thread-safe.
+/// Reports this node's share of the cluster's events to one receiver. Replaces a <see cref="ReporterRun"/> that has failed with a new one,
+/// which sends a reset. Thread-safe.
 /// </summary>
 internal sealed class EventReporter : IDisposable
 {
     private readonly Tracker _tracker;
-    private readonly string _name;
-    private readonly IEventReceiver _receiver;
-    private readonly ILogger _logger;
-    private readonly ReportingOptions _options;
-    private readonly ReportingCore _core;
-    private readonly ReporterRegistration _registration;
     private readonly ReporterMetrics _metrics;
-    private readonly LogThrottle _warnings = new();
+    private readonly Func<int, ReporterRun> _createRun;
     private readonly Lock _gate = new();
-    private readonly List<ReportingEffect> _effects = [];
-    private readonly CancellationTokenSource _reading = new();
-    private readonly CancellationTokenSource _sending = new();
-    private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    // One for each shard, and the last one for a reset.
-    private readonly Task[] _deliveries;
-    private Task _started = Task.CompletedTask;
-    private Task _read = Task.CompletedTask;
-    private Stage _stage;
+    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ReporterRun _run;
 
     /// <param name="name">The same on all nodes that report to the receiver.</param>
     public EventReporter(Tracker tracker, string name, IEventReceiver receiver, ILogger logger)
     {
-        (_tracker, _name, _receiver, _logger) = (tracker, name, receiver, logger);
-        _options = new ReportingOptions(name, ReporterRegistration.Owner.Id, tracker.Settings.ShardCount, tracker.Settings.ProtocolPeriod);
-        _core = new ReportingCore(_options, tracker.Directory);
-        _registration = new ReporterRegistration(tracker, name);
-        _deliveries = [.. Enumerable.Repeat(Task.CompletedTask, _options.ShardCount + 1)];
-
-        _metrics = new ReporterMetrics(tracker.Self.Address, name, () =>
-        {
-            lock (_gate)
-                return (_core.BacklogBytes, _core.RememberedBytes);
-        });
+        _tracker = tracker;
+        _metrics = new ReporterMetrics(tracker.Self.Address, name, () => _run?.Bytes ?? default);
+        _createRun = restarts => new ReporterRun(tracker, name, receiver, logger, _metrics, restarts);
+        _run = _createRun(0);
     }
 
-    private enum Stage
+    /// <inheritdoc cref="ReporterRun.StartAsync"/>
+    public Task StartAsync()
     {
-        Starting,
-        Running,
-        Draining,
-        Stopped,
+        _tracker.Leaving += AnnounceStopAsync;
+        var started = _run.StartAsync();
+        _tracker.Background.Observe("event-reporting", RestartAfterFailuresAsync());
+        return started;
     }
 
-    /// <summary>Completes when the reporter sees every later change, or when it has logged why it cannot start.</summary>
-    public Task StartAsync() => _started = SubscribeAsync();
+    /// <summary>Notifies the other reporters that this one stops. <see cref="StopAsync"/> waits for their acknowledgement.</summary>
+    public void AnnounceStop() => _ = AnnounceStopAsync();
 
-    /// <summary>Publishes the backlog to the other reporters. Call it while the node is still in its cluster.</summary>
-    /// <remarks>A reporter that has not started yet never does, because the node would leave before the others know of it.</remarks>
-    public void AnnounceStop()
-    {
-        lock (_gate)
-        {
-            if (_stage == Stage.Starting)
-                _ = _reading.CancelAsync();
-            Handle(new ReportingInput.Stopping());
-        }
-    }
-
-    /// <summary>
-    /// Leaves later changes to the other reporters, and delivers the backlog for at most <see cref="ReportingOptions.DrainTime"/>.
-    /// </summary>
-    /// <returns>The number of events that were not delivered.</returns>
-    public async Task<int> StopAsync(CancellationToken cancellationToken)
-    {
-        await _reading.CancelAsync();
-        await _started;
-        await _read;
-        lock (_gate)
-        {
-            if (_stage != Stage.Running)
-                return 0;
-
-            _stage = Stage.Draining;
-            AnnounceStop();
-        }
-
-        await _drained.Task.WaitAsync(ReportingOptions.DrainTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        int abandoned;
-        lock (_gate)
-            (_stage, abandoned) = (Stage.Stopped, _core.CountUndelivered());
-        if (abandoned > 0)
-        {
-            _metrics.Abandoned(abandoned);
-            HandlerLog.Abandoned(_logger, abandoned, _name);
-        }
-
-        await _registration.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _sending.CancelAsync();
-        await Task.WhenAll(_deliveries).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return abandoned;
-    }
+    /// <inheritdoc cref="ReporterRun.StopAsync"/>
+    public Task<int> StopAsync(CancellationToken cancellationToken) => PreventRestarts().StopAsync(cancellationToken);
 
     public void Dispose()
     {
-        _reading.Cancel();
-        _sending.Cancel();
+        _tracker.Leaving -= AnnounceStopAsync;
+        PreventRestarts().Dispose();
         _metrics.Dispose();
     }
 
-    private async Task SubscribeAsync()
-    {
-        IReadOnlyList<ShardSubscription> shards = [];
-        try
-        {
-            await _tracker.Synced.WaitAsync(_reading.Token);
+    private Task AnnounceStopAsync() => PreventRestarts().AnnounceStopAsync();
 
-            // The subscriptions come before the wait, so that this node has the changes of that time if it turns out to be the first.
-            shards = await _tracker.SubscribeShardsAsync(_reading.Token);
-            var started = SnapshotOf(shards);
-            if (FirstReporter.IsExpected(_name, started.Registry, _tracker.Directory) && await WaitForFirstReporterAsync())
-            {
-                var outdated = shards;
-                shards = await _tracker.SubscribeShardsAsync(_reading.Token);
-                started = SnapshotOf(shards);
-                foreach (var shard in outdated)
-                    await shard.DisposeAsync();
-            }
-
-            Handle(started);
-            await _registration.StartAsync(_sending.Token).WaitAsync(_reading.Token);
-            _registered.SetResult();
-            _read = Task.WhenAll(shards.Select(ReadAsync).Append(TickAsync()));
-        }
-        catch (Exception error) when (error is OperationCanceledException or PresenceException)
-        {
-            HandlerLog.NotStarted(_logger, _name, error, _tracker);
-            lock (_gate)
-                _stage = Stage.Stopped;
-            await _sending.CancelAsync();
-            await _registration.StopAsync();
-            foreach (var shard in shards)
-                await shard.DisposeAsync();
-        }
-    }
-
-    private static ReportingInput.Started SnapshotOf(IReadOnlyList<ShardSubscription> shards)
-    {
-        var topics = shards.SelectMany(shard => shard.TakeSnapshot().Topics.Values).ToList();
-        var registry = topics.Find(topic => topic.Topic == Tracker.HandlersTopic) ?? TopicView.Empty(Tracker.HandlersTopic);
-        return new ReportingInput.Started([.. topics.Where(topic => !HandlerEvent.IsInternal(topic.Topic))], registry);
-    }
-
-    /// <returns>Whether another reporter has registered in time.</returns>
-    private async Task<bool> WaitForFirstReporterAsync()
-    {
-        for (var waited = TimeSpan.Zero; waited < FirstReporter.WaitMax; waited += FirstReporter.PollInterval)
-        {
-            await Task.Delay(FirstReporter.PollInterval, _reading.Token);
-            if (_tracker.List(Tracker.HandlersTopic).Contains(_name))
-                return true;
-        }
-
-        return false;
-    }
-
-    private async Task ReadAsync(ShardSubscription subscription)
-    {
-        try
-        {
-            await foreach (var batch in subscription.Diffs(_reading.Token))
-            {
-                foreach (var diff in batch.Topics.Where(diff => !diff.Events.IsEmpty))
-                {
-                    if (diff.Topic == Tracker.HandlersTopic)
-                        Handle(new ReportingInput.RegistryChanged(diff));
-                    else if (!HandlerEvent.IsInternal(diff.Topic))
-                        Handle(new ReportingInput.TopicChanged(diff));
-                }
-            }
-        }
-        catch (Exception error) when (error is OperationCanceledException or PresenceException)
-        {
-            HandlerLog.Ended(_logger, _name, subscription.Shard, error, _tracker);
-            if (error is ShardUnavailableException)
-                await _registration.StopAsync();
-            else
-                Handle(new ReportingInput.ReadingEnded());
-        }
-        finally
-        {
-            await subscription.DisposeAsync();
-        }
-    }
-
-    private async Task TickAsync()
-    {
-        using var timer = new PeriodicTimer(ReportingOptions.TickInterval);
-        await using var stop = _reading.Token.Register(timer.Dispose);
-
-        // A node that has left has a frozen view, from which it must not report.
-        while (await timer.WaitForNextTickAsync() && !_tracker.Stopped.IsCompleted)
-            Handle(new ReportingInput.Tick());
-    }
-
-    private void Handle(ReportingInput input)
+    /// <returns>The last run.</returns>
+    private ReporterRun PreventRestarts()
     {
         lock (_gate)
-        {
-            if (_stage == Stage.Starting && input is ReportingInput.Started)
-                _stage = Stage.Running;
-            if (_stage is Stage.Starting or Stage.Stopped)
-                return;
-
-            // The clock is read under the lock, so that a later report never has an earlier time.
-            var clock = _tracker.Clock;
-            _core.Handle(input, new MonotonicTime(clock.GetElapsedTime(0).Ticks), clock.GetUtcNow().ToUnixTimeMilliseconds(), _effects);
-            _effects.ForEach(Carry);
-            _effects.Clear();
-            if (_stage == Stage.Draining && _core.IsDrained)
-                _drained.TrySetResult();
-        }
+            _stopping.TrySetResult();
+        return _run;
     }
 
-    private void Carry(ReportingEffect effect)
+    private async Task RestartAfterFailuresAsync()
     {
-        switch (effect)
+        for (var restarts = 0; await Task.WhenAny(_run.Failed, _tracker.Stopped) == _run.Failed; restarts++)
         {
-            case ReportingEffect.Send(var shard, var events, var isRetry):
-                _deliveries[shard] = DeliverAsync(
-                    () => _receiver.SendAsync([.. events.Select(HandlerEvent.Of)], isRetry, _sending.Token),
-                    isDelivered => new ReportingInput.BatchCompleted(shard, isDelivered)
-                );
-                break;
-            case ReportingEffect.SendReset reset:
-                _deliveries[^1] = DeliverAsync(() => ResetAsync(reset), isDelivered => new ReportingInput.ResetCompleted(isDelivered));
-                break;
-            case ReportingEffect.Register(var status):
-                _registration.Set(status);
-                break;
-            case ReportingEffect.Probe(var address):
-                _ = Task.Run(() => ProbeAsync(address));
-                break;
-            case ReportingEffect.KeyAbandoned(var topic, var key):
-                _metrics.Abandoned(1);
-                HandlerLog.KeyAbandoned(_logger, _name, LogText.Escape(key), LogText.Escape(topic));
-                break;
-            case ReportingEffect.Coalesced(var count):
-                _metrics.Coalesced(count);
-                if (_warnings.ShouldLog(nameof(ReportingEffect.Coalesced)))
-                    HandlerLog.BacklogFull(_logger, _name, _options.BytesMax);
-                break;
-        }
-    }
-
-    // On the thread pool, because a handler must not run under the lock.
-    private Task DeliverAsync(Func<Task<bool>> deliver, Func<bool, ReportingInput> completed) =>
-        Task.Run(async () =>
-        {
-            try
+            await _run.AbortAsync();
+            await _stopping.Task.WaitAsync(BackgroundTasks.BackoffAfter(restarts)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lock (_gate)
             {
-                await _registered.Task.WaitAsync(_sending.Token);
-                Handle(completed(await deliver()));
-            }
-            catch (OperationCanceledException) when (_sending.IsCancellationRequested)
-            {
-                // StopAsync has counted these events as abandoned.
-            }
-        });
+                if (_stopping.Task.IsCompleted)
+                    return;
 
-    private Task<bool> ResetAsync(ReportingEffect.SendReset reset)
-    {
-        if (!reset.IsRetry)
-        {
-            _metrics.Reset(reset.Cause);
-            HandlerLog.Resetting(_logger, _name, reset.Cause);
+                // A failure to start completes Failed.
+                _run = _createRun(restarts + 1);
+                _ = _run.StartAsync();
+            }
         }
-
-        return _receiver.ResetAsync(DateTimeOffset.FromUnixTimeMilliseconds(reset.Before), reset.IsRetry, _sending.Token);
-    }
-
-    private async Task ProbeAsync(string address)
-    {
-        if (await _tracker.Ports.DialAsync(address) == SocketError.ConnectionRefused)
-            Handle(new ReportingInput.PortClosed(address));
     }
 }

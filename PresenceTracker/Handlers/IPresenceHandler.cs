@@ -31,8 +31,8 @@ public interface IPresenceHandler
 
     /// <summary>
     /// Called for <see cref="PresenceHandlerScope.OneNode"/> when the cluster cannot know which events the handler has missed, for example
-    /// when the first node starts. In your own records, mark as ended every presence that began before <paramref name="before"/>. The
-    /// handler then receives a join for every current presence.
+    /// when the first node starts or a node crashes. In your own records, mark as ended every presence that began before
+    /// <paramref name="before"/>. The handler then receives a join for every current presence.
     /// </summary>
     /// <param name="before">A time to compare with <see cref="PresenceEvent.At"/>.</param>
     /// <param name="cancellationToken">Cancelled when the host stops.</param>

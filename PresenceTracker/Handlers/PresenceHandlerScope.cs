@@ -23,9 +23,9 @@ public enum PresenceHandlerScope
     /// <see cref="PresenceEvent.Id"/>. Skip ids that you have stored.</para>
     /// <para>At those times, a node can also report the current state of a key under a new id, so <see cref="KeyChange.Came"/> or
     /// <see cref="KeyChange.Went"/> can arrive twice in a row. Events from different nodes can arrive out of order. The one with the
-    /// latest <see cref="PresenceEvent.At"/> is correct, provided that the clocks of the nodes agree.</para>
+    /// latest <see cref="PresenceEvent.At"/> is correct, even if the nodes' clocks are up to a minute apart.</para>
     /// <para>During a network partition, each side reports that the users on the other side have left. They are reported again when the
-    /// partition heals. If the cluster cannot know which keys are affected, it calls <see cref="IPresenceHandler.ResetAsync"/>.</para>
+    /// partition heals. If the affected keys are unknown, as after a crash, a node calls <see cref="IPresenceHandler.ResetAsync"/>.</para>
     /// <para>Nodes without the handler take no part, so you can add it in a rolling deployment. Handlers on different nodes share the
     /// events if their types have the same full name.</para>
     /// </remarks>

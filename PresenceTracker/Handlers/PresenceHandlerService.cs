@@ -33,7 +33,9 @@ internal sealed class PresenceHandlerService(
             from shard in Enumerable.Range(0, tracker.Settings.ShardCount)
             select (handler.Scope, Calls: calls, Shard: shard, Subscribed: SubscribeAsync(handler.Scope, shard))
         ).ToList();
-        _handling = Task.WhenAll(subscriptions.Select(each => HandleAsync(each.Scope, each.Calls, each.Shard, each.Subscribed)));
+        _handling = Task.WhenAll(
+            subscriptions.Select(each => HandleWithRestartsAsync(each.Scope, each.Calls, each.Shard, each.Subscribed))
+        );
 
         var started = Task.WhenAll([
             .. subscriptions.Select(each => each.Subscribed),
@@ -83,6 +85,13 @@ internal sealed class PresenceHandlerService(
 
         return await tracker.SubscribeShardAsync(shard, _end.Token);
     }
+
+    private Task HandleWithRestartsAsync(PresenceHandlerScope scope, HandlerCalls calls, int shard, Task<ShardSubscription>? first) =>
+        tracker.Background.RunLoopAsync(
+            "event-handler",
+            () => HandleAsync(scope, calls, shard, Interlocked.Exchange(ref first, null) ?? SubscribeAsync(scope, shard)),
+            _end.Token
+        );
 
     /// <summary>Passes the events of one shard to one handler, until the host stops or the shard stays down.</summary>
     private async Task HandleAsync(PresenceHandlerScope scope, HandlerCalls calls, int shard, Task<ShardSubscription> subscribed)

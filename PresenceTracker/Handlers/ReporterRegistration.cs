@@ -4,7 +4,8 @@ using PresenceTracker.Owners;
 namespace PresenceTracker.Handlers;
 
 /// <summary>This node's presence in <see cref="Tracker.HandlersTopic"/>, which tells the other reporters that it takes part.</summary>
-internal sealed class ReporterRegistration(Tracker tracker, string name)
+/// <param name="failed">Called with an unexpected exception of a background write. No further status is written.</param>
+internal sealed class ReporterRegistration(Tracker tracker, string name, Action<Exception> failed)
 {
     public static readonly Owner Owner = Owner.Reporter;
 
@@ -44,9 +45,14 @@ internal sealed class ReporterRegistration(Tracker tracker, string name)
             await foreach (var status in _latest.Reader.ReadAllAsync(cancellationToken))
                 await WriteAsync(status, cancellationToken);
         }
-        catch (PresenceException)
+        catch (Exception error)
+            when (error is TrackerStoppedException or ShardUnavailableException || cancellationToken.IsCancellationRequested)
         {
-            // The node has stopped or the shard stays down. The reader of that shard logs it.
+            // The reporter or the node has stopped, or the shard stays down. The reader of that shard logs it.
+        }
+        catch (Exception error)
+        {
+            failed(error);
         }
     }
 

@@ -111,7 +111,8 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         try
         {
             var tracker = PresenceTrackerExtension.For(system).Tracker;
-            _ = configuration.Tls?.WarnBeforeExpiryAsync(system, tracker.Stopped);
+            if (configuration.Tls is { } tls)
+                tracker.Background.Observe("certificate-expiry", tls.WarnBeforeExpiryAsync(system, tracker.Stopped));
             return new PresenceNode(system, tracker, hasOwnSystem: true);
         }
         catch

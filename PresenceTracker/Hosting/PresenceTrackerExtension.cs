@@ -96,9 +96,12 @@ public sealed class PresenceTrackerExtension : IExtension
             SeparateTrackers.Add(system, tracker, isHosted: false);
 
         // Task.Run leaves the context of the first caller, which may be an actor that stops later.
-        _ = Task.Run(() => legacyLastSeen.RunAsync(tracker));
-        _ = Task.Run(new BanLeaseFeed(tracker, runtime).RunAsync);
-        _ = Task.Run(new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger()).RunAsync);
+        runtime.Background.StartLoop("legacy-last-seen", () => legacyLastSeen.RunAsync(tracker));
+        runtime.Background.StartLoop("ban-listing", new BanLeaseFeed(tracker, runtime).RunAsync);
+        runtime.Background.StartLoop(
+            "ban-enforcement",
+            new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger()).RunAsync
+        );
         if (settings.ClusterGateway)
         {
             system.ActorOf(Props.Create(() => new ClientGatewayActor(tracker)).WithDeploy(Deploy.Local), ClientGatewayActor.Name);

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// memory with the live state, so a net change costs the same however many events it replaces.
 /// </summary>
 /// <param name="withFreshId">Gives an id to each event of a net change.</param>
-internal sealed class Outbox(Func<KeyEvent, KeyEvent> withFreshId)
+internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withFreshId, UnstableReports unstable)
 {
     private const int NetChangeBytes = 200;
 
@@ -21,12 +21,18 @@ internal sealed class Outbox(Func<KeyEvent, KeyEvent> withFreshId)
     /// <summary>How many events are queued. This computes every net change.</summary>
     public int CountEvents() => _entries.Sum(entry => entry is NetChange change ? change.Remaining.Count : 1);
 
+    public bool IsCoalescingAnyTopic => _coalescing.Count > 0;
+
     public bool IsCoalescing(string topic) => _coalescing.Contains(topic);
 
-    public void Add(KeyEvent report, MonotonicTime since) => Add(new Single(report) { Since = since });
+    public void Add(KeyEvent report, MonotonicTime since)
+    {
+        unstable.Add(report);
+        Add(new Single(report) { Since = since });
+    }
 
-    /// <summary>Adds a join for everyone in the view.</summary>
-    public void AddEveryone(TopicView topic, long at, MonotonicTime now)
+    /// <summary>Adds a join for every presence in the view.</summary>
+    public void AddJoinsOfAll(TopicView topic, long at, MonotonicTime now)
     {
         // Later changes must follow the joins.
         _coalescing.Remove(topic.Topic);
@@ -55,7 +61,7 @@ internal sealed class Outbox(Func<KeyEvent, KeyEvent> withFreshId)
         Remove(node);
     }
 
-    /// <summary>Makes the queued events count as that old, because older events are about to be added behind them.</summary>
+    /// <summary>Moves the age of the backlog back to this time, because older events are about to be appended.</summary>
     public void Backdate(MonotonicTime since)
     {
         if (_inFlightSince > since)
@@ -76,7 +82,11 @@ internal sealed class Outbox(Func<KeyEvent, KeyEvent> withFreshId)
                 if (_coalescing.TryGet(change.Before.Topic, out var open) && open == node)
                     _coalescing.Remove(change.Before.Topic);
                 if (change.Remaining.TryDequeue(out var next))
+                {
+                    unstable.Add(next);
                     batch.Add(withFreshId(next));
+                }
+
                 if (change.Remaining.Count > 0)
                     continue;
             }

@@ -1,0 +1,64 @@
+namespace PresenceTracker.Protocol.Reporting;
+
+/// <summary>
+/// Checks that this node has seen the changes that a stopped reporter reported last. A change that was reported but never replicated would
+/// otherwise stay in the receiver's records forever.
+/// </summary>
+internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IReadOnlyDictionary<string, TopicView> topics)
+{
+    // By the hash of the key. OtherEvent is any event of that key that this node has seen; a correction needs its topic and key.
+    private readonly SortedDictionary<ulong, (ReportFingerprint Report, KeyEvent? OtherEvent)> _unseen = [];
+
+    /// <summary>Until when the missing changes may still arrive.</summary>
+    public MonotonicTime Deadline { get; private set; }
+
+    /// <summary>Call this before the reporter's standby copies are taken over.</summary>
+    public void Begin(Reporter reporter, MonotonicTime deadline)
+    {
+        Deadline = deadline;
+        foreach (var report in ReportFingerprint.Decode(reporter.Status.Unstable))
+        {
+            // If two stopped reporters disagree about a key, the receiver may have it online.
+            if (report.IsOnline || !_unseen.ContainsKey(report.Key))
+                _unseen[report.Key] = (report, null);
+        }
+
+        // A node that joined after a change has no event for it, but lists the result.
+        var topicHashes = new SortedSet<uint>(_unseen.Values.Select(unseen => unseen.Report.Topic));
+        var listed =
+            from topic in topics.Values
+            where topicHashes.Contains(ReportFingerprint.HashOf(topic.Topic))
+            from presence in topic
+            select new KeyEvent(PresenceEvent.Joined(presence), ChangesKey: false, At: 0);
+        foreach (var seen in standby.Events.Concat(keys.LastEvents).Concat(listed).TakeWhile(_ => _unseen.Count > 0))
+            Observe(seen);
+    }
+
+    public void Observe(KeyEvent seen)
+    {
+        if (_unseen.Count == 0 || !_unseen.TryGetValue(ReportFingerprint.KeyOf(seen.Presence), out var unseen))
+            return;
+
+        if (ReportFingerprint.Of(seen) == unseen.Report)
+            _unseen.Remove(unseen.Report.Key);
+        else
+            _unseen[unseen.Report.Key] = (unseen.Report, seen);
+    }
+
+    /// <summary>Plans a correction of each key whose reported change has not arrived.</summary>
+    /// <returns>False if the receiver may have a key online that this node does not know, so that only a reset can remove it.</returns>
+    public bool TryCorrect()
+    {
+        var areAllKnown = true;
+        foreach (var (report, otherEvent) in _unseen.Values)
+        {
+            if (otherEvent is { } seen)
+                keys.MarkUncertain(seen);
+            else if (report.IsOnline)
+                areAllKnown = false;
+        }
+
+        _unseen.Clear();
+        return areAllKnown;
+    }
+}

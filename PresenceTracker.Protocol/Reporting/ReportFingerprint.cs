@@ -1,0 +1,54 @@
+using System.Buffers.Binary;
+using System.Buffers.Text;
+
+namespace PresenceTracker.Protocol.Reporting;
+
+/// <summary>Hashes that identify a reported join or leave in 12 bytes. They are part of the wire contract.</summary>
+/// <param name="Key">The hash of the topic in the upper half, and that of the key in the lower half.</param>
+/// <param name="Event">The hash of the ref, followed by one bit for a leave and one for the key's last leave.</param>
+internal readonly record struct ReportFingerprint(ulong Key, uint Event)
+{
+    private const int Bytes = sizeof(ulong) + sizeof(uint);
+    private const uint LeaveBit = 2;
+    private const uint OfflineBit = 1;
+
+    public uint Topic => (uint)(Key >> 32);
+
+    /// <summary>Whether the key was online after the event, in the view of its reporter.</summary>
+    public bool IsOnline => (Event & OfflineBit) == 0;
+
+    public static uint HashOf(string text) => (uint)StableHash.Of(text);
+
+    public static ulong KeyOf(Presence presence) => ((ulong)HashOf(presence.Topic) << 32) | HashOf(presence.Key);
+
+    public static ReportFingerprint Of(KeyEvent report)
+    {
+        var flags = report.IsLeave ? LeaveBit | (report.ChangesKey ? OfflineBit : 0) : 0;
+        return new ReportFingerprint(KeyOf(report.Presence), (HashOf(report.Presence.Ref) << 2) | flags);
+    }
+
+    public static string Encode(IReadOnlyList<ReportFingerprint> reports)
+    {
+        var bytes = new byte[reports.Count * Bytes];
+        for (var index = 0; index < reports.Count; index++)
+        {
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(index * Bytes), reports[index].Key);
+            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan((index * Bytes) + sizeof(ulong)), reports[index].Event);
+        }
+
+        return Base64Url.EncodeToString(bytes);
+    }
+
+    /// <returns>No fingerprints if the text is missing or malformed.</returns>
+    public static IEnumerable<ReportFingerprint> Decode(string? text)
+    {
+        if (!Base64Url.IsValid(text, out var length) || length % Bytes != 0)
+            return [];
+
+        return from bytes in Base64Url.DecodeFromChars(text).Chunk(Bytes)
+            select new ReportFingerprint(
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes),
+                BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(sizeof(ulong)))
+            );
+    }
+}
