@@ -354,7 +354,7 @@ internal readonly record struct RepeatedEnds(NodeId Holder, ImmutableArray<Lease
 /// <summary>A reading of another process's clock, taken between a request and its answer.</summary>
 internal readonly record struct PeerClock(ulong ProcessId, MonotonicTime AskedAt, MonotonicTime Reading)
 {
-    // Far callBytes than real clock drift. A deadline that is too late does little harm, but one that is too early would move leases needlessly.
+    // Far more than real clock drift. A deadline that is too late does little harm, but one that is too early would move leases needlessly.
     private const double Drift = 1.05;
 
     /// <summary>

@@ -5,6 +5,7 @@ namespace PresenceTracker.Simulator.Mutants;
 internal sealed class MutantHunt(SourceTree sources, Type simulation)
 {
     private const int ProgressSeeds = 100;
+    private const int ReportingNodesMax = 4;
 
     private readonly MutantCompiler _compiler = new(sources, simulation);
 
@@ -18,20 +19,28 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
     private MutantFinding? Run(ImmutableArray<SourceEdit> edits, int seedsMax, Action<int> progress)
     {
         using var assemblies = _compiler.Compile(edits);
-        for (var seed = 1; seed <= seedsMax; seed++)
+        var tried = 0;
+        foreach (var seeds in SeedsFor(edits).Take(seedsMax).Chunk(Environment.ProcessorCount))
         {
-            if (assemblies.Run((ulong)seed) is var (by, what))
+            foreach (var (seed, failure) in seeds.AsParallel().AsOrdered().Select(seed => (seed, assemblies.Run(seed))).ToList())
             {
-                return new MutantFinding((ulong)seed, by, what);
-            }
-
-            if (seed % ProgressSeeds == 0)
-            {
-                progress(seed);
+                if (failure is var (by, what))
+                    return new MutantFinding(seed, by, what);
+                if (++tried % ProgressSeeds == 0)
+                    progress(tried);
             }
         }
 
         return null;
+    }
+
+    /// <summary>A bug in event reporting needs a run with a receiver. Small clusters run several times faster.</summary>
+    private static IEnumerable<ulong> SeedsFor(ImmutableArray<SourceEdit> edits)
+    {
+        var seeds = Enumerable.Range(1, int.MaxValue).Select(seed => (ulong)seed);
+        return edits.Any(edit => edit.File.Contains("/Reporting/", StringComparison.Ordinal))
+            ? seeds.Where(seed => SwarmOptions.Draw(seed) is { Reporting: not null, Nodes: <= ReportingNodesMax })
+            : seeds;
     }
 }
 
