@@ -42,7 +42,7 @@ internal sealed class Simulation
 
     // Digest rounds stop some time after the last change. The extra seconds let the last round finish.
     private TimeSpan IdleAfter =>
-        (_cluster.Options.Gossip.IdleAfter * (_cluster.Options.IsOverlay ? DigestRounds.LinkedFactor : 1)) + (2 * Second);
+        (_cluster.Options.Gossip.IdleAfter * (_cluster.Options.IsOverlay ? DigestRounds.OverlaySlowdown : 1)) + (2 * Second);
 
     // A broadcast may need a repair on several hops in sequence, and each node may have to try several neighbours.
     private static TimeSpan TestBroadcastTime => 5 * BroadcastOptions.GraftTimeoutMax;

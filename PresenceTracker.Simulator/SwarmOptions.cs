@@ -195,7 +195,7 @@ internal sealed record SwarmOptions
                 + $"{DelayMean.TotalMilliseconds:f1} ms, "
                 + $"{OperationsPerSecond:f1} operations/s, {Topics} topics, {Keys} keys, removed after "
                 + $"{Membership.RemovedAfter.TotalSeconds:f1} s, "
-                + $"handshake backoff after {Membership.SlowGreetingAfter.TotalSeconds:f0} s, {Membership.AddressesMax} addresses, "
+                + $"handshake backoff after {Membership.SlowContactAfter.TotalSeconds:f0} s, {Membership.AddressesMax} addresses, "
                 + $"{Membership.RemovalRecordsMax} removals for {Membership.RemovalRecordLifetime.TotalSeconds:f0} s, "
                 + $"{Replication.EndedLeasesMax} ended leases, "
                 + $"{Membership.Swim}, connections {(RefusesConnections ? "refused" : "silently dropped")}, "
@@ -266,8 +266,8 @@ internal sealed record SwarmOptions
             Membership = options.Membership with
             {
                 Swim = prng.Chance(0.3) ? SwimOptions.Wan : options.Membership.Swim,
-                SlowGreetingAfter = prng.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(20)),
-                SlowGreetingInterval = prng.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3)),
+                SlowContactAfter = prng.Between(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(20)),
+                SlowContactInterval = prng.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3)),
                 RemovalRecordLifetime = prng.Between(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(90)),
                 RemovalRecordsMax = prng.Between(1, options.Nodes),
                 AddressesMax = options.Nodes + prng.Next(3),

@@ -31,7 +31,7 @@ public class HotPaths
     private readonly BucketGrid _grid = BucketGrid.For(shardCount: 1, Replicas);
     private Dots _delta = null!;
     private ByteString _bytes = null!;
-    private Turn _batch = null!;
+    private ChangeBatch _batch = null!;
 
     [GlobalSetup]
     public void Setup()
@@ -41,7 +41,7 @@ public class HotPaths
             _writer.Track(new PresenceId(presence.Topic, presence.Key, presence.Owner), _refs.Next(), presence.Meta, TimeSpan.Zero);
         }
 
-        _batch = _writer.CompleteTurn();
+        _batch = _writer.CompleteBatch();
         _delta = Extract().Single();
         _bytes = Encode();
         for (var node = 0; node < Replicas; node++)
@@ -54,12 +54,12 @@ public class HotPaths
 
     /// <summary>Merges the delta into a new, empty set.</summary>
     [Benchmark]
-    public Turn Merge()
+    public ChangeBatch Merge()
     {
         var reader = new PresenceSet(ReaderReplica, Options);
         reader.NodeUp(new NodeRecord(WriterReplica.Node, 0, []));
         reader.Apply(_delta);
-        return reader.CompleteTurn();
+        return reader.CompleteBatch();
     }
 
     [Benchmark]

@@ -109,7 +109,7 @@ internal sealed class MergeScenario : Scenario
             writer.Untrack(IdOf(presence), RemovalCause.Untracked);
         }
 
-        writer.CompleteTurn();
+        writer.CompleteBatch();
         return writer.OwnOperationsAfter(from);
     }
 
@@ -123,7 +123,7 @@ internal sealed class MergeScenario : Scenario
             }
         }
 
-        reader.CompleteTurn();
+        reader.CompleteBatch();
     }
 
     private static PresenceId IdOf(Stores.PresenceKey presence) => new(presence.Topic, presence.Key, $"connection:{presence.Owner}");

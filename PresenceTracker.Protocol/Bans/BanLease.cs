@@ -82,7 +82,7 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
     }
 
     /// <summary>Whether the lease has the same expiry and reason as this value.</summary>
-    internal bool Shows(BanValue value) => Value.Until == value.Until && Value.Reason == value.Reason;
+    internal bool Matches(BanValue value) => Value.Until == value.Until && Value.Reason == value.Reason;
 
     /// <summary>
     /// Returns the register's value once this lease is known. A new ban without a stamp replaces what this node knows. It is dated by

@@ -43,7 +43,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         var value = table[key];
         Write(key, value, now);
         _differing[key] = context.Now;
-        EndStale(BanLease.Of(key, listed).Where(lease => !lease.Shows(value)), isResponsible: true, now);
+        EndStale(BanLease.Of(key, listed).Where(lease => !lease.Matches(value)), isResponsible: true, now);
         SendRemoteEnds(context);
     }
 
@@ -82,7 +82,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
             return false;
 
         var leases = BanLease.Of(key, View.GetByKey(BanLease.KeyPrefix + key.Key)).ToList();
-        var stale = leases.FindAll(lease => !lease.Shows(value));
+        var stale = leases.FindAll(lease => !lease.Matches(value));
 
         // A lease lasts at least a second, so a ban that ends sooner is not listed again.
         var isMissing = stale.Count == leases.Count && value.Until > now + TimeSpan.TicksPerSecond;

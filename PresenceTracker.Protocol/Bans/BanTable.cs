@@ -58,7 +58,7 @@ internal sealed class BanTable(BanOptions options)
         {
             var isRemoved = IsRemovable(row.Value, now);
             if (isRemoved)
-                context.Carry(new BanPublished(row.Key, BanValue.None));
+                context.Execute(new BanPublished(row.Key, BanValue.None));
             else
                 Count(row.Key, row.Value, 1);
             return isRemoved;
@@ -79,7 +79,7 @@ internal sealed class BanTable(BanOptions options)
         var merged = BanValue.Merge(this[key], value);
         if (merged.Until > now && this[key].Until <= now && !HasRoom(SizeOf(key, merged), activeBytesMax, now, context))
         {
-            context.Carry(new BanRejected());
+            context.Execute(new BanRejected());
             return false;
         }
 
@@ -90,7 +90,7 @@ internal sealed class BanTable(BanOptions options)
         if (isKnown)
             Count(key, before!, -1);
         Count(key, this[key], 1);
-        context.Carry(new BanPublished(key, this[key]));
+        context.Execute(new BanPublished(key, this[key]));
 
         // Bans that have expired since the last sweep still count as active, so the total has its own trigger.
         if (Bytes - _activeBytes > options.BytesMax || Bytes > 3L * options.BytesMax)

@@ -158,7 +158,7 @@ public sealed class BansPart
             // An unban that was made by ending the lease has no timestamp. It cancels only the ban that it ended, so every node derives
             // the same stamp.
             var value = lease.ApplyTo(_table[lease.Key]);
-            _table.Merge(lease.Key, isUnban && lease.Shows(value) ? value.Next(now: 0, until: 0, reason: "") : value, 0, now, context);
+            _table.Merge(lease.Key, isUnban && lease.Matches(value) ? value.Next(now: 0, until: 0, reason: "") : value, 0, now, context);
         }
 
         foreach (var key in changed)

@@ -22,7 +22,7 @@ internal sealed class LookupTable<TKey, TValue>(IEqualityComparer<TKey>? compare
     /// <summary>
     /// Returns a reference to the key's value. Adds a new key with the default value. The reference is valid until the next change.
     /// </summary>
-    public ref TValue? PlaceOf(TKey key) => ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out _);
+    public ref TValue? GetOrAddRef(TKey key) => ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out _);
 
     public bool Contains(TKey key) => _items.ContainsKey(key);
 

@@ -31,12 +31,12 @@ internal sealed class SortedTreeEditor<TValue>
         Count = tree.Count;
     }
 
-    public void Set(string key, TValue value) => PlaceOf(key) = value;
+    public void Set(string key, TValue value) => GetOrAddRef(key) = value;
 
     /// <summary>
     /// Returns a reference to the key's value. Adds a new key with the default value. The reference is valid until the next change.
     /// </summary>
-    public ref TValue PlaceOf(string key)
+    public ref TValue GetOrAddRef(string key)
     {
         _root = _root is null ? new SortedTreeLeaf<TValue>(EditToken) : _root.EditableBy(EditToken);
         if (Put(_root, key, out var leaf, out var index) is { } right)

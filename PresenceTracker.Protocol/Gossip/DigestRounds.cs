@@ -17,7 +17,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     /// Rounds are this many times slower over the overlay (our choice). There a change takes several hops, and a broadcast repairs itself
     /// within half a second on a LAN. Rounds that fast would fetch dots that are already in flight (measured: 80 % more dots).
     /// </summary>
-    public const int LinkedFactor = 5;
+    public const int OverlaySlowdown = 5;
 
     // Every tenth round (every 10 s, our choice) also includes a peer that is not a neighbor. This reaches groups of nodes that get no
     // broadcasts because they are linked only to each other.
@@ -36,7 +36,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     public long Count { get; private set; }
 
     // If rounds stopped before a change has crossed the overlay, only the roots on probes would carry the change the rest of the way.
-    private int Slowdown => state.Peers.Neighbors is null || !sync.IsSynced ? 1 : LinkedFactor;
+    private int Slowdown => state.Peers.Neighbors is null || !sync.IsSynced ? 1 : OverlaySlowdown;
 
     private TimeSpan Interval => state.Options.RoundInterval * Slowdown;
 

@@ -156,7 +156,7 @@ public sealed class LastSeenPart
         if (_awaitsTransfer && (_sync.HasNeighborsTables || message is TransferOverdue))
         {
             _awaitsTransfer = false;
-            context.Carry(new LastSeenLoaded(IsComplete: message is not TransferOverdue));
+            context.Execute(new LastSeenLoaded(IsComplete: message is not TransferOverdue));
         }
 
         ScheduleTimers(context);

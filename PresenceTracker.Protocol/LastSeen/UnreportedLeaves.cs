@@ -15,7 +15,7 @@ internal sealed class UnreportedLeaves
 
     public void Add(string key, SeenLeave leave)
     {
-        ref var entry = ref _young.Leaves.PlaceOf(key);
+        ref var entry = ref _young.Leaves.GetOrAddRef(key);
         if (entry.Node is null)
             _young.Keys.Add(key);
         entry = leave;
@@ -29,7 +29,7 @@ internal sealed class UnreportedLeaves
     {
         var expired = _old;
         (_old, _young) = (_young, new Generation());
-        return expired.Keys.Select(key => (key, expired.Leaves.PlaceOf(key)));
+        return expired.Keys.Select(key => (key, expired.Leaves.GetOrAddRef(key)));
     }
 
     private sealed class Generation

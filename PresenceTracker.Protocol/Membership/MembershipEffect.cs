@@ -53,14 +53,14 @@ public abstract record MembershipEffect
     public sealed record EpochRaised(NodeId Node, ShardEpoch Epoch) : MembershipEffect;
 
     /// <summary>
-    /// This node has a higher counter from now on. Emitted only after <see cref="Announceable"/>, which includes any earlier raise.
+    /// This node has a higher counter from now on. Emitted only after <see cref="IdentityConfirmed"/>, which includes any earlier raise.
     /// </summary>
-    public sealed record SelfRaised(NodeId Old, NodeId Node) : MembershipEffect;
+    public sealed record IncarnationRaised(NodeId Old, NodeId Node) : MembershipEffect;
 
     /// <summary>
     /// Every seed has answered, or the first contact has timed out. The node may now announce presences under this identity. Emitted once.
     /// </summary>
-    public sealed record Announceable(NodeId Self) : MembershipEffect;
+    public sealed record IdentityConfirmed(NodeId Self) : MembershipEffect;
 
     /// <summary>
     /// Lists the seeds that have not answered yet, at the start and after each change. The core emits no empty list while discovery is

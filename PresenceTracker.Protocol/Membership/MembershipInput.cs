@@ -53,7 +53,7 @@ public abstract record MembershipInput
 
     /// <summary>
     /// The surrounding Akka.Cluster lists the nodes that may be peers. This input comes only with
-    /// <see cref="MembershipOptions.PeersAreGiven"/>, and then replaces <see cref="SeedsChanged"/>. The core contacts the members that
+    /// <see cref="MembershipOptions.UsesAkkaCluster"/>, and then replaces <see cref="SeedsChanged"/>. The core contacts the members that
     /// are not leaving.
     /// </summary>
     /// <param name="AwaitsMore">Whether the list is still incomplete.</param>

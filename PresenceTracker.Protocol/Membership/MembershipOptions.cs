@@ -32,7 +32,7 @@ public sealed record MembershipOptions
     /// Whether a surrounding Akka.Cluster decides which nodes may be peers. If so, this node admits and contacts no other nodes, and has
     /// no seeds.
     /// </summary>
-    public bool PeersAreGiven { get; init; }
+    public bool UsesAkkaCluster { get; init; }
 
     /// <summary>
     /// The secret that a node needs to join, in addition to the cluster name; null if any node that reaches this one may join.
@@ -55,7 +55,7 @@ public sealed record MembershipOptions
     public TimeSpan FirstContact { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How often this node contacts an address that has not answered or was lost less than <see cref="SlowGreetingAfter"/> ago, and how
+    /// How often this node contacts an address that has not answered or was lost less than <see cref="SlowContactAfter"/> ago, and how
     /// often an accuser reminds a suspect of the suspicion. Default 800 ms (our choice), so that a partition heals within 2 s after the
     /// network does. This holds even if the response to the first contact attempt falls into the 200 ms in which Akka.Remote drops
     /// messages after a failed connection.
@@ -66,13 +66,13 @@ public sealed record MembershipOptions
     /// How long this node contacts a lost address at <see cref="ContactInterval"/>. Default 1 h (our choice), because most nodes that
     /// return do so by then.
     /// </summary>
-    public TimeSpan SlowGreetingAfter { get; init; } = TimeSpan.FromHours(1);
+    public TimeSpan SlowContactAfter { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
     /// All addresses that have been lost for longer share one contact attempt per this interval, with no time limit. Default 10 s (our
     /// choice; foca announces itself every 65 s, but to two down members).
     /// </summary>
-    public TimeSpan SlowGreetingInterval { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan SlowContactInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// How long this node remembers that an incarnation was removed. Default 24 h, as long as foca remembers down members.
@@ -99,8 +99,8 @@ public sealed record MembershipOptions
         Check(RemovedAfter > TimeSpan.Zero, nameof(RemovedAfter), RemovedAfter, "must be positive");
         Check(FirstContact > TimeSpan.Zero, nameof(FirstContact), FirstContact, "must be positive");
         Check(ContactInterval > TimeSpan.Zero, nameof(ContactInterval), ContactInterval, "must be positive");
-        Check(SlowGreetingAfter > TimeSpan.Zero, nameof(SlowGreetingAfter), SlowGreetingAfter, "must be positive");
-        Check(SlowGreetingInterval > TimeSpan.Zero, nameof(SlowGreetingInterval), SlowGreetingInterval, "must be positive");
+        Check(SlowContactAfter > TimeSpan.Zero, nameof(SlowContactAfter), SlowContactAfter, "must be positive");
+        Check(SlowContactInterval > TimeSpan.Zero, nameof(SlowContactInterval), SlowContactInterval, "must be positive");
         Check(RemovalRecordLifetime > TimeSpan.Zero, nameof(RemovalRecordLifetime), RemovalRecordLifetime, "must be positive");
         Check(RemovalRecordsMax >= 1, nameof(RemovalRecordsMax), RemovalRecordsMax, "must be at least 1");
         Check(AddressesMax >= 1, nameof(AddressesMax), AddressesMax, "must be at least 1");

@@ -65,10 +65,10 @@ public sealed class NodeDirectory(NodeId self)
             case MembershipEffect.EpochRaised(var node, var epoch):
                 RaiseEpoch(node, epoch);
                 break;
-            case MembershipEffect.Announceable(var node):
+            case MembershipEffect.IdentityConfirmed(var node):
                 Volatile.Write(ref _self, node);
                 break;
-            case MembershipEffect.SelfRaised(_, var node):
+            case MembershipEffect.IncarnationRaised(_, var node):
                 Volatile.Write(ref _self, node);
                 break;
             default:

@@ -228,7 +228,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         };
         if (peers.Any(peer => !peer.Queue.HasRoom))
         {
-            effects.Add(new DeliveryEffect.Refused(send.Number));
+            effects.Add(new DeliveryEffect.Rejected(send.Number));
             return;
         }
 
@@ -318,7 +318,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         if (HasRoom)
             SendAcknowledgements(effects);
         else if (now - _hadRoomAt >= options.ReadWaitMax)
-            effects.Add(new DeliveryEffect.PassOver());
+            effects.Add(new DeliveryEffect.SkipStalledReaders());
 
         foreach (var peer in _peers)
         {

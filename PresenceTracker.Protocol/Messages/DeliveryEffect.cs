@@ -22,13 +22,13 @@ public abstract record DeliveryEffect
     public sealed record Found(ulong Number, ImmutableArray<NodeId> Members) : DeliveryEffect;
 
     /// <summary>The queue for a peer is full, so no peer gets the message with this number.</summary>
-    public sealed record Refused(ulong Number) : DeliveryEffect;
+    public sealed record Rejected(ulong Number) : DeliveryEffect;
 
     /// <summary>
     /// The backlog has been full for too long. Report the unread messages of each stalled reader as handled. That reader misses new
     /// messages until it has read all of its queue.
     /// </summary>
-    public sealed record PassOver : DeliveryEffect;
+    public sealed record SkipStalledReaders : DeliveryEffect;
 
     /// <summary>The peer gave up on this node and began a new stream, so the messages that it had yet to deliver are lost.</summary>
     public sealed record Interrupted(NodeId Peer) : DeliveryEffect;

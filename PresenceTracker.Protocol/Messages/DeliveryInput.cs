@@ -26,7 +26,7 @@ public abstract record DeliveryInput
 
     /// <summary>
     /// Queues a message, which the next <see cref="Flush"/> sends. The core answers with <see cref="DeliveryEffect.Accepted"/> or
-    /// <see cref="DeliveryEffect.Refused"/> and the same number.
+    /// <see cref="DeliveryEffect.Rejected"/> and the same number.
     /// </summary>
     /// <param name="To">The only recipient; null for all peers.</param>
     /// <param name="Groups">Only peers with members of any of these groups get the message; null for all peers.</param>

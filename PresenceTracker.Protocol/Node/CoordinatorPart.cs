@@ -44,10 +44,10 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             case GossipEffect.BecameSynced:
                 context.Tell(Part.Bans, message);
                 context.Tell(Part.LastSeen, message);
-                context.Carry(message);
+                context.Execute(message);
                 break;
             case MembershipEffect.StopNode or CoordinatorMessage.LeaveSent:
-                context.Carry(message);
+                context.Execute(message);
                 break;
             default:
                 throw InvariantViolationException.UnknownMessage(this, message);
@@ -66,7 +66,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         identity.Crashed(context.Now);
         if (identity.IsDown)
         {
-            context.Carry(new CoordinatorEffect.ShardStaysDown(shard));
+            context.Execute(new CoordinatorEffect.ShardStaysDown(shard));
 
             // This shard can no longer end its presences. Announcing an empty next epoch makes peers stop listing them.
             var last = identity.BeginEpoch();
@@ -77,11 +77,11 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     private void Route(MembershipEffect effect, IPartContext context)
     {
         directory.Apply(effect);
-        context.Carry(effect);
+        context.Execute(effect);
         context.Tell(Part.Delivery, effect);
         context.Tell(Part.Bans, effect);
         context.Tell(Part.LastSeen, effect);
-        if (effect is MembershipEffect.Announceable confirmed)
+        if (effect is MembershipEffect.IdentityConfirmed confirmed)
             Start(confirmed.Self, context);
 
         // Order matters. LeasesPart needs running shards to serve other nodes, so it is notified after they start. It is notified before
@@ -91,7 +91,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         {
             _pendingUntilStart.Add(effect);
         }
-        else if (effect is not MembershipEffect.Announceable)
+        else if (effect is not MembershipEffect.IdentityConfirmed)
         {
             Forward(effect, context);
         }
@@ -100,7 +100,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     private void Start(NodeId self, IPartContext context)
     {
         _shards = [.. Enumerable.Range(0, shardCount).Select(shard => new ShardIdentity(self, shard))];
-        context.Carry(new CoordinatorEffect.StartParts(self, _shards));
+        context.Execute(new CoordinatorEffect.StartParts(self, _shards));
         context.Tell(Part.Heartbeat, new GossipInput.Started());
         _pendingUntilStart.ForEach(effect => Forward(effect, context));
         _pendingUntilStart.Clear();
@@ -115,7 +115,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
 
         context.Tell(Part.Overlay, new TopologyInput.FromMembership(effect));
-        if (effect is MembershipEffect.SelfRaised raised)
+        if (effect is MembershipEffect.IncarnationRaised raised)
         {
             Reincarnate(raised, context);
             return;
@@ -128,13 +128,13 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     }
 
     /// <summary>Restarts every shard in a new epoch, because this node has raised its incarnation.</summary>
-    private void Reincarnate(MembershipEffect.SelfRaised raised, IPartContext context)
+    private void Reincarnate(MembershipEffect.IncarnationRaised raised, IPartContext context)
     {
         context.Tell(Part.Heartbeat, raised);
         foreach (var shard in _shards)
         {
             shard.Node = raised.Node;
-            context.Carry(new CoordinatorEffect.RestartShard(shard.Shard, new IncarnationRaisedException(raised.Node)));
+            context.Execute(new CoordinatorEffect.RestartShard(shard.Shard, new IncarnationRaisedException(raised.Node)));
         }
     }
 

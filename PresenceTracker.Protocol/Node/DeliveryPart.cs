@@ -59,11 +59,11 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
                 OnPeerGone(old, mayReturn: false, context);
                 AddPeer(node, context);
                 break;
-            case MembershipEffect.Announceable(var confirmed) when confirmed != Self:
+            case MembershipEffect.IdentityConfirmed(var confirmed) when confirmed != Self:
                 // The handshake has raised the incarnation, but some peers may already have streams for the initial id.
                 Reincarnate(confirmed, context);
                 break;
-            case MembershipEffect.SelfRaised(_, var raised):
+            case MembershipEffect.IncarnationRaised(_, var raised):
                 Reincarnate(raised, context);
                 break;
             case MembershipEffect or RemovalDue:
@@ -88,7 +88,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
         _leaving.Remove(node.Node);
         Handle(new DeliveryInput.PeerUp(node.Node), context);
         if (_reachable.Add(node.Node))
-            context.Carry(new ReachabilityChanged(node.Node, IsReachable: true));
+            context.Execute(new ReachabilityChanged(node.Node, IsReachable: true));
     }
 
     /// <summary>Removes the peer after the messages that are already in the mailbox, which may include its last ones.</summary>
@@ -105,7 +105,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
         _leaving.Remove(peer);
         Handle(new DeliveryInput.PeerGone(peer, mayReturn), context);
         if (_reachable.Remove(peer))
-            context.Carry(new ReachabilityChanged(peer, IsReachable: false));
+            context.Execute(new ReachabilityChanged(peer, IsReachable: false));
     }
 
     private void Handle(DeliveryInput input, IPartContext context)
@@ -141,12 +141,12 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
                 // Callers that were waiting for that node were already notified when it became unreachable.
                 break;
             case DeliveryEffect.LinkChanged(var peer, var isBroken):
-                context.Carry(effect);
+                context.Execute(effect);
                 if (isBroken ? _reachable.Remove(peer) : _reachable.Add(peer))
-                    context.Carry(new ReachabilityChanged(peer, !isBroken));
+                    context.Execute(new ReachabilityChanged(peer, !isBroken));
                 break;
             default:
-                context.Carry(effect);
+                context.Execute(effect);
                 break;
         }
     }

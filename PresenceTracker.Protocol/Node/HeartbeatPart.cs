@@ -16,7 +16,7 @@ public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
 
     public void Receive(object message, IPartContext context)
     {
-        if (message is MembershipEffect.SelfRaised(_, var raised))
+        if (message is MembershipEffect.IncarnationRaised(_, var raised))
         {
             Self = raised;
             return;
@@ -61,7 +61,7 @@ public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
                 context.Tell(Part.Coordinator, effect);
                 break;
             default:
-                context.Carry(effect);
+                context.Execute(effect);
                 break;
         }
     }

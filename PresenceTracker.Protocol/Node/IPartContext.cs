@@ -26,7 +26,7 @@ public interface IPartContext
     /// <summary>
     /// Executes an effect that concerns no other part, such as a change for readers, a metric, or a message to another node.
     /// </summary>
-    void Carry(object effect);
+    void Execute(object effect);
 }
 
 /// <summary>The parts of a node. Shard 1 is <see cref="Shard0"/> + 1, and so on.</summary>

@@ -34,7 +34,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 OnShardResult(served, context);
                 break;
             case MembershipEffect effect:
-                _haveShardsStarted |= effect is MembershipEffect.Announceable;
+                _haveShardsStarted |= effect is MembershipEffect.IdentityConfirmed;
                 foreach (var input in InputsOf(effect))
                 {
                     Handle(input, context);
@@ -91,11 +91,11 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 );
                 break;
             case LeaseEffect.ServeHolder(var to, var token, var call):
-                context.Carry(effect);
+                context.Execute(effect);
                 Serve(to, call, ResponderFor(to, token, context), context);
                 break;
             case LeaseEffect.Settle settle:
-                context.Carry(settle);
+                context.Execute(settle);
                 _callbacks.Remove(settle.Number, out var onCompleted);
                 onCompleted!(settle);
                 break;
@@ -107,7 +107,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
                 break;
             default:
-                context.Carry(effect);
+                context.Execute(effect);
                 break;
         }
     }
@@ -160,7 +160,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             // presences have ended.
             var calls = ofHolder.Select(index => step.Calls[index].Call);
             var messages =
-                step.Order is not null && ofHolder.Key.Address == self.Address
+                step.HolderCall is not null && ofHolder.Key.Address == self.Address
                     ?
                     [
                         [.. calls],
@@ -173,12 +173,12 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         {
             if (forwarded.IsAwaited && messages.TryDequeue(out var calls))
             {
-                SendRequest(holder, calls, step.Order, settle => OnResponse(settle, holder, messages, indexes), context);
+                SendRequest(holder, calls, step.HolderCall, settle => OnResponse(settle, holder, messages, indexes), context);
             }
             else if (--waiting == 0)
             {
                 if (isRejected)
-                    forwarded.Refuse(options.OutstandingMax);
+                    forwarded.Reject(options.OutstandingMax);
                 else
                     forwarded.Complete();
             }
@@ -245,12 +245,12 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
         if (request.Fault is not null)
         {
-            context.Carry(new CallsUnserved(request.From, request.Results.Length, request.Fault));
+            context.Execute(new CallsUnserved(request.From, request.Results.Length, request.Fault));
         }
         else if (request.DisconnectCall is { } call)
         {
             // Disconnect only after all shards have answered. Otherwise each connection would be notified of its own leave.
-            context.Carry(new OwnersDisconnected(call));
+            context.Execute(new OwnersDisconnected(call));
         }
 
         request.Respond(request.Fault is null ? [.. request.Results] : default);
@@ -284,7 +284,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
     /// <summary>One shard's share of the operations of a request.</summary>
     private sealed class PartialRequest(IncomingRequest request, ImmutableArray<int> indexes)
-        : ShardRequest([.. indexes.Select(index => request.Operations[index])], mayBeRefused: true)
+        : ShardRequest([.. indexes.Select(index => request.Operations[index])], mayBeRejected: true)
     {
         public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) =>
             context.Tell(Part.Leases, new ShardResult(request, indexes, results, Fault: null));
@@ -319,7 +319,7 @@ public abstract class ForwardedStep(WriteStep.AtHolders step)
     public abstract void Complete();
 
     /// <summary>Reports that some calls were not sent, because too many requests already wait for other nodes.</summary>
-    public abstract void Refuse(int waitingMax);
+    public abstract void Reject(int waitingMax);
 }
 
 /// <summary>A request for <paramref name="Count"/> local presences gets no response, because a shard has failed.</summary>

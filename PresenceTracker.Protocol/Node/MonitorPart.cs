@@ -21,7 +21,7 @@ public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prn
                     context.Schedule(new MembershipInput.TimerFired(timer), after);
                     break;
                 case MembershipEffect.SendMessage or MembershipEffect.ReportViolation:
-                    context.Carry(effect);
+                    context.Execute(effect);
                     break;
                 default:
                     context.Tell(Part.Coordinator, effect);

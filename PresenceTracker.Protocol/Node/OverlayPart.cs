@@ -68,10 +68,10 @@ public sealed class OverlayPart(
             case TopologyEffect.NeighborsChanged(var neighbors):
                 context.Tell(Part.Heartbeat, new GossipInput.NeighborsChanged(neighbors));
                 context.Tell(Part.Monitor, new MembershipInput.NeighborsChanged(neighbors));
-                context.Carry(effect);
+                context.Execute(effect);
                 break;
             default:
-                context.Carry(effect);
+                context.Execute(effect);
                 break;
         }
     }

@@ -31,8 +31,8 @@ public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operati
 
 /// <summary>
 /// Tells a shard that an owner is gone. The shard passes this notice to <see cref="OwnersPart"/> after all earlier requests, including
-/// those whose callers gave up. <see cref="OwnersPart"/> answers with an <see cref="OwnerCleanup"/>, which lists the owner's presences in this
-/// shard.
+/// those whose callers gave up. <see cref="OwnersPart"/> answers with an <see cref="OwnerCleanup"/>, which lists the owner's presences in
+/// this shard.
 /// </summary>
 /// <param name="owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
 /// <param name="isConnectionLost">Whether the owner's presences are held for their leave grace. Otherwise they end immediately.</param>
@@ -49,9 +49,9 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
     public TimeSpan Silence { get; init; }
 
     /// <param name="count">How many presences the owner had in the shard.</param>
-    public abstract void Done(int count);
+    public abstract void OnCompleted(int count);
 
-    public abstract void Undone(RequestFault fault);
+    public abstract void OnFailed(RequestFault fault);
 
     public sealed override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Tell(Part.Owners, this);
 
@@ -59,7 +59,7 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
     {
         if (fault is RequestFault.NodeStopped)
         {
-            Undone(fault);
+            OnFailed(fault);
         }
         else
         {
@@ -83,7 +83,7 @@ internal sealed class OwnerCleanup(OwnerGone notice, ImmutableArray<WriteOperati
     public override void Complete(ImmutableArray<WriteResult> results, IPartContext context)
     {
         if (total is { } count)
-            Notice.Done(count);
+            Notice.OnCompleted(count);
     }
 
     public override void Fail(RequestFault fault, IPartContext context)
@@ -91,16 +91,16 @@ internal sealed class OwnerCleanup(OwnerGone notice, ImmutableArray<WriteOperati
         if (Notice.IsConnectionLost && fault is RequestFault.Crashed)
         {
             // OwnersPart reports the lost connection again when it restores the shard's presences.
-            Notice.Done(Operations.Length);
+            Notice.OnCompleted(Operations.Length);
         }
         else if (total == 0 && fault is RequestFault.StaysDown)
         {
             // The notice goes to every shard, and one that stays down must not fail the owners that have nothing in it.
-            Notice.Done(0);
+            Notice.OnCompleted(0);
         }
         else
         {
-            Notice.Undone(fault);
+            Notice.OnFailed(fault);
         }
     }
 }

@@ -213,7 +213,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 request.Complete(written.Results, context);
                 break;
             case ReplicationEffect.WriteRejected(var token):
-                _requests.Reject(token).Fail(new RequestFault.TooManyWait(options.WaitingOperationsMax), context);
+                _requests.Reject(token).Fail(new RequestFault.QueueFull(options.WaitingOperationsMax), context);
                 break;
             case ReplicationEffect.OwnEnded(var id):
                 _requests.RecordEnded(id);
@@ -237,7 +237,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 context.Tell(Part.Coordinator, effect);
                 break;
             default:
-                context.Carry(effect);
+                context.Execute(effect);
                 break;
         }
     }

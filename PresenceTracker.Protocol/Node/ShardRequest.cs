@@ -7,13 +7,13 @@ namespace PresenceTracker.Protocol.Node;
 /// readers see the changes. It calls either <see cref="Complete"/> or <see cref="Fail"/>, once, inside its own actor.
 /// </summary>
 /// <param name="operations">May be empty. The response then confirms that the shard has executed all earlier requests.</param>
-/// <param name="mayBeRefused">See <see cref="ReplicationInput.Write"/>.</param>
+/// <param name="mayBeRejected">See <see cref="ReplicationInput.Write"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRefused = false)
+public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRejected = false)
 {
     public ImmutableArray<WriteOperation> Operations { get; } = operations;
 
-    public bool MayBeRejected { get; } = mayBeRefused;
+    public bool MayBeRejected { get; } = mayBeRejected;
 
     /// <param name="results">In the order of the operations.</param>
     /// <param name="context">The shard's context.</param>
@@ -37,7 +37,7 @@ public abstract record RequestFault
     public sealed record StaysDown(int Shard) : RequestFault;
 
     /// <summary>Too many operations already wait for the shard's next epoch.</summary>
-    public sealed record TooManyWait(int Max) : RequestFault;
+    public sealed record QueueFull(int Max) : RequestFault;
 
     /// <summary>The node has stopped, gracefully or not. The node itself reports the reason.</summary>
     public sealed record NodeStopped : RequestFault;

@@ -29,7 +29,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         var remaining = Enumerable.Range(0, operations.Count).Where(index => results[index] is null).ToList();
         if (remaining.Count > 0)
         {
-            var local = new WriteStep.Here([.. remaining.Select(index => operations[index])]);
+            var local = new WriteStep.Local([.. remaining.Select(index => operations[index])]);
             yield return local;
             for (var i = 0; i < remaining.Count; i++)
                 results[remaining[i]] = local.Results[i];
@@ -50,7 +50,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
     /// <param name="presences">The presences as readers of this node see them.</param>
     /// <param name="holderCall">The action to request. Leave its ids empty.</param>
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
-    public IEnumerable<WriteStep> Order(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
+    public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
         if (
             WriteStep.AtHolders.Of(presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id))), holderCall)
@@ -146,7 +146,7 @@ public abstract class WriteStep
     private WriteStep() { }
 
     /// <summary>A step that the shards of this node execute.</summary>
-    public sealed class Here(IReadOnlyList<WriteOperation> operations) : WriteStep
+    public sealed class Local(IReadOnlyList<WriteOperation> operations) : WriteStep
     {
         public IReadOnlyList<WriteOperation> Operations { get; } = operations;
 
@@ -164,7 +164,7 @@ public abstract class WriteStep
         /// <summary>
         /// If set, the holders apply this action to the presences, regardless of their owner. If null, they execute the calls.
         /// </summary>
-        public HolderCall? Order { get; } = holderCall;
+        public HolderCall? HolderCall { get; } = holderCall;
 
         /// <summary>
         /// The responses, in the order of the calls. A response is null if the holder has not answered; the holder may still execute the

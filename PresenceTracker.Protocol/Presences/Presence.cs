@@ -180,14 +180,14 @@ public sealed class Presence
     public override string ToString() => $"{Topic}/{Key} ({Owner}) {Ref} @{Replica}:{Dot}";
 
     /// <summary>Whether both are the same (topic, key, owner).</summary>
-    internal bool IsSameAs(Presence other) =>
+    internal bool HasSameId(Presence other) =>
         Topic == other.Topic && Key == other.Key && OwnerUtf8.Span.SequenceEqual(other.OwnerUtf8.Span);
 
     /// <summary>
     /// Whether both presences look the same to readers. A new epoch of a shard rewrites the dots, but nothing that a reader sees.
     /// </summary>
     internal bool LooksSameToReaders(Presence other) =>
-        RefUtf8.Span.SequenceEqual(other.RefUtf8.Span) && IsSameAs(other) && Meta.StructurallyEquals(other.Meta);
+        RefUtf8.Span.SequenceEqual(other.RefUtf8.Span) && HasSameId(other) && Meta.StructurallyEquals(other.Meta);
 
     /// <summary>
     /// Replaces the topic and key with equal shared strings, so that each topic, and each key in it, is in memory only once.

@@ -17,7 +17,7 @@ internal sealed class PresenceIdentity : IEqualityComparer<Presence>, IAlternate
     public static PresenceIdentity Comparer { get; } = new();
 
     public bool Equals(Presence? left, Presence? right) =>
-        ReferenceEquals(left, right) || (left is not null && right is not null && left.IsSameAs(right));
+        ReferenceEquals(left, right) || (left is not null && right is not null && left.HasSameId(right));
 
     public bool Equals(PresenceId id, Presence presence) =>
         presence.Topic == id.Topic && presence.Key == id.Key && presence.IsOwnedBy(id.Owner);

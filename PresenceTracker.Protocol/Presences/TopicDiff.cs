@@ -60,7 +60,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
                     continue;
                 }
 
-                var previous = gone.Find(o => o.IsSameAs(presence));
+                var previous = gone.Find(o => o.HasSameId(presence));
                 if (previous is not null)
                 {
                     gone.Remove(previous);

@@ -21,7 +21,7 @@ internal sealed class TopicEditor
 
     public void Add(Presence presence)
     {
-        ref var present = ref _keys.PlaceOf(presence.Key);
+        ref var present = ref _keys.GetOrAddRef(presence.Key);
         presence.ShareNames(_topic, present.Count > 0 ? present[0].Key : presence.Key);
         present = present.With(presence);
         _metaCount++;

@@ -69,7 +69,7 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
                 if (
                     editor
                         .GetByKey(gone.Key)
-                        .FirstOrDefault(presence => presence.IsSameAs(gone) && presence.RefUtf8.Span.SequenceEqual(gone.RefUtf8.Span))
+                        .FirstOrDefault(presence => presence.HasSameId(gone) && presence.RefUtf8.Span.SequenceEqual(gone.RefUtf8.Span))
                     is not { } listed
                 )
                 {

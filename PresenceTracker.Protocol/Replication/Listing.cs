@@ -156,7 +156,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
     }
 
-    public Turn CompleteBatch() => _readable.CompleteBatch();
+    public ChangeBatch CompleteBatch() => _readable.CompleteBatch();
 
     private void JoinInPlaceOfHeld(Presence presence)
     {
@@ -164,7 +164,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         // If another node's held presence comes back under a new dot, readers see no leave. A local presence stays live until it is
         // untracked.
-        if (held.Find(present => present.IsSameAs(presence) && present.Replica != self && IsHeld(present)) is { } previous)
+        if (held.Find(present => present.HasSameId(presence) && present.Replica != self && IsHeld(present)) is { } previous)
         {
             held.Remove(previous);
             Exchange(previous, presence);
@@ -208,7 +208,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         var isOwnOlder = false;
         foreach (var present in _readable.GetByKey(presence.Topic, presence.Key).ToList())
         {
-            if (present.Term == 0 || !present.IsSameAs(presence) || !newest.IsNewerThan(present))
+            if (present.Term == 0 || !present.HasSameId(presence) || !newest.IsNewerThan(present))
                 continue;
 
             if (present.Replica == self)
@@ -237,7 +237,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         Presence? newest = null;
         foreach (var present in _readable.GetByKey(lease.Topic, lease.Key))
         {
-            if (present.Term > 0 && present.IsSameAs(lease) && (newest is null || present.IsNewerThan(newest)))
+            if (present.Term > 0 && present.HasSameId(lease) && (newest is null || present.IsNewerThan(newest)))
             {
                 newest = present;
             }

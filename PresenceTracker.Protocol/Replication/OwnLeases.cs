@@ -98,7 +98,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     /// <summary>
     /// If this batch listed a lease that was ended here, asks its holder to end it, unless it has been renewed or tracked again since.
     /// </summary>
-    public void BatchCompleted(Turn batch, MonotonicTime now, List<ReplicationEffect> effects)
+    public void BatchCompleted(ChangeBatch batch, MonotonicTime now, List<ReplicationEffect> effects)
     {
         if (!_ended.IsEmpty)
         {

@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// context: the number up to which all operations are applied. A removal names the dots that it deletes, so there are no tombstones.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one shard owns it. Changes accumulate in a batch, and <see cref="CompleteTurn"/> returns them for readers.
+/// Not thread-safe: one shard owns it. Changes accumulate in a batch, and <see cref="CompleteBatch"/> returns them for readers.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PresenceSet
@@ -96,8 +96,8 @@ public sealed class PresenceSet
 
     /// <summary>
     /// Lists a presence of this node. If the owner already tracks the key in the topic, this only cancels a running leave grace. If
-    /// another node has a newer presence of the same lease, the local presence ends in the same batch, and <see cref="Turn.OwnEnded"/>
-    /// reports it.
+    /// another node has a newer presence of the same lease, the local presence ends in the same batch, and
+    /// <see cref="ChangeBatch.OwnEnded"/> reports it.
     /// </summary>
     /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
     /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
@@ -284,7 +284,7 @@ public sealed class PresenceSet
     }
 
     /// <summary>Ends the batch and returns what it changed for readers.</summary>
-    public Turn CompleteTurn()
+    public ChangeBatch CompleteBatch()
     {
         var batch = _listing.CompleteBatch();
         if (_ownEnded.Count == 0)

@@ -20,7 +20,7 @@ public sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics
 /// <param name="Version">The version of the shard's readable state after the batch.</param>
 /// <param name="Diffs">One diff for each topic that changed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Turn(ulong Version, ImmutableArray<TopicDiff> Diffs)
+public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
 {
     /// <summary>
     /// Local presences that ended in this batch without a caller's request, because their hold ended or their lease moved to another

@@ -65,11 +65,11 @@ internal sealed class ReadableState(ulong version)
         }
     }
 
-    public Turn CompleteBatch()
+    public ChangeBatch CompleteBatch()
     {
         if (_batchCount == 0)
         {
-            return new Turn(Version, []);
+            return new ChangeBatch(Version, []);
         }
 
         Version++;
@@ -91,12 +91,12 @@ internal sealed class ReadableState(ulong version)
         _editToken = new object();
         if (_batches.Count > PooledMax)
             _batches.RemoveRange(PooledMax, _batches.Count - PooledMax);
-        return new Turn(Version, ImmutableCollectionsMarshal.AsImmutableArray(diffs));
+        return new ChangeBatch(Version, ImmutableCollectionsMarshal.AsImmutableArray(diffs));
     }
 
     private TopicBatch BatchOf(string topic)
     {
-        ref var known = ref _topics.PlaceOf(topic);
+        ref var known = ref _topics.GetOrAddRef(topic);
         if (known is TopicBatch existing)
             return existing;
 

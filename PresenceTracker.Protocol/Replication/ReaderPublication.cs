@@ -12,7 +12,7 @@ internal sealed class ReaderPublication(PublishedState before)
 
     public void HoldBack() => _isHeldBack = true;
 
-    public void Publish(Turn batch, List<ReplicationEffect> effects)
+    public void Publish(ChangeBatch batch, List<ReplicationEffect> effects)
     {
         if (_isHeldBack)
         {
@@ -70,7 +70,7 @@ internal sealed class ReaderPublication(PublishedState before)
                     _heldTopics.GetValueOrDefault(topic) ?? TopicView.Empty(topic, version)
                 )
             );
-        Publish(new Turn(version, [.. diffs]), effects);
+        Publish(new ChangeBatch(version, [.. diffs]), effects);
         foreach (var replica in before.Contexts.Select(entry => entry.Key).Order().Where(replica => !_heldContexts.ContainsKey(replica)))
         {
             ForgetContext(replica, effects);

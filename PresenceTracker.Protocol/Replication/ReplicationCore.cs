@@ -383,7 +383,7 @@ public sealed class ReplicationCore
     /// <param name="answers">The responses to the callers whose writes ran in this batch.</param>
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
-        var batch = _silentOwners.Annotate(_set.CompleteTurn(), now);
+        var batch = _silentOwners.Annotate(_set.CompleteBatch(), now);
         _publication.Publish(batch, effects);
         _leases.BatchCompleted(batch, now, effects);
 

@@ -11,7 +11,7 @@ public abstract record ReplicationEffect
     private ReplicationEffect() { }
 
     /// <summary>Publishes the new topic views to readers, atomically for each topic, and then sends the diffs to subscribers.</summary>
-    public sealed record Publish(Turn Batch) : ReplicationEffect;
+    public sealed record Publish(ChangeBatch Batch) : ReplicationEffect;
 
     /// <summary>Readers see this replica up to that context.</summary>
     public sealed record PublishContext(ReplicaId Replica, ulong Context) : ReplicationEffect;

@@ -27,8 +27,8 @@ internal sealed class SilentOwners
             _ended.Add((id, aliveAt));
     }
 
-    /// <summary>Returns the batch with <see cref="Turn.TimedOut"/> set.</summary>
-    public Turn Annotate(Turn batch, MonotonicTime now)
+    /// <summary>Returns the batch with <see cref="ChangeBatch.TimedOut"/> set.</summary>
+    public ChangeBatch Annotate(ChangeBatch batch, MonotonicTime now)
     {
         foreach (var id in batch.OwnEnded)
             OnEnded(id);

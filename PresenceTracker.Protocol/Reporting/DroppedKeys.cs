@@ -22,7 +22,7 @@ internal sealed class DroppedKeys
 
     public void Add(KeyEvent dropped)
     {
-        ref var isQueued = ref _queued.PlaceOf((dropped.Presence.Topic, dropped.Presence.Key));
+        ref var isQueued = ref _queued.GetOrAddRef((dropped.Presence.Topic, dropped.Presence.Key));
         if (isQueued)
             return;
 
@@ -52,7 +52,7 @@ internal sealed class DroppedKeys
     /// <summary>Records that a retry of this key alone has failed, although the receiver accepts other batches.</summary>
     /// <returns>Whether to give the key up.</returns>
     public bool FailedAlone(Presence presence) =>
-        ++_solitaryFailures.PlaceOf((presence.Topic, presence.Key)) >= SolitaryFailuresMax
+        ++_solitaryFailures.GetOrAddRef((presence.Topic, presence.Key)) >= SolitaryFailuresMax
         && _solitaryFailures.Remove((presence.Topic, presence.Key));
 
     public void Clear()

@@ -84,7 +84,7 @@ internal sealed class FollowedKeys(
             isHandedOver
             && copy.ChangesKey
             && known is { HasLeave: false, Last: { ChangesKey: true, HasFreshId: false } }
-            && known.Last.Presence.IsSameAs(copy.Presence);
+            && known.Last.Presence.HasSameId(copy.Presence);
         var isAmbiguous = known is not null && (copy.IsLeave || known.HasLeave) && !isOrdered;
         var key = Touch(copy);
         (key.IsDisputed, key.IsConfirmed) = (true, false);

@@ -32,7 +32,7 @@ internal sealed class ReplicatedTable<TKey, TValue>(Func<TValue, TValue, TValue>
     /// <returns>Whether the table has changed.</returns>
     public bool Merge(TKey key, TValue value, ulong source = 0)
     {
-        ref var row = ref _rows.PlaceOf(key);
+        ref var row = ref _rows.GetOrAddRef(key);
         var merged = row is null ? value : merge(row.Value, value);
         if (row is not null)
         {

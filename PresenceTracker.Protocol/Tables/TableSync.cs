@@ -89,11 +89,11 @@ internal sealed class TableSync<TKey, TValue>(
         if (page.To != self.Incarnation.ProcessId || Find(from) is not { } peer)
             return false;
 
-        context.Carry(new SendTableMessage(peer.Node, new TableMessage.PageAck(page.Number)));
+        context.Execute(new SendTableMessage(peer.Node, new TableMessage.PageAck(page.Number)));
 
         // Two nodes admit each other at slightly different times, so the first page of one of them usually arrives too early.
         if (!peer.HasSentPage && peer.Page is { } first)
-            context.Carry(new SendTableMessage(peer.Node, wrap(first)));
+            context.Execute(new SendTableMessage(peer.Node, wrap(first)));
         peer.HasSentPage = true;
         peer.HasSentLastPage |= page.IsLast;
         return true;
@@ -158,7 +158,7 @@ internal sealed class TableSync<TKey, TValue>(
 
     private void Send(Peer peer, IPartContext context)
     {
-        context.Carry(new SendTableMessage(peer.Node, wrap(peer.Page!)));
+        context.Execute(new SendTableMessage(peer.Node, wrap(peer.Page!)));
         context.Schedule(new PageRetryDue(peer.Node, peer.Page!.Number), RetryAfter);
     }
 

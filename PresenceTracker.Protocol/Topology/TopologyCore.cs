@@ -115,7 +115,7 @@ public sealed class TopologyCore
                 // Both nodes are idle, yet their states differ. The overlay may have no path between them.
                 Dispatch(new OverlayInput.JoinVia(node), now, effects);
                 break;
-            case MembershipEffect.SelfRaised(_, var self):
+            case MembershipEffect.IncarnationRaised(_, var self):
                 Reincarnate(self);
                 break;
         }

@@ -57,7 +57,7 @@ internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
     {
         var leases = BanLease.Of(key, node.Bans.Listed(key)).ToList();
         var isPermanent = value.Until > SimulatedTable.UtcNowOf(node) + (BanModerator.Forever.Ticks / 4);
-        if (leases.Exists(lease => !lease.Shows(value)) || (isPermanent && leases.Count != 1))
+        if (leases.Exists(lease => !lease.Matches(value)) || (isPermanent && leases.Count != 1))
         {
             throw Breach($"{node} has {value} for {key}, but lists [{string.Join("; ", leases.Select(lease => lease.Presence.Meta))}]");
         }

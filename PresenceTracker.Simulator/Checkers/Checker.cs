@@ -87,7 +87,7 @@ internal abstract class Checker
 
     /// <summary>A shard is about to publish changes to readers.</summary>
     /// <param name="isRelease">Whether this is the first batch after a shard restart, which replaces the previous epoch's view.</param>
-    public virtual void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease) { }
+    public virtual void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease) { }
 
     /// <summary>A subscriber has applied a diff.</summary>
     public virtual void SubscriberNotified(SimulatedNode node, Subscriber subscriber, TopicDiff diff) { }

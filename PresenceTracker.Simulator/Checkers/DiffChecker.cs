@@ -7,7 +7,7 @@ internal sealed class DiffChecker : Checker
 {
     public override string Rule => "applying the diffs produces the list";
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         if (batch.Version < before.State.Version)
         {

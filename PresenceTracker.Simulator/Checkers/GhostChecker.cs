@@ -12,7 +12,7 @@ internal sealed class GhostChecker : Checker
     public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect) =>
         _visibility.ShardNotified(node, shard, effect);
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))
         {

@@ -37,7 +37,7 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
         }
     }
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         foreach (var (presence, reason) in batch.Diffs.Where(diff => diff.Topic != BanLease.Topic).SelectMany(diff => diff.Leaves))
         {

@@ -5,7 +5,7 @@ internal sealed class LeaseChecker : Checker
 {
     public override string Rule => "a holder yields to a newer one";
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         foreach (var diff in batch.Diffs)
         {
@@ -36,7 +36,7 @@ internal sealed class LeaseChecker : Checker
     {
         foreach (var other in present)
         {
-            if (other.Node != own.Node && other.IsSameAs(own) && other.IsNewerThan(own))
+            if (other.Node != own.Node && other.HasSameId(own) && other.IsNewerThan(own))
             {
                 throw Breach($"{node} lists {own} of term {own.Term}, though it lists {other} of term {other.Term}");
             }

@@ -26,7 +26,7 @@ internal sealed class LostChecker : Checker
             throw Breach($"{node} removed {id}, although its owner is alive and no other node has taken it over");
     }
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))
         {

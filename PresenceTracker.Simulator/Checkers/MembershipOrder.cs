@@ -50,11 +50,11 @@ internal sealed class MembershipOrder(MembershipOptions options)
             case MembershipEffect.EpochRaised(var node, var epoch):
                 CheckEpoch(node, epoch);
                 break;
-            case MembershipEffect.Announceable:
+            case MembershipEffect.IdentityConfirmed:
                 Require(!_isIdentityConfirmed, "announceable twice");
                 _isIdentityConfirmed = true;
                 break;
-            case MembershipEffect.SelfRaised(var old, var node):
+            case MembershipEffect.IncarnationRaised(var old, var node):
                 Require(
                     _isIdentityConfirmed && node.Supersedes(old),
                     $"{old} is raised to {node}{(_isIdentityConfirmed ? "" : " before it was announceable")}"

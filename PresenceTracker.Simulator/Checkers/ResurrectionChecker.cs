@@ -91,7 +91,7 @@ internal sealed class ResurrectionChecker : Checker
         }
     }
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         var endedRefs = _endedRefs[(node.ProcessId, shard)];
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))

@@ -128,7 +128,7 @@ internal sealed class BusyCluster : Checker
         _lastWrites[node.Slot, user] = operation;
 
         var shard = node.ShardOf(operation.Id.Topic);
-        var writes = _replicas.PlaceOf(shard.Core.Self) ??= new ReplicaWrites(_nodes.Length);
+        var writes = _replicas.GetOrAddRef(shard.Core.Self) ??= new ReplicaWrites(_nodes.Length);
         writes.All.Add(new TimedWrite(_load, _cluster.Events.Now));
         _inFlight++;
         node.Tell(shard.Name, new ShardRequest([operation]));

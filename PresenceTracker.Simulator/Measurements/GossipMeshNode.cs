@@ -80,7 +80,7 @@ internal sealed class GossipMeshNode : VirtualPart
         _mesh.Events.After(after, () => Tell(part, message));
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {

@@ -18,7 +18,7 @@ internal sealed class LargeClusterRoundMeasurement()
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(0.5);
     private static readonly GossipOptions Gossip = new() { ShardCount = 1, PushEnabled = false };
-    private static readonly TimeSpan Interval = Gossip.RoundInterval * DigestRounds.LinkedFactor;
+    private static readonly TimeSpan Interval = Gossip.RoundInterval * DigestRounds.OverlaySlowdown;
 
     public override MeasurementReport Run(Action<string> progress) =>
         new([.. Measure(100, 6, 8, progress), .. Measure(1_000, 7, 9, progress)]);

@@ -255,7 +255,7 @@ internal sealed class MeasuredCluster : Checker
         Decided(node, effect);
     }
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         if (!batch.IsEmpty)
             _unaware.Remove(node.ProcessId);

@@ -134,7 +134,7 @@ internal sealed class MeasuredGossip : Checker
         }
     }
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn batch, bool isRelease)
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Joined))
         {
@@ -149,7 +149,7 @@ internal sealed class MeasuredGossip : Checker
         foreach (var slot in slots)
         {
             var node = _cluster.StartNode(slot);
-            node.Tell(Part.Coordinator, new MembershipEffect.Announceable(node.StartedAs));
+            node.Tell(Part.Coordinator, new MembershipEffect.IdentityConfirmed(node.StartedAs));
             foreach (var other in _cluster.Running.Where(other => other != node))
             {
                 node.Tell(Part.Coordinator, new MembershipEffect.NodeUp(other.Monitor.Self));

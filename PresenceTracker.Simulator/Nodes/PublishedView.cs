@@ -16,7 +16,7 @@ internal sealed class PublishedView
 
     public TopicView Topic(string topic) => _topics.GetValueOrDefault(topic) ?? TopicView.Empty(topic, _version);
 
-    public void Publish(Turn batch)
+    public void Publish(ChangeBatch batch)
     {
         foreach (var diff in batch.Diffs)
         {

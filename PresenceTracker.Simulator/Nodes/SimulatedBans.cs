@@ -24,13 +24,13 @@ internal sealed class SimulatedBans(SimulatedNode node) : SimulatedTable(node, P
     public bool HasHeld(BanDecision decision) => _everHeld.Contains(decision.Reason);
 
     /// <summary>Passes on the diffs of the bans topic, as the node's subscription does.</summary>
-    public void Follow(Turn batch)
+    public void Follow(ChangeBatch batch)
     {
         foreach (var diff in batch.Diffs.Where(diff => diff.Topic == BanLease.Topic))
             Tell(Name, diff);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         if (effect is BanPublished(var key, var value))
         {
@@ -40,7 +40,7 @@ internal sealed class SimulatedBans(SimulatedNode node) : SimulatedTable(node, P
         }
         else
         {
-            base.Carry(effect);
+            base.Execute(effect);
         }
     }
 

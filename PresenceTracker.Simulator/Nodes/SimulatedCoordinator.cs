@@ -17,7 +17,7 @@ internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(n
             base.Tell(part, message);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -40,13 +40,13 @@ internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(n
                 Node.Cluster.Marks.Add("replaced by another process");
                 Node.Stop($"{cause}");
                 break;
-            case MembershipEffect.SelfRaised:
+            case MembershipEffect.IncarnationRaised:
                 Node.Cluster.Marks.Add("raised its counter while running");
                 break;
             case MembershipEffect:
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -72,7 +72,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
         ReadSlowly(SlowForMax * _prng.NextDouble());
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -92,7 +92,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
                 else
                     _unreadBytes += content.Length;
                 break;
-            case DeliveryEffect.PassOver:
+            case DeliveryEffect.SkipStalledReaders:
                 // A stalled reader is skipped, but the node keeps waiting for one that is only slow.
                 if (_slowBytes == 0)
                     Read(_unreadBytes);
@@ -108,11 +108,11 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
             case DeliveryEffect.ReportDropped(_, var count):
                 Node.Cluster.Marks.Add("messages dropped", count);
                 break;
-            case DeliveryEffect.Refused or DeliveryEffect.Interrupted or DeliveryEffect.LinkChanged or ReachabilityChanged:
+            case DeliveryEffect.Rejected or DeliveryEffect.Interrupted or DeliveryEffect.LinkChanged or ReachabilityChanged:
                 Node.Cluster.Marks.Add($"delivery: {effect.GetType().Name}");
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -24,7 +24,8 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
                 .SelectMany(topic => topic)
                 .Where(presence => presence.Owner == owner)
                 .ToList();
-            Run(_steps.Order(new HolderCall(action, [], "moderated"), listed, new TrackResult?[listed.Count]).GetEnumerator(), _ => { });
+            Run(_steps.CallHolders(new HolderCall(action, [], "moderated"), listed, new TrackResult?[listed.Count]).GetEnumerator(), _ =>
+            { });
         });
 
     private void Run(IEnumerator<WriteStep> steps, Action<bool> completed)
@@ -37,7 +38,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
 
         switch (steps.Current)
         {
-            case WriteStep.Here here:
+            case WriteStep.Local here:
                 Write(here, isDone =>
                 {
                     if (isDone)
@@ -52,7 +53,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
         }
     }
 
-    private void Write(WriteStep.Here step, Action<bool> completed)
+    private void Write(WriteStep.Local step, Action<bool> completed)
     {
         var results = new TrackResult[step.Operations.Count];
         step.Results = results;
@@ -76,7 +77,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
     {
         public override void Complete() => node.Call(completed);
 
-        public override void Refuse(int waitingMax) =>
+        public override void Reject(int waitingMax) =>
             throw new InvalidOperationException($"{node} has more than {waitingMax} requests in flight");
     }
 }

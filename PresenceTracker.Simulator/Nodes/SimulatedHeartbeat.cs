@@ -12,7 +12,7 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
         base.Tell(part, message);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -24,7 +24,7 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
                 Node.Cluster.Marks.Add($"violation {violation}");
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -29,14 +29,14 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
     public long? Find(string key) => _part.Find(key);
 
     /// <summary>Records the leaves in a batch, as a shard's view does in production.</summary>
-    public void Record(Turn batch)
+    public void Record(ChangeBatch batch)
     {
         var leaves = batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Left).ToList();
         if (Node.Options.HasTables && leaves.Count > 0 && _part.Record(leaves, batch.TimedOut))
             Tell(Name, new LeavesRecorded());
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         if (effect is LastSeenLoaded(var isComplete))
         {
@@ -46,7 +46,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
         }
         else
         {
-            base.Carry(effect);
+            base.Execute(effect);
         }
     }
 

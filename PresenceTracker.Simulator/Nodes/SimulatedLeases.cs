@@ -5,7 +5,7 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
 {
     private readonly LeasesPart _part = new(new LeaseOptions(), node.StartedAs, node.Options.Shards, node.NextRef);
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -31,7 +31,7 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
                 Node.Cluster.Marks.Add("lease request lost in a crash");
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -24,7 +24,7 @@ internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions opt
             base.Tell(part, message);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -36,7 +36,7 @@ internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions opt
                 Node.Cluster.Marks.Add($"violation {violation.Kind}");
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

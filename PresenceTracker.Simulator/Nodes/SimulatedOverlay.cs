@@ -34,7 +34,7 @@ internal sealed class SimulatedOverlay : SimulatedPart
         Node.Cluster.Check(checker => checker.OverlayHandled(Node));
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -58,7 +58,7 @@ internal sealed class SimulatedOverlay : SimulatedPart
                 Node.Cluster.Marks.Add($"violation {violation}");
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

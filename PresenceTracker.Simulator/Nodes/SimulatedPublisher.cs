@@ -19,7 +19,7 @@ internal sealed class SimulatedPublisher(SimulatedNode node) : SimulatedPart(nod
             case Unsubscribed(var subscriber):
                 _subscribers.Remove(subscriber);
                 break;
-            case Turn batch:
+            case ChangeBatch batch:
                 foreach (var diff in batch.Diffs)
                 {
                     Publish(diff);

@@ -6,7 +6,7 @@ internal sealed class SimulatedRequest(
     SimulatedNode node,
     ImmutableArray<WriteOperation> operations,
     Action<ImmutableArray<WriteResult>?> completed
-) : ShardRequest(operations, mayBeRefused: true)
+) : ShardRequest(operations, mayBeRejected: true)
 {
     private bool _isAnswered;
 
@@ -35,14 +35,14 @@ internal sealed class SimulatedOwnerGone(SimulatedNode node, string owner, int s
 {
     private bool _isAnswered;
 
-    public override void Done(int count)
+    public override void OnCompleted(int count)
     {
         if (!IsConnectionLost)
             node.Cluster.Check(checker => checker.OwnerUntracked(node, Owner, Shard));
         Answer(isDone: true);
     }
 
-    public override void Undone(RequestFault fault)
+    public override void OnFailed(RequestFault fault)
     {
         node.Cluster.Check(checker => checker.RequestFailed(node, fault));
         Answer(isDone: false);
@@ -62,7 +62,7 @@ internal sealed class SubscribeRequest(SimulatedNode node, Subscriber subscriber
 {
     public Subscriber Subscriber { get; } = subscriber;
 
-    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Carry(this);
+    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Execute(this);
 
     public override void Fail(RequestFault fault, IPartContext context) => node.Call(Subscriber.Failed);
 }

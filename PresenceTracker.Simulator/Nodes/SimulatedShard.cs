@@ -66,7 +66,7 @@ internal sealed class SimulatedShard : SimulatedPart
         base.Tell(part, message);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -89,7 +89,7 @@ internal sealed class SimulatedShard : SimulatedPart
                 Tell(Part.Publisher, new SimulatedPublisher.Subscribed(subscriber, View.Topic(subscriber.Topic)));
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }
@@ -217,7 +217,7 @@ internal sealed class SimulatedShard : SimulatedPart
             Node.Cluster.Marks.Add("several writes in one batch");
     }
 
-    private void Publish(Turn batch)
+    private void Publish(ChangeBatch batch)
     {
         // After a crash, the first published batch replaces the previous epoch's view with the current state.
         var isRelease = !_hasReleased;

@@ -12,7 +12,7 @@ internal abstract class SimulatedTable(SimulatedNode node, Part name) : Simulate
     /// <summary>The wall clock of the node's machine, in UTC ticks.</summary>
     public static long UtcNowOf(SimulatedNode node) => UtcTicks.UnixEpoch + node.Cluster.WallClockOf(node.Slot).Ticks;
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         if (effect is SendTableMessage(var to, var message))
         {
@@ -21,7 +21,7 @@ internal abstract class SimulatedTable(SimulatedNode node, Part name) : Simulate
         }
         else
         {
-            base.Carry(effect);
+            base.Execute(effect);
         }
     }
 

@@ -28,7 +28,7 @@ internal abstract class VirtualPart(EventQueue events) : IPartContext
 
     public virtual void Unwatch(object actor) => throw new NotSupportedException($"{GetType().Name} does not support watching.");
 
-    public virtual void Carry(object effect) =>
+    public virtual void Execute(object effect) =>
         throw new NotSupportedException($"{GetType().Name} cannot run the effect {effect.GetType().Name}.");
 
     /// <summary>Queues messages from now on, as a mailbox does between the crash of an actor and its restart.</summary>

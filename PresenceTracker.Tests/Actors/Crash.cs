@@ -25,7 +25,7 @@ internal sealed class WaitingTrack(string topic, IEnumerable<string> keys, TaskC
                 OrUpdate: false
             )),
         ],
-        mayBeRefused: true
+        mayBeRejected: true
     )
 {
     public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => completion.TrySetResult(results[0].Result);

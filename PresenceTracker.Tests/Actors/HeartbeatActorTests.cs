@@ -27,7 +27,7 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
         Assert.True(await IsPushBriefAsync(sent));
 
         // The peer does not know this node's new id yet.
-        heartbeat.Tell(new MembershipEffect.SelfRaised(Tracker.Self, new NodeId("self:1", new Incarnation(3, 4))));
+        heartbeat.Tell(new MembershipEffect.IncarnationRaised(Tracker.Self, new NodeId("self:1", new Incarnation(3, 4))));
         Assert.False(await IsPushBriefAsync(sent));
 
         heartbeat.Tell(Digest(takesBrief: true));

@@ -277,7 +277,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
         var supervisor = await Node.ResolveOne(Expect.WaitTimeout);
         var isTerminated = supervisor.WatchAsync();
 
-        supervisor.Tell(new PresenceTracker.Protocol.Membership.MembershipEffect.Announceable(null!));
+        supervisor.Tell(new PresenceTracker.Protocol.Membership.MembershipEffect.IdentityConfirmed(null!));
 
         // The reason must survive the stop of the instance that Akka.NET starts after the crash.
         Assert.True(await isTerminated.InTime());

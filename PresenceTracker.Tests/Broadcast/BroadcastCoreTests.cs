@@ -13,7 +13,7 @@ public sealed class BroadcastCoreTests
     private static readonly NodeId Far = Node("far");
 
     private readonly BroadcastDriver _node = new();
-    private BroadcastEffect.ScheduleTimer? _wait;
+    private BroadcastEffect.ScheduleTimer? _graftTimer;
 
     [Fact]
     public void Published_payloads_are_numbered_and_sent_to_every_eager_neighbor()
@@ -31,8 +31,8 @@ public sealed class BroadcastCoreTests
         _node.Connect(Ann, Bob, Cid);
 
         var payload = Payload(Far, hops: 3);
-        var onwards = payload with { Hops = 4 };
-        Assert.Equal([Delivered(Ann, payload), Sent(Bob, onwards), Sent(Cid, onwards)], _node.Receive(Ann, payload));
+        var forwarded = payload with { Hops = 4 };
+        Assert.Equal([Delivered(Ann, payload), Sent(Bob, forwarded), Sent(Cid, forwarded)], _node.Receive(Ann, payload));
 
         Assert.Equal([Sent(Bob, Prune)], _node.Receive(Bob, Payload(Far, hops: 2)));
         Assert.Equal([Ann, Cid], _node.Core.EagerPeers);
@@ -66,37 +66,37 @@ public sealed class BroadcastCoreTests
     public void Graft_timeout_follows_the_slowest_recent_payload()
     {
         _node.Connect(Ann, Bob);
-        Assert.Equal(TimeSpan.FromMilliseconds(100), WaitFor(1));
-        Come(1, after: TimeSpan.FromMilliseconds(300));
-        Assert.Equal(TimeSpan.FromMilliseconds(300), WaitFor(2));
+        Assert.Equal(TimeSpan.FromMilliseconds(100), GraftTimeoutFor(1));
+        ReceivePayload(1, after: TimeSpan.FromMilliseconds(300));
+        Assert.Equal(TimeSpan.FromMilliseconds(300), GraftTimeoutFor(2));
 
         // After a graft, the delay is measured from the graft and not from the announcement.
         _node.Now += TimeSpan.FromMilliseconds(300);
-        _node.Fire(_wait!);
-        Come(2, after: TimeSpan.FromMilliseconds(310));
-        Assert.Equal(TimeSpan.FromMilliseconds(310), WaitFor(3));
+        _node.Fire(_graftTimer!);
+        ReceivePayload(2, after: TimeSpan.FromMilliseconds(310));
+        Assert.Equal(TimeSpan.FromMilliseconds(310), GraftTimeoutFor(3));
 
-        Come(3, after: TimeSpan.FromSeconds(30));
-        Assert.Equal(BroadcastOptions.GraftTimeoutMax, WaitFor(4));
-        Come(4, after: TimeSpan.FromMinutes(2));
-        Come(5, after: TimeSpan.FromMinutes(2));
-        Assert.Equal(TimeSpan.FromMilliseconds(100), WaitFor(6));
+        ReceivePayload(3, after: TimeSpan.FromSeconds(30));
+        Assert.Equal(BroadcastOptions.GraftTimeoutMax, GraftTimeoutFor(4));
+        ReceivePayload(4, after: TimeSpan.FromMinutes(2));
+        ReceivePayload(5, after: TimeSpan.FromMinutes(2));
+        Assert.Equal(TimeSpan.FromMilliseconds(100), GraftTimeoutFor(6));
     }
 
     [Fact]
     public void Last_announcer_gets_the_maximum_timeout_and_its_response_time_is_measured()
     {
         _node.Connect(Ann, Bob);
-        Assert.Equal(TimeSpan.FromMilliseconds(100), WaitFor(1));
-        Assert.Equal([Sent(Ann, Graft(Id(Far)))], _node.Fire(_wait!).Beside(out var last));
+        Assert.Equal(TimeSpan.FromMilliseconds(100), GraftTimeoutFor(1));
+        Assert.Equal([Sent(Ann, Graft(Id(Far)))], _node.Fire(_graftTimer!).ExceptTimer(out var last));
         Assert.Equal(BroadcastOptions.GraftTimeoutMax, last.After);
 
         // A new announcer restores the normal timeout.
-        Assert.Empty(_node.Receive(Bob, IHave(Id(Far))).Beside(out var another));
+        Assert.Empty(_node.Receive(Bob, IHave(Id(Far))).ExceptTimer(out var another));
         Assert.Equal(TimeSpan.FromMilliseconds(100), another.After);
 
-        Come(1, after: TimeSpan.FromMilliseconds(400));
-        Assert.Equal(TimeSpan.FromMilliseconds(400), WaitFor(2));
+        ReceivePayload(1, after: TimeSpan.FromMilliseconds(400));
+        Assert.Equal(TimeSpan.FromMilliseconds(400), GraftTimeoutFor(2));
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class BroadcastCoreTests
         _node.Connect(Ann, Bob);
         _node.Receive(Bob, Prune);
         var (first, second) = (Payload(Far, 1, hops: 2), Payload(Far, 2, hops: 5));
-        Assert.Equal([Delivered(Ann, first)], _node.Receive(Ann, first).Beside(out var due));
+        Assert.Equal([Delivered(Ann, first)], _node.Receive(Ann, first).ExceptTimer(out var due));
         Assert.Equal([Delivered(Ann, second)], _node.Receive(Ann, second));
         _node.Receive(Bob, Graft(null));
 
@@ -118,16 +118,16 @@ public sealed class BroadcastCoreTests
     {
         _node.Connect(Ann, Bob, Cid);
         _node.Receive(Ann, Prune);
-        Assert.Empty(_node.Receive(Ann, IHave(Id(Far))).Beside(out var first));
+        Assert.Empty(_node.Receive(Ann, IHave(Id(Far))).ExceptTimer(out var first));
         Assert.All([Bob, Cid, Ann], peer => Assert.Empty(_node.Receive(peer, IHave(Id(Far)))));
         _node.Disconnect(Bob);
 
-        Assert.Equal([Sent(Ann, Graft(Id(Far)))], _node.Fire(first).Beside(out var second));
+        Assert.Equal([Sent(Ann, Graft(Id(Far)))], _node.Fire(first).ExceptTimer(out var second));
         Assert.Contains(Ann, _node.Core.EagerPeers);
         Assert.Empty(_node.Fire(first));
 
         // Bob has gone meanwhile.
-        Assert.Equal([Sent(Cid, Graft(Id(Far)))], _node.Fire(second).Beside(out var third));
+        Assert.Equal([Sent(Cid, Graft(Id(Far)))], _node.Fire(second).ExceptTimer(out var third));
         var payload = Payload(Far);
         Assert.Contains(Delivered(Cid, payload), _node.Receive(Cid, payload));
         Assert.Empty(_node.Fire(third));
@@ -138,17 +138,17 @@ public sealed class BroadcastCoreTests
     {
         _node.Connect(Ann, Bob);
         _node.Receive(Bob, Prune);
-        _node.Receive(Ann, Payload(Far, 1)).Beside(out var announce);
-        Assert.Empty(_node.Receive(Bob, IHave(Id(Far, 2))).Beside(out var first));
+        _node.Receive(Ann, Payload(Far, 1)).ExceptTimer(out var announce);
+        Assert.Empty(_node.Receive(Bob, IHave(Id(Far, 2))).ExceptTimer(out var first));
 
         var third = Payload(Far, 3);
         _node.Fire(announce);
-        Assert.Equal([Delivered(Ann, third), Sent(Ann, Graft(Id(Far, 2)))], _node.Receive(Ann, third).Beside(out _));
-        Come(2, after: TimeSpan.FromMilliseconds(300));
+        Assert.Equal([Delivered(Ann, third), Sent(Ann, Graft(Id(Far, 2)))], _node.Receive(Ann, third).ExceptTimer(out _));
+        ReceivePayload(2, after: TimeSpan.FromMilliseconds(300));
 
         Assert.Empty(_node.Fire(first));
         Assert.Equal([Ann], _node.Core.EagerPeers);
-        Assert.Equal(TimeSpan.FromMilliseconds(100), WaitFor(4));
+        Assert.Equal(TimeSpan.FromMilliseconds(100), GraftTimeoutFor(4));
     }
 
     [Theory]
@@ -192,15 +192,15 @@ public sealed class BroadcastCoreTests
     public void Suspect_neighbor_gets_only_announcements_and_requested_payloads_until_it_is_trusted()
     {
         _node.Connect(Ann, Bob);
-        _node.Give(new BroadcastInput.SuspicionChanged(Ann, IsSuspect: true));
-        _node.Give(new BroadcastInput.SuspicionChanged(Cid, IsSuspect: true));
+        _node.Feed(new BroadcastInput.SuspicionChanged(Ann, IsSuspect: true));
+        _node.Feed(new BroadcastInput.SuspicionChanged(Cid, IsSuspect: true));
 
         var (first, second) = (Payload(Self, 1), Payload(Self, 2));
-        Assert.Equal([Sent(Bob, first)], _node.Publish(first.Payload).Beside(out var due));
+        Assert.Equal([Sent(Bob, first)], _node.Publish(first.Payload).ExceptTimer(out var due));
         Assert.Equal([new Announcement(first.Id, 1)], AnnouncedTo(Ann, _node.Fire(due)));
         Assert.Equal([Sent(Ann, first)], _node.Receive(Ann, Graft(first.Id)));
 
-        _node.Give(new BroadcastInput.SuspicionChanged(Ann, IsSuspect: false));
+        _node.Feed(new BroadcastInput.SuspicionChanged(Ann, IsSuspect: false));
         Assert.Equal([Sent(Ann, second), Sent(Bob, second)], _node.Publish(second.Payload));
     }
 
@@ -256,7 +256,7 @@ public sealed class BroadcastCoreTests
         _node.Publish([2]);
         _node.Now += TimeSpan.FromSeconds(0.5);
 
-        Assert.Empty(_node.Give(new BroadcastInput.NeighborUp(Ann)).Beside(out var due));
+        Assert.Empty(_node.Feed(new BroadcastInput.NeighborUp(Ann)).ExceptTimer(out var due));
         Assert.Equal([Id(Far, 1), Id(Self, 2)], AnnouncedTo(Ann, _node.Fire(due)).Select(announced => announced.Id));
     }
 
@@ -295,9 +295,9 @@ public sealed class BroadcastCoreTests
     {
         var node = new BroadcastDriver(new BroadcastOptions { PayloadBytesMax = 10 });
 
-        var refusal = Assert.Throws<ArgumentException>(() => node.Publish([.. new byte[11]]));
+        var exception = Assert.Throws<ArgumentException>(() => node.Publish([.. new byte[11]]));
 
-        Assert.Equal("The payload of 11 bytes exceeds the limit of 10 bytes (PayloadBytesMax).", refusal.Message);
+        Assert.Equal("The payload of 11 bytes exceeds the limit of 10 bytes (PayloadBytesMax).", exception.Message);
         Assert.Equal(
             "StoredBytesMax",
             Assert.Throws<ArgumentOutOfRangeException>(() => new BroadcastCore(new BroadcastOptions { StoredBytesMax = 0 }, Self)).ParamName
@@ -305,13 +305,13 @@ public sealed class BroadcastCoreTests
     }
 
     /// <summary>Announces the broadcast from Ann, and returns the timeout after which the core would request it.</summary>
-    private TimeSpan WaitFor(ulong sequence)
+    private TimeSpan GraftTimeoutFor(ulong sequence)
     {
-        Assert.Empty(_node.Receive(Ann, IHave(Id(Far, sequence))).Beside(out _wait));
-        return _wait.After;
+        Assert.Empty(_node.Receive(Ann, IHave(Id(Far, sequence))).ExceptTimer(out _graftTimer));
+        return _graftTimer.After;
     }
 
-    private void Come(ulong sequence, TimeSpan after)
+    private void ReceivePayload(ulong sequence, TimeSpan after)
     {
         _node.Now += after;
         _node.Receive(Ann, Payload(Far, sequence));

@@ -6,7 +6,7 @@ internal sealed class BroadcastDriver(BroadcastOptions? options = null)
     public static readonly NodeId Self = Node("self");
     public static readonly BroadcastMessage Prune = new BroadcastMessage.Prune();
 
-    private BroadcastTimer? _forget;
+    private BroadcastTimer? _expiryTimer;
 
     public BroadcastCore Core { get; } = new(options ?? new BroadcastOptions(), Self);
 
@@ -40,39 +40,39 @@ internal sealed class BroadcastDriver(BroadcastOptions? options = null)
         return Assert.IsType<BroadcastMessage.IHave>(message).Announcements;
     }
 
-    public List<BroadcastEffect> Give(BroadcastInput input)
+    public List<BroadcastEffect> Feed(BroadcastInput input)
     {
         var effects = new List<BroadcastEffect>();
         Core.Handle(input, Now, effects);
 
         // Hide the payload expiry timer from the result, because only one test needs it.
-        _forget = effects
+        _expiryTimer = effects
             .OfType<BroadcastEffect.ScheduleTimer>()
             .Select(schedule => schedule.Timer)
             .OfType<BroadcastTimer.ExpiryDue>()
             .SingleOrDefault()
-            ?? _forget;
+            ?? _expiryTimer;
         return effects.FindAll(effect => effect is not BroadcastEffect.ScheduleTimer { Timer: BroadcastTimer.ExpiryDue });
     }
 
-    public List<BroadcastEffect> Receive(NodeId from, BroadcastMessage message) => Give(new BroadcastInput.MessageReceived(from, message));
+    public List<BroadcastEffect> Receive(NodeId from, BroadcastMessage message) => Feed(new BroadcastInput.MessageReceived(from, message));
 
-    public List<BroadcastEffect> Publish(ImmutableArray<byte> payload) => Give(new BroadcastInput.Publish(payload));
+    public List<BroadcastEffect> Publish(ImmutableArray<byte> payload) => Feed(new BroadcastInput.Publish(payload));
 
-    public List<BroadcastEffect> Fire(BroadcastEffect.ScheduleTimer schedule) => Give(new BroadcastInput.TimerFired(schedule.Timer));
+    public List<BroadcastEffect> Fire(BroadcastEffect.ScheduleTimer schedule) => Feed(new BroadcastInput.TimerFired(schedule.Timer));
 
-    public void Connect(params NodeId[] peers) => Assert.All(peers, peer => Assert.Empty(Give(new BroadcastInput.NeighborUp(peer))));
+    public void Connect(params NodeId[] peers) => Assert.All(peers, peer => Assert.Empty(Feed(new BroadcastInput.NeighborUp(peer))));
 
-    public void Disconnect(NodeId peer) => Assert.Empty(Give(new BroadcastInput.NeighborDown(peer)));
+    public void Disconnect(NodeId peer) => Assert.Empty(Feed(new BroadcastInput.NeighborDown(peer)));
 
     /// <summary>Fires the timer that drops expired payloads.</summary>
-    public void Forget() => Assert.Empty(Give(new BroadcastInput.TimerFired(_forget!)));
+    public void FireExpiry() => Assert.Empty(Feed(new BroadcastInput.TimerFired(_expiryTimer!)));
 }
 
 internal static class BroadcastEffects
 {
     /// <summary>Asserts that there is exactly one timer, and returns it separately from the other effects.</summary>
-    public static List<BroadcastEffect> Beside(this List<BroadcastEffect> effects, out BroadcastEffect.ScheduleTimer timer)
+    public static List<BroadcastEffect> ExceptTimer(this List<BroadcastEffect> effects, out BroadcastEffect.ScheduleTimer timer)
     {
         timer = Assert.Single(effects.OfType<BroadcastEffect.ScheduleTimer>());
         return effects.FindAll(effect => effect is not BroadcastEffect.ScheduleTimer);

@@ -26,10 +26,10 @@ public sealed class BroadcastLimitTests
         node.Now += TimeSpan.FromSeconds(9);
         node.Receive(Ann, Payload(Far, 6));
         node.Now += TimeSpan.FromSeconds(1);
-        node.Forget();
+        node.FireExpiry();
         Assert.Equal([false, false, false, false, false, true], Kept(node, 6));
         node.Now += TimeSpan.FromSeconds(9);
-        node.Forget();
+        node.FireExpiry();
         Assert.DoesNotContain(true, Kept(node, 6));
     }
 
@@ -63,7 +63,7 @@ public sealed class BroadcastLimitTests
         var node = new BroadcastDriver();
         node.Connect(Ann);
 
-        (ulong Sequence, bool IsTaken)[] inTurn =
+        (ulong Sequence, bool IsDelivered)[] steps =
         [
             (2_000, true),
             (977, true),
@@ -80,7 +80,7 @@ public sealed class BroadcastLimitTests
             (2_010, false),
         ];
 
-        Assert.All(inTurn, one => Assert.Equal(one.IsTaken, IsTaken(node, Far, one.Sequence)));
+        Assert.All(steps, one => Assert.Equal(one.IsDelivered, IsDelivered(node, Far, one.Sequence)));
     }
 
     [Fact]
@@ -88,13 +88,13 @@ public sealed class BroadcastLimitTests
     {
         var node = new BroadcastDriver(new BroadcastOptions { OriginsMax = 2 });
         node.Connect(Ann);
-        Assert.True(IsTaken(node, Node("one"), 1));
-        Assert.True(IsTaken(node, Node("two"), 1));
-        Assert.True(IsTaken(node, Node("one"), 2));
-        Assert.True(IsTaken(node, Node("three"), 1));
+        Assert.True(IsDelivered(node, Node("one"), 1));
+        Assert.True(IsDelivered(node, Node("two"), 1));
+        Assert.True(IsDelivered(node, Node("one"), 2));
+        Assert.True(IsDelivered(node, Node("three"), 1));
 
-        Assert.False(IsTaken(node, Node("one"), 1));
-        Assert.True(IsTaken(node, Node("two"), 1));
+        Assert.False(IsDelivered(node, Node("one"), 1));
+        Assert.True(IsDelivered(node, Node("two"), 1));
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class BroadcastLimitTests
         node.Connect(Ann);
 
         Assert.Equal([Id(Far, 1), Id(Far, 2)], WaitedFor(Id(Far, 1), Id(Far, 2), Id(Far, 3)));
-        Assert.True(IsTaken(node, Far, 1));
+        Assert.True(IsDelivered(node, Far, 1));
         Assert.Equal([Id(Far, 3)], WaitedFor(Id(Far, 3)));
 
         IEnumerable<BroadcastId> WaitedFor(params BroadcastId[] announced) =>
@@ -118,7 +118,7 @@ public sealed class BroadcastLimitTests
         var node = new BroadcastDriver();
         node.Connect(Ann);
         node.Receive(Ann, Prune);
-        Assert.Empty(node.Publish([1]).Beside(out var due));
+        Assert.Empty(node.Publish([1]).ExceptTimer(out var due));
         for (var published = 2; published < BroadcastOptions.AnnouncementsMax; published++)
         {
             Assert.Empty(node.Publish([1]));
@@ -128,7 +128,7 @@ public sealed class BroadcastLimitTests
         Assert.Empty(node.Fire(due));
     }
 
-    private static bool IsTaken(BroadcastDriver node, NodeId origin, ulong sequence)
+    private static bool IsDelivered(BroadcastDriver node, NodeId origin, ulong sequence)
     {
         var payload = Payload(origin, sequence);
         var effects = node.Receive(Ann, payload);

@@ -15,7 +15,7 @@ internal sealed class BroadcastNetwork
     private readonly SortedDictionary<(int Low, int High), int> _links = [];
     private readonly SortedDictionary<(int From, int To), long> _lastArrival = [];
     private readonly SortedDictionary<BroadcastId, (int Origin, SortedSet<(int Low, int High)> Links, int[] Deliveries)> _published = [];
-    private int _made;
+    private int _lastLinkId;
 
     public BroadcastNetwork(Prng prng, int nodes)
     {
@@ -32,17 +32,17 @@ internal sealed class BroadcastNetwork
 
     public void Link(int one, int other)
     {
-        if (one == other || !_links.TryAdd((Math.Min(one, other), Math.Max(one, other)), ++_made))
+        if (one == other || !_links.TryAdd((Math.Min(one, other), Math.Max(one, other)), ++_lastLinkId))
             return;
 
-        Give(one, new BroadcastInput.NeighborUp(IdOf(other)));
-        Give(other, new BroadcastInput.NeighborUp(IdOf(one)));
+        Feed(one, new BroadcastInput.NeighborUp(IdOf(other)));
+        Feed(other, new BroadcastInput.NeighborUp(IdOf(one)));
     }
 
     /// <summary>
     /// Removes the link. Both ends notice after a random delay, and earlier broadcasts are no longer expected to cross it.
     /// </summary>
-    public void Cut((int Low, int High) link)
+    public void Unlink((int Low, int High) link)
     {
         _links.Remove(link);
         foreach (var (_, links, _) in _published.Values)
@@ -50,15 +50,15 @@ internal sealed class BroadcastNetwork
             links.Remove(link);
         }
 
-        Notice(link.Low, link.High);
-        Notice(link.High, link.Low);
+        ScheduleNeighborDown(link.Low, link.High);
+        ScheduleNeighborDown(link.High, link.Low);
     }
 
     public void Publish(int node)
     {
         var id = new BroadcastId(IdOf(node), (ulong)_published.Count(entry => entry.Value.Origin == node) + 1);
         _published.Add(id, (node, [.. _links.Keys], new int[_cores.Length]));
-        Give(node, new BroadcastInput.Publish([1]));
+        Feed(node, new BroadcastInput.Publish([1]));
     }
 
     /// <summary>Asserts that each broadcast was delivered exactly once to every node that has stayed connected to its origin.</summary>
@@ -92,14 +92,14 @@ internal sealed class BroadcastNetwork
         return connected;
     }
 
-    private void Notice(int node, int lost) => Events.After(NoticedWithin * _prng.NextDouble(), () =>
+    private void ScheduleNeighborDown(int node, int lost) => Events.After(NoticedWithin * _prng.NextDouble(), () =>
         {
             // Skip the event if the nodes have reconnected. The real overlay never reports an old link's loss after the new link.
             if (!_links.ContainsKey((Math.Min(node, lost), Math.Max(node, lost))))
-                Give(node, new BroadcastInput.NeighborDown(IdOf(lost)));
+                Feed(node, new BroadcastInput.NeighborDown(IdOf(lost)));
         });
 
-    private void Give(int node, BroadcastInput input)
+    private void Feed(int node, BroadcastInput input)
     {
         var effects = new List<BroadcastEffect>();
         _cores[node].Handle(input, Events.Now, effects);
@@ -111,7 +111,7 @@ internal sealed class BroadcastNetwork
                     Send(node, IndexOf(send.To), send.Message);
                     break;
                 case BroadcastEffect.ScheduleTimer schedule:
-                    Events.After(schedule.After, () => Give(node, new BroadcastInput.TimerFired(schedule.Timer)));
+                    Events.After(schedule.After, () => Feed(node, new BroadcastInput.TimerFired(schedule.Timer)));
                     break;
                 case BroadcastEffect.Deliver deliver:
                     var times = ++_published[deliver.Id].Deliveries[node];
@@ -129,15 +129,15 @@ internal sealed class BroadcastNetwork
         var name = message.GetType().Name;
         Sent[name] = Sent.GetValueOrDefault(name) + 1;
         var link = (Math.Min(from, to), Math.Max(from, to));
-        if (!_links.TryGetValue(link, out var made))
+        if (!_links.TryGetValue(link, out var linkId))
             return;
 
         var arrival = Math.Max(_lastArrival.GetValueOrDefault((from, to)), (Events.Now + (DelayMax * _prng.NextDouble())).Ticks);
         _lastArrival[(from, to)] = arrival;
         Events.At(new(arrival), () =>
         {
-            if (_links.TryGetValue(link, out var now) && now == made)
-                Give(to, new BroadcastInput.MessageReceived(IdOf(from), message));
+            if (_links.TryGetValue(link, out var currentId) && currentId == linkId)
+                Feed(to, new BroadcastInput.MessageReceived(IdOf(from), message));
         });
     }
 }

@@ -13,12 +13,12 @@ public sealed class RandomBroadcastTests(ITestOutputHelper output)
     // In the worst case, every node on the longest path tries all of its announcers in sequence.
     private static readonly TimeSpan RepairedWithin = TimeSpan.FromSeconds(20);
 
-    private static readonly string[] Wanted = ["Gossip", "Graft", "IHave", "Prune"];
+    private static readonly string[] RequiredCoverage = ["Gossip", "Graft", "IHave", "Prune"];
 
     [Fact]
     public void Each_broadcast_is_delivered_once_to_every_node_that_stays_connected_to_its_origin()
     {
-        SeededRuns.Play(output, "BROADCAST", nameof(RandomBroadcastTests), Wanted, Run);
+        SeededRuns.Play(output, "BROADCAST", nameof(RandomBroadcastTests), RequiredCoverage, Run);
     }
 
     private static IEnumerable<string> Run(ulong seed)
@@ -44,7 +44,7 @@ public sealed class RandomBroadcastTests(ITestOutputHelper output)
                     network.Publish(prng.Next(nodes));
                     break;
                 case 5 when network.Links.Count > 0:
-                    network.Cut(prng.Pick(network.Links));
+                    network.Unlink(prng.Pick(network.Links));
                     break;
                 default:
                     network.Link(prng.Next(nodes), prng.Next(nodes));

@@ -17,11 +17,11 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
     public static CoreDriver Synced(GossipOptions? options = null, params NodeId[] peers)
     {
         var driver = new CoreDriver(options);
-        driver.Give(new GossipInput.SeedsPending(0));
-        driver.Give(new GossipInput.Started());
+        driver.Feed(new GossipInput.SeedsPending(0));
+        driver.Feed(new GossipInput.Started());
         foreach (var peer in peers)
         {
-            driver.Give(new GossipInput.PeerUp(peer));
+            driver.Feed(new GossipInput.PeerUp(peer));
             driver.Receive(peer, new GossipMessage.DigestEqual(Synced: true));
         }
 
@@ -29,10 +29,10 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
     }
 
     /// <summary>Like <see cref="Synced"/>, and the core has the replica up to <paramref name="context"/>.</summary>
-    public static CoreDriver Holding(ReplicaId replica, ulong context, params NodeId[] peers)
+    public static CoreDriver WithReplica(ReplicaId replica, ulong context, params NodeId[] peers)
     {
         var driver = Synced(null, peers);
-        driver.Hold(replica, context);
+        driver.AddReplica(replica, context);
         return driver;
     }
 
@@ -52,19 +52,19 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
     public static GossipMessage.DigestContexts Contexts(int bucket, params ReplicaContext[] contexts) =>
         new(1, [bucket], [.. contexts], Reply: false, Synced: true);
 
-    public List<GossipEffect> Receive(NodeId from, GossipMessage message) => Give(new GossipInput.MessageReceived(from, message));
+    public List<GossipEffect> Receive(NodeId from, GossipMessage message) => Feed(new GossipInput.MessageReceived(from, message));
 
-    public void Hold(ReplicaId replica, ulong context) => Give(new GossipInput.ReplicaAdded(replica, At(context)));
+    public void AddReplica(ReplicaId replica, ulong context) => Feed(new GossipInput.ReplicaAdded(replica, At(context)));
 
     /// <summary>
     /// Advances the replica's context every 100 ms, and returns the recipient of each root hash that was sent meanwhile.
     /// </summary>
-    public List<NodeId> RootsWhileMoving(ReplicaId replica, ulong from, ulong to)
+    public List<NodeId> RootRecipientsDuringChanges(ReplicaId replica, ulong from, ulong to)
     {
         var roots = new List<NodeId>();
         for (var context = from; context <= to; context++)
         {
-            Give(new GossipInput.ContextMoved(replica, At(context)));
+            Feed(new GossipInput.ContextMoved(replica, At(context)));
             roots.AddRange(Advance(TimeSpan.FromMilliseconds(100)).Receivers<GossipMessage.DigestRoot>());
         }
 
@@ -86,7 +86,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
         return times;
     }
 
-    public List<GossipEffect> Push(params Dots[] deltas) => Give(new GossipInput.LocalChange([.. deltas]));
+    public List<GossipEffect> Push(params Dots[] deltas) => Feed(new GossipInput.LocalChange([.. deltas]));
 
     public long Rounds => _core.Rounds;
 
@@ -113,6 +113,6 @@ internal static class EffectExtensions
     public static List<GossipViolation> Violations(this IEnumerable<GossipEffect> effects) =>
         [.. effects.OfType<GossipEffect.ReportViolation>().Select(report => report.Violation)];
 
-    public static List<GossipEffect.BecameSynced> TimesSynced(this IEnumerable<GossipEffect> effects) =>
+    public static List<GossipEffect.BecameSynced> SyncedEffects(this IEnumerable<GossipEffect> effects) =>
         [.. effects.OfType<GossipEffect.BecameSynced>()];
 }

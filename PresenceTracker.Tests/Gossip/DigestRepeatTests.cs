@@ -11,7 +11,7 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Bucket_hashes_are_retried_twice_with_exponential_backoff()
     {
-        var core = Holding(7);
+        var core = WithContext(7);
         Assert.Single(core.Receive(B, Root(1)).Sent<GossipMessage.DigestBuckets>(B));
 
         Assert.Equal([20, 60], core.TimesOf<GossipMessage.DigestBuckets>());
@@ -20,8 +20,8 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Contexts_are_retried_twice_with_exponential_backoff()
     {
-        var core = Holding(7);
-        var first = Assert.Single(core.Receive(B, HashesOf(Holding(8))).Sent<GossipMessage.DigestContexts>(B));
+        var core = WithContext(7);
+        var first = Assert.Single(core.Receive(B, HashesOf(WithContext(8))).Sent<GossipMessage.DigestContexts>(B));
 
         Assert.Empty(core.Advance(0.99 * ShortWait).Sent<GossipMessage.DigestContexts>());
         var second = Assert.Single(core.Advance(0.01 * ShortWait).Sent<GossipMessage.DigestContexts>(B));
@@ -34,12 +34,12 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Retries_stop_when_the_contexts_of_the_peer_arrive()
     {
-        var core = Holding(7);
+        var core = WithContext(7);
         core.Receive(B, Root(1));
         core.Receive(B, Contexts(reply: true));
         Assert.Empty(core.TimesOf<GossipMessage.DigestBuckets>());
 
-        core.Receive(B, HashesOf(Holding(8)));
+        core.Receive(B, HashesOf(WithContext(8)));
         core.Receive(B, Contexts(reply: false));
         Assert.Empty(core.TimesOf<GossipMessage.DigestContexts>());
     }
@@ -47,13 +47,13 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Retries_stop_when_the_states_become_equal()
     {
-        var other = Holding(8);
+        var other = WithContext(8);
         var root = RootOf(other);
         var hashes = HashesOf(other);
-        var core = Holding(7);
+        var core = WithContext(7);
         core.Receive(B, root);
         core.Receive(C, hashes);
-        core.Give(new GossipInput.ContextMoved(Replica(D), At(8)));
+        core.Feed(new GossipInput.ContextMoved(Replica(D), At(8)));
 
         Assert.Empty(core.TimesOf<GossipMessage.DigestBuckets>());
         Assert.Empty(core.TimesOf<GossipMessage.DigestContexts>());
@@ -62,8 +62,8 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Equal_bucket_hashes_are_answered_with_DigestEqual_which_stops_the_retries()
     {
-        var core = Holding(7);
-        Assert.Single(core.Receive(B, HashesOf(Holding(7))).Sent<GossipMessage.DigestEqual>(B));
+        var core = WithContext(7);
+        Assert.Single(core.Receive(B, HashesOf(WithContext(7))).Sent<GossipMessage.DigestEqual>(B));
 
         core.Receive(B, Root(1));
         core.Receive(B, new GossipMessage.DigestEqual(Synced: true));
@@ -73,8 +73,8 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Duplicate_bucket_hashes_do_not_reset_the_backoff()
     {
-        var core = Holding(7);
-        var hashes = HashesOf(Holding(8));
+        var core = WithContext(7);
+        var hashes = HashesOf(WithContext(8));
         core.Receive(B, hashes);
         core.Advance(0.5 * ShortWait);
         Assert.Single(core.Receive(B, hashes).Sent<GossipMessage.DigestContexts>(B));
@@ -85,11 +85,11 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Retries_stop_when_the_peer_is_suspect_or_gone()
     {
-        var core = Holding(7);
+        var core = WithContext(7);
         core.Receive(B, Root(1));
         core.Receive(C, Root(1));
-        core.Give(new GossipInput.PeerSuspected(B));
-        core.Give(new GossipInput.PeerGone(C));
+        core.Feed(new GossipInput.PeerSuspected(B));
+        core.Feed(new GossipInput.PeerGone(C));
 
         Assert.Empty(core.TimesOf<GossipMessage.DigestBuckets>());
     }
@@ -97,14 +97,14 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Large_context_messages_are_not_retried()
     {
-        var core = Holding(7);
+        var core = WithContext(7);
         for (var i = 0; i < 300; i++)
         {
-            core.Hold(Replica(Node($"node{i}", counter: 1_000)), 1);
+            core.AddReplica(Replica(Node($"node{i}", counter: 1_000)), 1);
         }
 
         Assert.InRange(
-            Assert.Single(core.Receive(B, HashesOf(Holding(8))).Sent<GossipMessage.DigestContexts>(B)).Contexts.Length,
+            Assert.Single(core.Receive(B, HashesOf(WithContext(8))).Sent<GossipMessage.DigestContexts>(B)).Contexts.Length,
             257,
             301
         );
@@ -114,10 +114,10 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Late_response_increases_the_next_retry_timeout()
     {
-        var core = Holding(7);
-        var asked = HashesAfter(core, Root(1));
+        var core = WithContext(7);
+        var request = HashesAfter(core, Root(1));
         core.Advance(2.5 * ShortWait);
-        core.Receive(B, Contexts(reply: true, asked.Question));
+        core.Receive(B, Contexts(reply: true, request.Question));
         core.Receive(B, Root(2));
 
         // The response took 50 ms from the first request, and the timeout is twice that.
@@ -127,10 +127,10 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Response_that_arrives_after_all_retries_still_increases_the_next_timeout()
     {
-        var core = Holding(7);
-        var asked = HashesAfter(core, Root(1));
+        var core = WithContext(7);
+        var request = HashesAfter(core, Root(1));
         Assert.Equal([20, 60], core.TimesOf<GossipMessage.DigestBuckets>(last: 200));
-        core.Receive(B, Contexts(reply: true, asked.Question));
+        core.Receive(B, Contexts(reply: true, request.Question));
         core.Receive(B, Root(2));
 
         Assert.Equal([400, 1_200], core.TimesOf<GossipMessage.DigestBuckets>());
@@ -139,8 +139,8 @@ public sealed class DigestRepeatTests
     [Fact]
     public void Contexts_echo_the_token_of_the_request_and_carry_a_new_token()
     {
-        var core = Holding(7);
-        var hashes = HashesOf(Holding(8));
+        var core = WithContext(7);
+        var hashes = HashesOf(WithContext(8));
         Assert.NotEqual(0ul, hashes.Question);
 
         var answer = Assert.Single(core.Receive(B, hashes).Sent<GossipMessage.DigestContexts>(B));
@@ -149,11 +149,11 @@ public sealed class DigestRepeatTests
         Assert.Equal(hashes.Question, repeated.AnswerTo);
         Assert.NotEqual(answer.Question, repeated.Question);
 
-        var last = Assert.Single(Holding(8).Receive(B, answer).Sent<GossipMessage.DigestContexts>(B));
+        var last = Assert.Single(WithContext(8).Receive(B, answer).Sent<GossipMessage.DigestContexts>(B));
         Assert.Equal((0ul, answer.Question), (last.Question, last.AnswerTo));
     }
 
-    private static CoreDriver Holding(ulong context) => CoreDriver.Holding(Replica(D), context, B, C);
+    private static CoreDriver WithContext(ulong context) => CoreDriver.WithReplica(Replica(D), context, B, C);
 
     private static GossipMessage.DigestRoot Root(ulong root) => new(root, 0, Synced: true);
 
@@ -161,7 +161,7 @@ public sealed class DigestRepeatTests
         new(1, [0], [], reply, Synced: true, AnswerTo: answerTo);
 
     private static GossipMessage.DigestRoot RootOf(CoreDriver core) =>
-        core.Give(new GossipInput.PeerUp(Node("temporary-peer", counter: 1))).Sent<GossipMessage.DigestRoot>().Single();
+        core.Feed(new GossipInput.PeerUp(Node("temporary-peer", counter: 1))).Sent<GossipMessage.DigestRoot>().Single();
 
     private static GossipMessage.DigestBuckets HashesOf(CoreDriver core) => HashesAfter(core, Root(1));
 

@@ -14,10 +14,10 @@ public sealed class DigestRoundTests
     {
         var peers = Enumerable.Range(0, 20).Select(i => Node($"peer{i:00}", counter: 1_000)).ToArray();
         var core = Synced(WithoutPushes, peers);
-        core.Hold(Replica(B), 0);
+        core.AddReplica(Replica(B), 0);
         core.Advance(10 * Second);
 
-        var roots = core.RootsWhileMoving(Replica(B), 1, 100);
+        var roots = core.RootRecipientsDuringChanges(Replica(B), 1, 100);
 
         Assert.InRange(roots.Count, 2 * 10_000 / 220, 2 * 10_000 / 180);
         Assert.Equal(20, roots.Distinct().Count());
@@ -28,43 +28,43 @@ public sealed class DigestRoundTests
     [Fact]
     public void With_pushes_two_random_peers_get_a_root_hash_about_once_a_second_during_changes()
     {
-        var core = Holding(Replica(B), 0, B, C, D);
+        var core = WithReplica(Replica(B), 0, B, C, D);
         core.Advance(10 * Second);
 
-        Assert.InRange(core.RootsWhileMoving(Replica(B), 1, 100).Count, 2 * 8, 2 * 12);
+        Assert.InRange(core.RootRecipientsDuringChanges(Replica(B), 1, 100).Count, 2 * 8, 2 * 12);
     }
 
     [Fact]
     public void Peer_that_sent_its_root_hash_within_the_last_second_is_skipped()
     {
-        var core = Holding(Replica(B), 0, B, C);
+        var core = WithReplica(Replica(B), 0, B, C);
         core.Advance(10 * Second);
         var roots = new List<NodeId>();
         for (var i = 1ul; i <= 100; i++)
         {
             core.Receive(B, new GossipMessage.DigestRoot(12345, 0, Synced: true));
             core.Receive(B, new GossipMessage.DigestEqual(Synced: true));
-            roots.AddRange(core.RootsWhileMoving(Replica(B), i, i));
+            roots.AddRange(core.RootRecipientsDuringChanges(Replica(B), i, i));
         }
 
         Assert.InRange(roots.Count(peer => peer == C), 8, 12);
         Assert.DoesNotContain(B, roots);
 
-        Assert.InRange(core.RootsWhileMoving(Replica(B), 101, 130).Count(peer => peer == B), 2, 3);
+        Assert.InRange(core.RootRecipientsDuringChanges(Replica(B), 101, 130).Count(peer => peer == B), 2, 3);
     }
 
     [Fact]
     public void Peer_with_an_overdue_acknowledgement_gets_a_root_hash_every_round_until_it_acknowledges()
     {
-        var core = Holding(Replica(Self), 0, B, C, D);
+        var core = WithReplica(Replica(Self), 0, B, C, D);
         core.Advance(10 * Second);
-        core.Give(new GossipInput.ContextMoved(Replica(Self), At(1)));
+        core.Feed(new GossipInput.ContextMoved(Replica(Self), At(1)));
         var number = core.Push(Delta(Replica(Self), 0, 1)).Sent<GossipMessage.Push>(C).Single().Number;
         core.Receive(B, new GossipMessage.PushAck(number));
         core.Receive(D, new GossipMessage.PushAck(number));
 
         core.Advance(0.45 * Second);
-        Assert.Equal(0ul, Assert.Single(core.Give(new GossipInput.PeerTrusted(C)).Sent<GossipMessage.DigestRoot>()).LastPush);
+        Assert.Equal(0ul, Assert.Single(core.Feed(new GossipInput.PeerTrusted(C)).Sent<GossipMessage.DigestRoot>()).LastPush);
         var asked = core.Advance(0.5 * Second).Sent<GossipMessage.DigestRoot>(C);
         core.Receive(C, new GossipMessage.PushAck(number));
 
@@ -77,13 +77,13 @@ public sealed class DigestRoundTests
     public void Round_interval_has_a_jitter_of_20_percent()
     {
         var core = Synced(WithoutPushes, B);
-        core.Hold(Replica(B), 0);
+        core.AddReplica(Replica(B), 0);
         core.Advance(0.5 * Second);
         var gaps = new SortedSet<TimeSpan>();
         var last = core.Now;
         for (var i = 1ul; i <= 5_000; i++)
         {
-            core.Give(new GossipInput.ContextMoved(Replica(B), At(i)));
+            core.Feed(new GossipInput.ContextMoved(Replica(B), At(i)));
             if (core.Advance(TimeSpan.FromMilliseconds(1)).Sent<GossipMessage.DigestRoot>().Count > 0)
             {
                 gaps.Add(core.Now - last);
@@ -99,13 +99,13 @@ public sealed class DigestRoundTests
     [Fact]
     public void Rounds_stop_after_two_idle_seconds_and_resume_on_a_change()
     {
-        var core = Holding(Replica(B), 0, B, C, D);
-        core.Give(new GossipInput.ContextMoved(Replica(B), At(1)));
+        var core = WithReplica(Replica(B), 0, B, C, D);
+        core.Feed(new GossipInput.ContextMoved(Replica(B), At(1)));
         var root = Assert.Single(core.Advance(2.3 * Second).OfType<GossipEffect.IdleRootChanged>()).Root;
 
         Assert.NotNull(root);
         Assert.Empty(core.Advance(30 * Second).OfType<GossipEffect.SendMessage>());
-        Assert.Null(Assert.Single(core.Give(new GossipInput.ContextMoved(Replica(B), At(2))).OfType<GossipEffect.IdleRootChanged>()).Root);
+        Assert.Null(Assert.Single(core.Feed(new GossipInput.ContextMoved(Replica(B), At(2))).OfType<GossipEffect.IdleRootChanged>()).Root);
         Assert.NotEqual(root, Assert.Single(core.Advance(2.5 * Second).OfType<GossipEffect.IdleRootChanged>()).Root);
     }
 
@@ -114,9 +114,9 @@ public sealed class DigestRoundTests
     {
         var core = Idle();
 
-        Assert.Equal([B], core.Give(new GossipInput.RootDiffers(B)).Receivers<GossipMessage.DigestRoot>());
+        Assert.Equal([B], core.Feed(new GossipInput.RootDiffers(B)).Receivers<GossipMessage.DigestRoot>());
         Assert.InRange(core.Advance(Second).Sent<GossipMessage.DigestRoot>().Count, 8, 14);
-        Assert.Empty(core.Give(new GossipInput.RootDiffers(D)));
+        Assert.Empty(core.Feed(new GossipInput.RootDiffers(D)));
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class DigestRoundTests
     {
         var core = Idle(WithoutPushes);
 
-        core.Give(new GossipInput.ContextMoved(Replica(B), At(1)));
+        core.Feed(new GossipInput.ContextMoved(Replica(B), At(1)));
 
         Assert.NotEmpty(core.Advance(0.2 * Second).Sent<GossipMessage.DigestRoot>());
         Assert.InRange(core.Advance(1.6 * Second).Sent<GossipMessage.DigestRoot>().Count, 12, 22);
@@ -163,7 +163,7 @@ public sealed class DigestRoundTests
         foreach (var input in inputs)
         {
             var core = Idle();
-            core.Give(input);
+            core.Feed(input);
             Assert.InRange(core.Advance(Second).Sent<GossipMessage.DigestRoot>().Count, 8, 14);
         }
     }
@@ -172,8 +172,8 @@ public sealed class DigestRoundTests
     public void Inputs_that_change_nothing_do_not_resume_the_rounds()
     {
         var core = Idle();
-        core.Give(new GossipInput.ContextMoved(Replica(B), At(0)));
-        core.Give(new GossipInput.ContextMoved(Replica(D), At(5)));
+        core.Feed(new GossipInput.ContextMoved(Replica(B), At(0)));
+        core.Feed(new GossipInput.ContextMoved(Replica(D), At(5)));
         core.Receive(B, new GossipMessage.DigestEqual(Synced: true));
         core.Receive(B, Contexts(0, new ReplicaContext(Replica(B), 0)));
 
@@ -184,10 +184,10 @@ public sealed class DigestRoundTests
     public void Suspect_peer_is_excluded_from_rounds_and_gets_one_root_hash_per_second()
     {
         var core = Synced(WithoutPushes, B, C);
-        core.Hold(Replica(B), 0);
-        core.Give(new GossipInput.PeerSuspected(B));
+        core.AddReplica(Replica(B), 0);
+        core.Feed(new GossipInput.PeerSuspected(B));
 
-        var roots = core.RootsWhileMoving(Replica(B), 1, 50);
+        var roots = core.RootRecipientsDuringChanges(Replica(B), 1, 50);
 
         Assert.Equal(5, roots.Count(peer => peer == B));
         Assert.InRange(roots.Count(peer => peer == C), 20, 30);
@@ -197,8 +197,8 @@ public sealed class DigestRoundTests
     public void No_rounds_run_before_the_core_is_started()
     {
         var core = new CoreDriver();
-        core.Give(new GossipInput.PeerUp(B));
-        core.Hold(Replica(B), 4);
+        core.Feed(new GossipInput.PeerUp(B));
+        core.AddReplica(Replica(B), 4);
 
         Assert.Empty(core.Advance(10 * Second));
     }
@@ -219,13 +219,13 @@ public sealed class DigestRoundTests
             new GossipTimer.DigestOverdue(D, 1),
         ];
 
-        Assert.All(timers, timer => Assert.Empty(core.Give(new GossipInput.TimerFired(timer))));
+        Assert.All(timers, timer => Assert.Empty(core.Feed(new GossipInput.TimerFired(timer))));
     }
 
     private static CoreDriver Idle(GossipOptions? options = null)
     {
         var core = Synced(options, B, C);
-        core.Hold(Replica(B), 0);
+        core.AddReplica(Replica(B), 0);
         core.Advance(4.5 * Second);
         Assert.Empty(core.Advance(3 * Second).OfType<GossipEffect.SendMessage>());
         return core;

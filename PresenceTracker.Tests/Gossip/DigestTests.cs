@@ -11,13 +11,13 @@ public sealed class DigestTests
     {
         var core = Synced();
 
-        Assert.Equal([B], core.Give(new GossipInput.PeerUp(B)).Receivers<GossipMessage.DigestRoot>());
+        Assert.Equal([B], core.Feed(new GossipInput.PeerUp(B)).Receivers<GossipMessage.DigestRoot>());
     }
 
     [Fact]
     public void Unknown_replica_of_a_known_peer_is_reported_to_the_membership()
     {
-        var core = Holding(Replica(C), 7, B, C);
+        var core = WithReplica(Replica(C), 7, B, C);
         var next = new ReplicaId(C, 0, Epoch: 1);
 
         var effects = core.Receive(
@@ -40,26 +40,26 @@ public sealed class DigestTests
     public void Equal_contexts_give_equal_root_hashes_regardless_of_the_order_of_updates()
     {
         var one = Synced(null, D);
-        one.Hold(Replica(B), 7);
-        one.Hold(Replica(C, shard: 2), 9);
+        one.AddReplica(Replica(B), 7);
+        one.AddReplica(Replica(C, shard: 2), 9);
         var other = Synced(null, D);
-        other.Hold(Replica(C, shard: 2), 0);
-        other.Hold(Replica(B), 3);
-        other.Hold(Replica(B, shard: 5), 0);
-        other.Hold(Replica(B, shard: 6), 4);
-        other.Give(new GossipInput.ContextMoved(Replica(B), At(7)));
-        other.Give(new GossipInput.ContextMoved(Replica(C, shard: 2), At(9)));
-        other.Give(new GossipInput.ReplicaRemoved(Replica(B, shard: 6)));
+        other.AddReplica(Replica(C, shard: 2), 0);
+        other.AddReplica(Replica(B), 3);
+        other.AddReplica(Replica(B, shard: 5), 0);
+        other.AddReplica(Replica(B, shard: 6), 4);
+        other.Feed(new GossipInput.ContextMoved(Replica(B), At(7)));
+        other.Feed(new GossipInput.ContextMoved(Replica(C, shard: 2), At(9)));
+        other.Feed(new GossipInput.ReplicaRemoved(Replica(B, shard: 6)));
 
         Assert.Equal(RootOf(one), RootOf(other));
-        other.Give(new GossipInput.ContextMoved(Replica(B), At(8)));
+        other.Feed(new GossipInput.ContextMoved(Replica(B), At(8)));
         Assert.NotEqual(RootOf(one), RootOf(other));
     }
 
     [Fact]
     public void Equal_root_hash_is_answered_only_with_DigestEqual()
     {
-        var core = Holding(Replica(B), 7, B);
+        var core = WithReplica(Replica(B), 7, B);
         core.Advance(TimeSpan.FromSeconds(5));
 
         var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core), 0, Synced: true));
@@ -70,7 +70,7 @@ public sealed class DigestTests
     [Fact]
     public void An_unequal_root_is_answered_by_a_hash_per_shard_and_bucket()
     {
-        var core = Holding(Replica(B, shard: 3), 7, B);
+        var core = WithReplica(Replica(B, shard: 3), 7, B);
 
         var buckets = Assert.Single(core.Receive(B, new GossipMessage.DigestRoot(1, 0, Synced: true)).Sent<GossipMessage.DigestBuckets>(B));
 
@@ -85,12 +85,12 @@ public sealed class DigestTests
         var (one, other) = (Synced(null, B), Synced(null, B));
         foreach (var core in (CoreDriver[])[one, other])
         {
-            core.Hold(Replica(B, shard: 0), 7);
-            core.Hold(Replica(B, shard: 1), 8);
-            core.Hold(Replica(C, shard: 1), 0);
+            core.AddReplica(Replica(B, shard: 0), 7);
+            core.AddReplica(Replica(B, shard: 1), 8);
+            core.AddReplica(Replica(C, shard: 1), 0);
         }
 
-        one.Hold(Replica(Self, shard: 1), 5);
+        one.AddReplica(Replica(Self, shard: 1), 5);
         var hashes = BucketsOf(other);
         var contexts = Assert.Single(one.Receive(B, hashes).Sent<GossipMessage.DigestContexts>(B));
 
@@ -102,7 +102,7 @@ public sealed class DigestTests
     [Fact]
     public void Equal_bucket_hashes_are_answered_with_DigestEqual()
     {
-        var core = Holding(Replica(B), 7, B);
+        var core = WithReplica(Replica(B), 7, B);
 
         Assert.Equal([new GossipMessage.DigestEqual(Synced: true, ToSynced: true)], core.Receive(B, BucketsOf(core)).Sent<GossipMessage>());
     }
@@ -110,9 +110,9 @@ public sealed class DigestTests
     [Fact]
     public void Local_contexts_of_the_same_buckets_are_sent_only_if_a_reply_is_requested()
     {
-        var core = Holding(Replica(B, shard: 1), 8, B);
-        core.Hold(Replica(Self, shard: 2), 5);
-        core.Hold(Replica(Self, shard: 3), 6);
+        var core = WithReplica(Replica(B, shard: 1), 8, B);
+        core.AddReplica(Replica(Self, shard: 2), 5);
+        core.AddReplica(Replica(Self, shard: 3), 6);
 
         var effects = core.Receive(B, new GossipMessage.DigestContexts(1, [1, 2], [], Reply: true, Synced: true));
         var reply = Assert.Single(effects.Sent<GossipMessage.DigestContexts>(B));
@@ -126,7 +126,7 @@ public sealed class DigestTests
     [Fact]
     public void Replica_that_is_missing_from_a_digest_stays_unchanged()
     {
-        var core = Holding(Replica(C), 7, B);
+        var core = WithReplica(Replica(C), 7, B);
         var root = RootOf(core);
 
         core.Receive(B, Contexts(0));
@@ -138,8 +138,8 @@ public sealed class DigestTests
     [Fact]
     public void Unknown_and_removed_replicas_are_neither_pulled_nor_included_in_digests()
     {
-        var core = Holding(Replica(C), 7, B);
-        core.Give(new GossipInput.ReplicaRemoved(Replica(C)));
+        var core = WithReplica(Replica(C), 7, B);
+        core.Feed(new GossipInput.ReplicaRemoved(Replica(C)));
 
         var effects = core.Receive(B, Contexts(0, new(Replica(C), 9), new(Replica(D), 9)));
 
@@ -151,7 +151,7 @@ public sealed class DigestTests
     [Fact]
     public void Digest_that_is_ahead_of_the_local_replica_is_a_violation_and_causes_no_pull()
     {
-        var core = Holding(Replica(Self), 7, B);
+        var core = WithReplica(Replica(Self), 7, B);
 
         var effects = core.Receive(B, Contexts(0, new ReplicaContext(Replica(Self), 8)));
 
@@ -161,16 +161,16 @@ public sealed class DigestTests
     [Fact]
     public void Digest_may_include_local_operations_that_were_served_but_not_yet_flushed()
     {
-        var core = Holding(Replica(Self), 7, B, C);
-        core.Give(new GossipInput.PullServed(B, Token: 1, Replica(Self), [Delta(Replica(Self), 5, 8), Delta(Replica(Self), 8, 9)]));
+        var core = WithReplica(Replica(Self), 7, B, C);
+        core.Feed(new GossipInput.PullServed(B, Token: 1, Replica(Self), [Delta(Replica(Self), 5, 8), Delta(Replica(Self), 8, 9)]));
 
-        Assert.Empty(Told(9).Violations());
-        Assert.Equal([GossipViolation.OwnReplica], Told(10).Violations());
-        core.Give(new GossipInput.ContextMoved(Replica(Self), At(12)));
-        Assert.Empty(Told(12).Violations());
+        Assert.Empty(ReceiveContext(9).Violations());
+        Assert.Equal([GossipViolation.OwnReplica], ReceiveContext(10).Violations());
+        core.Feed(new GossipInput.ContextMoved(Replica(Self), At(12)));
+        Assert.Empty(ReceiveContext(12).Violations());
 
         // C may have received those operations from B.
-        List<GossipEffect> Told(ulong context) => core.Receive(C, Contexts(0, new ReplicaContext(Replica(Self), context)));
+        List<GossipEffect> ReceiveContext(ulong context) => core.Receive(C, Contexts(0, new ReplicaContext(Replica(Self), context)));
     }
 
     [Fact]
@@ -178,7 +178,7 @@ public sealed class DigestTests
     {
         var core = Synced(null, B);
         var raised = Self with { Incarnation = Self.Incarnation with { Counter = 999 } };
-        core.Give(new GossipInput.ReplicaAdded(new ReplicaId(raised, 0, Epoch: 1), At(3)));
+        core.Feed(new GossipInput.ReplicaAdded(new ReplicaId(raised, 0, Epoch: 1), At(3)));
 
         var effects = core.Receive(B, new GossipMessage.Push(1, Delta(new ReplicaId(raised, 0, Epoch: 1), 3, 4)));
 
@@ -211,7 +211,7 @@ public sealed class DigestTests
     [InlineData(1, new[] { 2, 2 })]
     public void Contexts_with_invalid_buckets_are_a_violation_and_are_ignored(int bucketsPerShard, int[] buckets)
     {
-        var core = Holding(Replica(B), 0, B);
+        var core = WithReplica(Replica(B), 0, B);
 
         var effects = core.Receive(
             B,
@@ -243,10 +243,10 @@ public sealed class DigestTests
         {
             for (var shard = 0; shard < ShardCount; shard++)
             {
-                core.Hold(Replica(node, shard), 5);
+                core.AddReplica(Replica(node, shard), 5);
             }
 
-            core.Give(new GossipInput.PeerUp(node));
+            core.Feed(new GossipInput.PeerUp(node));
         }
 
         var named = new SortedSet<ReplicaId>();
@@ -268,7 +268,7 @@ public sealed class DigestTests
         var core = Synced(new GossipOptions { DigestBytesMax = 500 }, B);
         foreach (var node in ManyNodes(50))
         {
-            core.Hold(Replica(node), 5);
+            core.AddReplica(Replica(node), 5);
         }
 
         Assert.InRange(ContextsIn(core, bucket: 0).Length, 1, 10);
@@ -278,13 +278,13 @@ public sealed class DigestTests
     public void Contexts_of_a_new_peer_are_reported_once_after_its_first_digest_is_complete()
     {
         var core = Synced();
-        core.Hold(Replica(B, shard: 0), 5);
-        core.Give(new GossipInput.PeerUp(B));
+        core.AddReplica(Replica(B, shard: 0), 5);
+        core.Feed(new GossipInput.PeerUp(B));
         var other = Synced(null, D);
-        other.Hold(Replica(B, shard: 0), 9);
-        other.Hold(Replica(B, shard: 1), 3);
-        other.Hold(Replica(B, shard: 2), 6);
-        core.Hold(Replica(B, shard: 2), 6);
+        other.AddReplica(Replica(B, shard: 0), 9);
+        other.AddReplica(Replica(B, shard: 1), 3);
+        other.AddReplica(Replica(B, shard: 2), 6);
+        core.AddReplica(Replica(B, shard: 2), 6);
 
         Assert.Empty(core.Receive(B, BucketsOf(other, from: D)).OfType<GossipEffect.ShowTarget>());
         Assert.Empty(Read(0, new(Replica(B, shard: 0), 9), new(Replica(C), 4)).OfType<GossipEffect.ShowTarget>());
@@ -303,11 +303,11 @@ public sealed class DigestTests
     [Fact]
     public void Contexts_of_a_returned_peer_are_reported_again_even_if_its_root_hash_is_equal()
     {
-        var core = Holding(Replica(B, shard: 0), 5, B);
-        core.Hold(Replica(B, shard: 1), 0);
-        core.Hold(Replica(C), 7);
-        core.Give(new GossipInput.PeerGone(B));
-        core.Give(new GossipInput.PeerUp(B));
+        var core = WithReplica(Replica(B, shard: 0), 5, B);
+        core.AddReplica(Replica(B, shard: 1), 0);
+        core.AddReplica(Replica(C), 7);
+        core.Feed(new GossipInput.PeerGone(B));
+        core.Feed(new GossipInput.PeerUp(B));
 
         var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core, D), 0, Synced: true));
 
@@ -325,10 +325,10 @@ public sealed class DigestTests
 
     private static ulong RootOf(CoreDriver core) => RootOf(core, Node("temporary-peer", counter: 1));
 
-    private static ulong RootOf(CoreDriver core, NodeId asking)
+    private static ulong RootOf(CoreDriver core, NodeId peer)
     {
-        var root = core.Give(new GossipInput.PeerUp(asking)).Sent<GossipMessage.DigestRoot>(asking).Single().Root;
-        core.Give(new GossipInput.PeerGone(asking));
+        var root = core.Feed(new GossipInput.PeerUp(peer)).Sent<GossipMessage.DigestRoot>(peer).Single().Root;
+        core.Feed(new GossipInput.PeerGone(peer));
         return root;
     }
 

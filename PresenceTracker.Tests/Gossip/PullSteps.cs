@@ -6,12 +6,12 @@ namespace PresenceTracker.Tests.Gossip;
 internal static class PullSteps
 {
     // A context so far ahead that the response counts as large, which disables fast retries.
-    public const ulong Far = 900;
+    public const ulong FarAhead = 900;
 
     public static readonly ReplicaId Wanted = Replica(D);
 
     /// <summary>Creates a core that has the replica up to sequence 5.</summary>
-    public static CoreDriver Puller(params NodeId[] peers) => Holding(Wanted, 5, peers);
+    public static CoreDriver Puller(params NodeId[] peers) => WithReplica(Wanted, 5, peers);
 
     public static List<GossipEffect> Offer(CoreDriver core, NodeId from, ulong context) =>
         core.Receive(from, Contexts(0, new ReplicaContext(Wanted, context)));
@@ -21,5 +21,5 @@ internal static class PullSteps
     public static List<GossipEffect> Reply(CoreDriver core, NodeId from, ulong token, Dots? dots, bool isLast = false) =>
         core.Receive(from, new GossipMessage.PullReply(token, Wanted, dots, isLast));
 
-    public static List<GossipEffect> Move(CoreDriver core, ulong context) => core.Give(new GossipInput.ContextMoved(Wanted, At(context)));
+    public static List<GossipEffect> Move(CoreDriver core, ulong context) => core.Feed(new GossipInput.ContextMoved(Wanted, At(context)));
 }

@@ -11,7 +11,7 @@ public sealed class PullTests
     public void Higher_context_is_pulled_from_the_current_position()
     {
         var core = Synced(null, B);
-        core.Give(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
 
         var pull = Assert.Single(Offer(core, B, 9).Sent<GossipMessage.Pull>(B));
 
@@ -34,7 +34,7 @@ public sealed class PullTests
         Assert.Single(Offer(core, B, 9).Sent<GossipMessage.Pull>());
 
         Assert.Empty(Offer(core, C, 10).Sent<GossipMessage.Pull>());
-        Assert.Empty(core.Give(new GossipInput.GapFound(Wanted, C)).Sent<GossipMessage.Pull>());
+        Assert.Empty(core.Feed(new GossipInput.GapFound(Wanted, C)).Sent<GossipMessage.Pull>());
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class PullTests
     {
         var core = Puller(B, C);
 
-        Assert.Equal([C], core.Give(new GossipInput.GapFound(Wanted, C)).Receivers<GossipMessage.Pull>());
+        Assert.Equal([C], core.Feed(new GossipInput.GapFound(Wanted, C)).Receivers<GossipMessage.Pull>());
     }
 
     [Fact]
@@ -50,8 +50,8 @@ public sealed class PullTests
     {
         var core = Puller(B);
 
-        Assert.Empty(core.Give(new GossipInput.GapFound(Wanted, C)));
-        Assert.Empty(core.Give(new GossipInput.GapFound(Replica(C), B)));
+        Assert.Empty(core.Feed(new GossipInput.GapFound(Wanted, C)));
+        Assert.Empty(core.Feed(new GossipInput.GapFound(Replica(C), B)));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class PullTests
         Offer(core, C, 30);
         Assert.Empty(Reply(core, B, token, Chunk(Wanted, 0, 4, asOf: 20), isLast: true).Sent<GossipMessage.Pull>());
 
-        var effects = core.Give(new GossipInput.ContextMoved(Wanted, At(5, coveredTo: 5)));
+        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(5, coveredTo: 5)));
 
         Assert.Equal(At(5, coveredTo: 5), Assert.Single(effects.Sent<GossipMessage.Pull>(B)).Position);
     }
@@ -98,11 +98,11 @@ public sealed class PullTests
     public void Next_pull_waits_until_the_context_reaches_the_end_of_the_delta()
     {
         var core = Synced(null, B);
-        core.Give(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 100)));
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 100)));
         var token = PullToken(Offer(core, B, 9));
         Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 9, horizon: 20), isLast: true).Sent<GossipMessage.Pull>());
 
-        var effects = core.Give(new GossipInput.ContextMoved(Wanted, At(9, coveredTo: 100)));
+        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(9, coveredTo: 100)));
         Assert.Single(effects.Sent<GossipMessage.Pull>(B));
     }
 
@@ -110,8 +110,8 @@ public sealed class PullTests
     public void Late_response_is_applied_but_does_not_end_the_retry_to_another_peer()
     {
         var core = Puller(B, C);
-        var stale = PullToken(Offer(core, B, Far));
-        Offer(core, C, Far);
+        var stale = PullToken(Offer(core, B, FarAhead));
+        Offer(core, C, FarAhead);
         var current = PullToken(core.Advance(Second));
 
         var effects = Reply(core, B, stale, Delta(Wanted, 5, 6, horizon: 9), isLast: true);
@@ -127,10 +127,10 @@ public sealed class PullTests
     public void Late_response_does_not_end_a_later_pull_from_the_same_peer()
     {
         var core = Puller(B, C);
-        var stale = PullToken(Offer(core, B, Far));
+        var stale = PullToken(Offer(core, B, FarAhead));
         core.Advance(Second);
-        Offer(core, B, Far);
-        Offer(core, C, Far);
+        Offer(core, B, FarAhead);
+        Offer(core, C, FarAhead);
 
         Assert.Empty(Reply(core, B, stale, dots: null, isLast: true));
     }
@@ -139,12 +139,12 @@ public sealed class PullTests
     public void Timer_of_a_completed_pull_is_ignored()
     {
         var core = Puller(B, C);
-        var token = PullToken(Offer(core, B, Far));
+        var token = PullToken(Offer(core, B, FarAhead));
         core.Advance(0.5 * Second);
-        Reply(core, B, token, Delta(Wanted, 5, Far), isLast: true);
-        Move(core, Far);
-        Offer(core, B, 2 * Far);
-        Offer(core, C, 2 * Far);
+        Reply(core, B, token, Delta(Wanted, 5, FarAhead), isLast: true);
+        Move(core, FarAhead);
+        Offer(core, B, 2 * FarAhead);
+        Offer(core, C, 2 * FarAhead);
 
         // The first pull's timer would be due now.
         Assert.Empty(core.Advance(0.6 * Second).Sent<GossipMessage.Pull>());
@@ -155,8 +155,8 @@ public sealed class PullTests
     public void Empty_response_moves_the_pull_to_another_peer()
     {
         var core = Puller(B, C);
-        var token = PullToken(Offer(core, B, Far + 1));
-        Offer(core, C, Far);
+        var token = PullToken(Offer(core, B, FarAhead + 1));
+        Offer(core, C, FarAhead);
 
         Assert.Equal([C], Reply(core, B, token, dots: null, isLast: true).Receivers<GossipMessage.Pull>());
         Assert.Empty(core.Advance(5 * Second).Receivers<GossipMessage.Pull>());
@@ -178,8 +178,8 @@ public sealed class PullTests
         Offer(core, B, 9);
         Offer(core, C, 8);
 
-        Assert.Equal([C], core.Give(new GossipInput.PeerGone(B)).Receivers<GossipMessage.Pull>());
-        Assert.Empty(core.Give(new GossipInput.PeerGone(C)).Receivers<GossipMessage.Pull>());
+        Assert.Equal([C], core.Feed(new GossipInput.PeerGone(B)).Receivers<GossipMessage.Pull>());
+        Assert.Empty(core.Feed(new GossipInput.PeerGone(C)).Receivers<GossipMessage.Pull>());
     }
 
     [Fact]
@@ -188,7 +188,7 @@ public sealed class PullTests
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, 9));
         Offer(core, C, 9);
-        core.Give(new GossipInput.ReplicaRemoved(Wanted));
+        core.Feed(new GossipInput.ReplicaRemoved(Wanted));
 
         Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 7, horizon: 9), isLast: true));
         Assert.Empty(core.Advance(5 * Second).Sent<GossipMessage.Pull>());
@@ -200,7 +200,7 @@ public sealed class PullTests
         var core = Synced(new GossipOptions { PullsMax = 2 }, B);
         for (var shard = 0; shard < 4; shard++)
         {
-            core.Hold(Replica(D, shard), 0);
+            core.AddReplica(Replica(D, shard), 0);
         }
 
         ReplicaContext[] offers = [.. Enumerable.Range(0, 4).Select(shard => new ReplicaContext(Replica(D, shard), 3))];
@@ -209,12 +209,12 @@ public sealed class PullTests
         Assert.Equal([0, 1], first.Select(pull => pull.Replica.Shard));
 
         core.Receive(B, new GossipMessage.PullReply(first[1].Token, Replica(D, 1), Delta(Replica(D, 1), 0, 3), Last: true));
-        var second = core.Give(new GossipInput.ContextMoved(Replica(D, 1), At(3))).Sent<GossipMessage.Pull>();
+        var second = core.Feed(new GossipInput.ContextMoved(Replica(D, 1), At(3))).Sent<GossipMessage.Pull>();
         Assert.Equal([2], second.Select(pull => pull.Replica.Shard));
 
         Assert.Equal(
             [3],
-            core.Give(new GossipInput.ReplicaRemoved(Replica(D, 0))).Sent<GossipMessage.Pull>().Select(pull => pull.Replica.Shard)
+            core.Feed(new GossipInput.ReplicaRemoved(Replica(D, 0))).Sent<GossipMessage.Pull>().Select(pull => pull.Replica.Shard)
         );
     }
 
@@ -229,7 +229,7 @@ public sealed class PullTests
         var (first, second) = (Delta(Wanted, 2, 4, horizon: 5), Delta(Wanted, 4, 5));
         Assert.Equal(
             [new GossipMessage.PullReply(77, Wanted, first, Last: false), new GossipMessage.PullReply(77, Wanted, second, Last: true)],
-            core.Give(new GossipInput.PullServed(B, 77, Wanted, [first, second])).Sent<GossipMessage.PullReply>(B)
+            core.Feed(new GossipInput.PullServed(B, 77, Wanted, [first, second])).Sent<GossipMessage.PullReply>(B)
         );
     }
 
@@ -242,24 +242,24 @@ public sealed class PullTests
 
         Assert.Equal([Nothing(Wanted)], core.Receive(B, new GossipMessage.Pull(77, Wanted, At(5))));
         Assert.Equal([Nothing(Replica(C))], core.Receive(B, new GossipMessage.Pull(77, Replica(C), At(0))));
-        Assert.Equal([Nothing(Wanted)], core.Give(new GossipInput.PullServed(B, 77, Wanted, [])));
+        Assert.Equal([Nothing(Wanted)], core.Feed(new GossipInput.PullServed(B, 77, Wanted, [])));
     }
 
     [Fact]
     public void Response_is_not_sent_to_a_peer_that_is_gone()
     {
         var core = Puller(B);
-        core.Give(new GossipInput.PeerGone(B));
+        core.Feed(new GossipInput.PeerGone(B));
 
-        Assert.Empty(core.Give(new GossipInput.PullServed(B, 77, Wanted, [Delta(Wanted, 2, 4)])));
+        Assert.Empty(core.Feed(new GossipInput.PullServed(B, 77, Wanted, [Delta(Wanted, 2, 4)])));
     }
 
     [Fact]
     public void Response_for_a_different_or_local_replica_is_dropped_as_a_violation()
     {
         var core = Puller(B);
-        core.Hold(Replica(Self), 3);
-        core.Hold(Replica(C), 0);
+        core.AddReplica(Replica(Self), 3);
+        core.AddReplica(Replica(C), 0);
         var token = PullToken(Offer(core, B, 9));
 
         var mismatch = core.Receive(B, new GossipMessage.PullReply(token, Wanted, Delta(Replica(C), 0, 1), Last: true));

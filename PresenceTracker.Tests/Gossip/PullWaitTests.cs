@@ -15,8 +15,8 @@ public sealed class PullWaitTests
     public void Large_pull_moves_to_another_peer_after_one_second_without_a_response()
     {
         var core = Puller(B, C);
-        Offer(core, B, Far);
-        Offer(core, C, Far - 2);
+        Offer(core, B, FarAhead);
+        Offer(core, C, FarAhead - 2);
 
         Assert.Empty(core.Advance(0.99 * Second).Sent<GossipMessage.Pull>());
         Assert.Equal([C], core.Advance(0.01 * Second).Receivers<GossipMessage.Pull>());
@@ -26,18 +26,18 @@ public sealed class PullWaitTests
     public void Large_pull_without_another_source_is_retried_only_after_the_next_digest()
     {
         var core = Puller(B);
-        Offer(core, B, Far);
+        Offer(core, B, FarAhead);
 
         Assert.Empty(core.Advance(5 * Second).Sent<GossipMessage.Pull>());
-        Assert.Equal([B], Offer(core, B, Far).Receivers<GossipMessage.Pull>());
+        Assert.Equal([B], Offer(core, B, FarAhead).Receivers<GossipMessage.Pull>());
     }
 
     [Fact]
     public void Each_part_of_a_response_restarts_the_timeout()
     {
         var core = Puller(B, C);
-        var token = PullToken(Offer(core, B, Far));
-        Offer(core, C, Far);
+        var token = PullToken(Offer(core, B, FarAhead));
+        Offer(core, C, FarAhead);
         core.Advance(0.9 * Second);
         Reply(core, B, token, Delta(Wanted, 5, 7, horizon: 9));
 
@@ -141,7 +141,7 @@ public sealed class PullWaitTests
     public void Pull_uses_the_long_timeout_during_a_catch_up_from_chunks()
     {
         var core = Synced(null, B, C);
-        core.Give(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
         Offer(core, B, 9);
         Offer(core, C, 9);
 
@@ -152,8 +152,8 @@ public sealed class PullWaitTests
     public void Pull_uses_the_long_timeout_for_a_large_gap_before_a_push()
     {
         var core = Puller(B, C);
-        core.Receive(B, new GossipMessage.Push(1, Delta(Wanted, Far - 1, Far)));
-        Assert.Equal([B], core.Give(new GossipInput.GapFound(Wanted, B)).Receivers<GossipMessage.Pull>());
+        core.Receive(B, new GossipMessage.Push(1, Delta(Wanted, FarAhead - 1, FarAhead)));
+        Assert.Equal([B], core.Feed(new GossipInput.GapFound(Wanted, B)).Receivers<GossipMessage.Pull>());
         Offer(core, C, 9);
 
         Assert.Empty(core.Advance(0.99 * Second).Sent<GossipMessage.Pull>());

@@ -15,7 +15,7 @@ public sealed class PushReceiptTests
         Assert.Equal([new GossipEffect.DeliverDots(dots, B, 1)], core.Receive(B, new GossipMessage.Push(1, dots)));
         Assert.Empty(core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Empty(core.Advance(0.99 * AckDelay).Sent<GossipMessage.PushAck>());
         Assert.Equal([new GossipMessage.PushAck(1)], core.Advance(0.01 * AckDelay).Sent<GossipMessage.PushAck>(B));
         Assert.Empty(core.Advance(10 * AckDelay).Sent<GossipMessage.PushAck>());
@@ -28,7 +28,7 @@ public sealed class PushReceiptTests
         for (var number = 1ul; number <= 20; number++)
         {
             Push(core, number);
-            core.Give(new GossipInput.PushHandled(B, number));
+            core.Feed(new GossipInput.PushHandled(B, number));
         }
 
         Assert.Equal([new GossipMessage.PushAck(20)], core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
@@ -41,11 +41,11 @@ public sealed class PushReceiptTests
         Push(core, 1);
         Push(core, 2);
         Push(core, 3);
-        core.Give(new GossipInput.PushHandled(B, 3));
-        core.Give(new GossipInput.PushHandled(B, 2));
+        core.Feed(new GossipInput.PushHandled(B, 3));
+        core.Feed(new GossipInput.PushHandled(B, 2));
         Assert.Empty(core.Advance(4 * AckDelay).Sent<GossipMessage.PushAck>());
 
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Equal([new GossipMessage.PushAck(3)], core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
     }
 
@@ -55,10 +55,10 @@ public sealed class PushReceiptTests
         var core = Receiver();
         Push(core, 1);
         Push(core, 5);
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Equal([new GossipMessage.PushAck(4)], core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
-        core.Give(new GossipInput.PushHandled(B, 5));
+        core.Feed(new GossipInput.PushHandled(B, 5));
         Assert.Equal([new GossipMessage.PushAck(5)], core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
     }
 
@@ -77,7 +77,7 @@ public sealed class PushReceiptTests
     {
         var core = Receiver();
         Push(core, 1);
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 1));
 
         Assert.Equal([new GossipMessage.PushAck(3)], Root(core, lastPush: 3).Sent<GossipMessage.PushAck>(B));
         Assert.Empty(core.Advance(2 * AckDelay).Sent<GossipMessage.PushAck>());
@@ -92,7 +92,7 @@ public sealed class PushReceiptTests
         Assert.Empty(Root(core, lastPush: 1).Sent<GossipMessage.PushAck>());
 
         Push(core, 2);
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Equal([new GossipMessage.PushAck(1)], Root(core, lastPush: 4).Sent<GossipMessage.PushAck>());
     }
 
@@ -101,7 +101,7 @@ public sealed class PushReceiptTests
     {
         var core = Receiver();
         Push(core, 1);
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Single(core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
         Assert.Equal([new GossipMessage.PushAck(1)], Root(core, lastPush: 1).Sent<GossipMessage.PushAck>());
@@ -119,10 +119,10 @@ public sealed class PushReceiptTests
 
         for (var number = 1ul; number <= 6; number++)
         {
-            Assert.Empty(core.Give(new GossipInput.PushHandled(B, number)).Sent<GossipMessage.PushAck>());
+            Assert.Empty(core.Feed(new GossipInput.PushHandled(B, number)).Sent<GossipMessage.PushAck>());
         }
 
-        Assert.Equal([new GossipMessage.PushAck(7)], core.Give(new GossipInput.PushHandled(B, 7)).Sent<GossipMessage.PushAck>());
+        Assert.Equal([new GossipMessage.PushAck(7)], core.Feed(new GossipInput.PushHandled(B, 7)).Sent<GossipMessage.PushAck>());
         Assert.Empty(core.Advance(2 * AckDelay).Sent<GossipMessage.PushAck>());
     }
 
@@ -131,14 +131,14 @@ public sealed class PushReceiptTests
     {
         var core = Receiver();
         Push(core, 500);
-        core.Give(new GossipInput.PushHandled(B, 500));
+        core.Feed(new GossipInput.PushHandled(B, 500));
         core.Advance(AckDelay);
         Push(core, 501);
 
         Push(core, 1);
         Push(core, 2);
-        core.Give(new GossipInput.PushHandled(B, 501));
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 501));
+        core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Equal([new GossipMessage.PushAck(1)], core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
         Assert.Equal([new GossipMessage.PushAck(1)], Root(core, lastPush: 1).Sent<GossipMessage.PushAck>());
@@ -160,7 +160,7 @@ public sealed class PushReceiptTests
     public void Push_for_a_local_replica_is_dropped_as_a_violation()
     {
         var core = Receiver();
-        core.Hold(Replica(Self), 5);
+        core.AddReplica(Replica(Self), 5);
 
         var effects = core.Receive(B, new GossipMessage.Push(1, Delta(Replica(Self), 5, 6)));
 
@@ -188,7 +188,7 @@ public sealed class PushReceiptTests
         var effects = core.Receive(B, new GossipMessage.Push(8_193, Delta(Replica(B), 0, 1)));
         Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.MalformedPush, B)], effects);
 
-        core.Give(new GossipInput.PushHandled(B, 1));
+        core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Single(core.Receive(B, new GossipMessage.Push(8_194, Delta(Replica(B), 0, 1))).OfType<GossipEffect.DeliverDots>());
     }
 
@@ -216,7 +216,7 @@ public sealed class PushReceiptTests
 
     private static CoreDriver Receiver()
     {
-        var core = Holding(Replica(B), 0, B);
+        var core = WithReplica(Replica(B), 0, B);
         core.Advance(TimeSpan.FromSeconds(5));
         return core;
     }

@@ -35,11 +35,11 @@ public sealed class PushTests
     public void Suspect_peer_gets_no_pushes_and_gets_a_digest_when_it_is_trusted_again()
     {
         var core = Synced(null, B, C);
-        core.Give(new GossipInput.PeerSuspected(B));
+        core.Feed(new GossipInput.PeerSuspected(B));
 
         Assert.Equal([C], core.Push(Delta(Replica(Self), 0, 1)).Receivers<GossipMessage.Push>());
 
-        Assert.Equal([B], core.Give(new GossipInput.PeerTrusted(B)).Receivers<GossipMessage.DigestRoot>());
+        Assert.Equal([B], core.Feed(new GossipInput.PeerTrusted(B)).Receivers<GossipMessage.DigestRoot>());
         var push = Assert.Single(core.Push(Delta(Replica(Self), 1, 2)).Sent<GossipMessage.Push>(B));
         Assert.Equal(1ul, push.Number);
     }
@@ -49,11 +49,11 @@ public sealed class PushTests
     {
         var core = Synced(null, B);
         core.Push(Delta(Replica(Self), 0, 1));
-        core.Give(new GossipInput.PeerGone(B));
+        core.Feed(new GossipInput.PeerGone(B));
 
         Assert.Empty(core.Push(Delta(Replica(Self), 1, 2)));
 
-        core.Give(new GossipInput.PeerUp(B));
+        core.Feed(new GossipInput.PeerUp(B));
         Assert.Equal(1ul, Assert.Single(core.Push(Delta(Replica(Self), 2, 3)).Sent<GossipMessage.Push>(B)).Number);
     }
 

@@ -9,11 +9,11 @@ public sealed partial class SyncedTests
     public void Oldest_node_of_a_cold_start_is_synced_when_all_seeds_have_responded()
     {
         var core = Joiner(seeds: 2, B, C);
-        Equal(core, B, isSynced: false);
-        Assert.Empty(Equal(core, C, isSynced: false).TimesSynced());
+        ReceiveEqual(core, B, isSynced: false);
+        Assert.Empty(ReceiveEqual(core, C, isSynced: false).SyncedEffects());
 
-        Assert.Empty(core.Give(new GossipInput.SeedsPending(1)).TimesSynced());
-        Assert.Equal([AmongPeers], core.Give(new GossipInput.SeedsPending(0)).TimesSynced());
+        Assert.Empty(core.Feed(new GossipInput.SeedsPending(1)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Feed(new GossipInput.SeedsPending(0)).SyncedEffects());
     }
 
     [Fact]
@@ -21,49 +21,49 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 2);
         core.Advance(3 * Second);
-        core.Give(new GossipInput.PeerUp(B));
+        core.Feed(new GossipInput.PeerUp(B));
         core.Advance(1 * Second);
-        Equal(core, B, isSynced: false);
+        ReceiveEqual(core, B, isSynced: false);
 
-        Assert.Empty(core.Advance(0.99 * Second).TimesSynced());
-        Assert.Equal([AmongPeers], core.Advance(0.01 * Second).TimesSynced());
+        Assert.Empty(core.Advance(0.99 * Second).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Advance(0.01 * Second).SyncedEffects());
     }
 
     [Fact]
     public void Oldest_node_waits_for_a_digest_from_every_peer()
     {
         var core = Joiner(seeds: 2, B, C);
-        core.Give(new GossipInput.SeedsPending(0));
-        Assert.Empty(Equal(core, B, isSynced: false).TimesSynced());
-        Assert.Empty(core.Advance(5 * Second).TimesSynced());
+        core.Feed(new GossipInput.SeedsPending(0));
+        Assert.Empty(ReceiveEqual(core, B, isSynced: false).SyncedEffects());
+        Assert.Empty(core.Advance(5 * Second).SyncedEffects());
 
         // The failure detector eventually removes a peer that never responds.
-        Assert.Equal([AmongPeers], core.Give(new GossipInput.PeerGone(C)).TimesSynced());
+        Assert.Equal([SyncedNotAlone], core.Feed(new GossipInput.PeerGone(C)).SyncedEffects());
     }
 
     [Fact]
     public void Younger_node_waits_until_a_peer_is_synced()
     {
-        var elder = Node("z", counter: 1);
-        var core = Joiner(seeds: 1, elder, B);
-        core.Give(new GossipInput.SeedsPending(0));
-        Equal(core, elder, isSynced: false);
-        Equal(core, B, isSynced: false);
-        Assert.Empty(core.Advance(30 * Second).TimesSynced());
+        var older = Node("z", counter: 1);
+        var core = Joiner(seeds: 1, older, B);
+        core.Feed(new GossipInput.SeedsPending(0));
+        ReceiveEqual(core, older, isSynced: false);
+        ReceiveEqual(core, B, isSynced: false);
+        Assert.Empty(core.Advance(30 * Second).SyncedEffects());
 
-        Assert.Equal([AmongPeers], Equal(core, elder, isSynced: true).TimesSynced());
+        Assert.Equal([SyncedNotAlone], ReceiveEqual(core, older, isSynced: true).SyncedEffects());
     }
 
     [Fact]
     public void Lower_address_is_synced_first_if_incarnations_are_equal()
     {
         var before = Joiner(seeds: 1, Self with { Address = "a" });
-        before.Give(new GossipInput.SeedsPending(0));
-        Assert.Empty(Equal(before, Self with { Address = "a" }, isSynced: false).TimesSynced());
+        before.Feed(new GossipInput.SeedsPending(0));
+        Assert.Empty(ReceiveEqual(before, Self with { Address = "a" }, isSynced: false).SyncedEffects());
 
         var after = Joiner(seeds: 1, Self with { Address = "z" });
-        after.Give(new GossipInput.SeedsPending(0));
-        Assert.Equal([AmongPeers], Equal(after, Self with { Address = "z" }, isSynced: false).TimesSynced());
+        after.Feed(new GossipInput.SeedsPending(0));
+        Assert.Equal([SyncedNotAlone], ReceiveEqual(after, Self with { Address = "z" }, isSynced: false).SyncedEffects());
     }
 
     [Fact]
@@ -71,9 +71,9 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B);
         var raised = Self with { Incarnation = Self.Incarnation with { Counter = 999 } };
-        core.Hold(new ReplicaId(raised, 0, Epoch: 1), 0);
-        core.Give(new GossipInput.SeedsPending(0));
+        core.AddReplica(new ReplicaId(raised, 0, Epoch: 1), 0);
+        core.Feed(new GossipInput.SeedsPending(0));
 
-        Assert.Empty(Equal(core, B, isSynced: false).TimesSynced());
+        Assert.Empty(ReceiveEqual(core, B, isSynced: false).SyncedEffects());
     }
 }

@@ -5,16 +5,16 @@ namespace PresenceTracker.Tests.Gossip;
 public sealed partial class SyncedTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-    private static readonly GossipEffect.BecameSynced AmongPeers = new(Alone: false);
-    private static readonly GossipEffect.BecameSynced ByItself = new(Alone: true);
+    private static readonly GossipEffect.BecameSynced SyncedNotAlone = new(Alone: false);
+    private static readonly GossipEffect.BecameSynced SyncedAlone = new(Alone: true);
 
     [Fact]
     public void Node_without_seeds_is_synced_immediately_and_not_reported_as_alone()
     {
         var core = new CoreDriver();
-        Assert.Empty(core.Give(new GossipInput.SeedsPending(0)).TimesSynced());
+        Assert.Empty(core.Feed(new GossipInput.SeedsPending(0)).SyncedEffects());
 
-        Assert.Equal([AmongPeers], core.Give(new GossipInput.Started()).TimesSynced());
+        Assert.Equal([SyncedNotAlone], core.Feed(new GossipInput.Started()).SyncedEffects());
     }
 
     [Fact]
@@ -22,7 +22,7 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1);
 
-        Assert.Equal([AmongPeers], core.Give(new GossipInput.SeedsPending(0)).TimesSynced());
+        Assert.Equal([SyncedNotAlone], core.Feed(new GossipInput.SeedsPending(0)).SyncedEffects());
     }
 
     [Fact]
@@ -30,8 +30,8 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 2);
 
-        Assert.Empty(core.Advance(9.99 * Second).TimesSynced());
-        Assert.Equal([ByItself], core.Advance(0.01 * Second).TimesSynced());
+        Assert.Empty(core.Advance(9.99 * Second).SyncedEffects());
+        Assert.Equal([SyncedAlone], core.Advance(0.01 * Second).SyncedEffects());
     }
 
     [Fact]
@@ -40,13 +40,13 @@ public sealed partial class SyncedTests
         var core = Joiner(seeds: 2);
         core.Advance(10 * Second);
 
-        var effects = core.Give(new GossipInput.PeerUp(B));
-        Assert.Equal([AmongPeers], effects.TimesSynced());
+        var effects = core.Feed(new GossipInput.PeerUp(B));
+        Assert.Equal([SyncedNotAlone], effects.SyncedEffects());
         Assert.True(Assert.Single(effects.Sent<GossipMessage.DigestRoot>()).Synced);
 
-        Assert.Empty(core.Receive(B, new GossipMessage.DigestEqual(Synced: false)).TimesSynced());
-        Assert.Empty(core.Give(new GossipInput.PeerGone(B)).TimesSynced());
-        Assert.Empty(core.Advance(30 * Second).TimesSynced());
+        Assert.Empty(core.Receive(B, new GossipMessage.DigestEqual(Synced: false)).SyncedEffects());
+        Assert.Empty(core.Feed(new GossipInput.PeerGone(B)).SyncedEffects());
+        Assert.Empty(core.Advance(30 * Second).SyncedEffects());
     }
 
     [Fact]
@@ -54,23 +54,23 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1);
         core.Advance(5 * Second);
-        core.Give(new GossipInput.PeerUp(B));
-        core.Give(new GossipInput.SeedsPending(0));
+        core.Feed(new GossipInput.PeerUp(B));
+        core.Feed(new GossipInput.SeedsPending(0));
         core.Advance(4 * Second);
-        Assert.Empty(core.Give(new GossipInput.PeerGone(B)).TimesSynced());
+        Assert.Empty(core.Feed(new GossipInput.PeerGone(B)).SyncedEffects());
 
-        Assert.Empty(core.Advance(9.99 * Second).TimesSynced());
-        Assert.Equal([ByItself], core.Advance(0.01 * Second).TimesSynced());
+        Assert.Empty(core.Advance(9.99 * Second).SyncedEffects());
+        Assert.Equal([SyncedAlone], core.Advance(0.01 * Second).SyncedEffects());
     }
 
     [Fact]
     public void Node_is_synced_when_its_root_hash_equals_that_of_a_synced_peer()
     {
         var answered = Joiner(seeds: 1, B);
-        Assert.Equal([AmongPeers], Equal(answered, B, isSynced: true).TimesSynced());
+        Assert.Equal([SyncedNotAlone], ReceiveEqual(answered, B, isSynced: true).SyncedEffects());
 
         var asked = Joiner(seeds: 1, B);
-        Assert.Equal([AmongPeers], asked.Receive(B, new GossipMessage.DigestRoot(0, 0, Synced: true)).TimesSynced());
+        Assert.Equal([SyncedNotAlone], asked.Receive(B, new GossipMessage.DigestRoot(0, 0, Synced: true)).SyncedEffects());
     }
 
     [Fact]
@@ -78,19 +78,19 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B);
 
-        Assert.Empty(core.Receive(B, new GossipMessage.DigestEqual(Synced: true, ToSynced: true)).TimesSynced());
-        Assert.Equal([AmongPeers], core.Receive(B, new GossipMessage.DigestEqual(Synced: true)).TimesSynced());
+        Assert.Empty(core.Receive(B, new GossipMessage.DigestEqual(Synced: true, ToSynced: true)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Receive(B, new GossipMessage.DigestEqual(Synced: true)).SyncedEffects());
     }
 
     [Fact]
     public void Response_to_an_earlier_unsynced_process_at_the_address_does_not_complete_the_sync()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B), context: 7);
+        core.AddReplica(Replica(B), context: 7);
         var root = core.Advance(TimeSpan.FromSeconds(1)).Sent<GossipMessage.DigestRoot>(B).Last().Root;
 
-        Assert.Empty(core.Receive(B, new GossipMessage.DigestEqual(Synced: true, Root: root + 1)).TimesSynced());
-        Assert.Equal([AmongPeers], core.Receive(B, new GossipMessage.DigestEqual(Synced: true, Root: root)).TimesSynced());
+        Assert.Empty(core.Receive(B, new GossipMessage.DigestEqual(Synced: true, Root: root + 1)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Receive(B, new GossipMessage.DigestEqual(Synced: true, Root: root)).SyncedEffects());
     }
 
     [Fact]
@@ -98,31 +98,31 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B);
 
-        Assert.Empty(core.Receive(B, new GossipMessage.DigestRoot(12345, 0, Synced: true)).TimesSynced());
+        Assert.Empty(core.Receive(B, new GossipMessage.DigestRoot(12345, 0, Synced: true)).SyncedEffects());
     }
 
     [Fact]
     public void Node_is_synced_only_after_reaching_all_contexts_of_a_synced_peer()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B), 0);
-        core.Hold(Replica(B, shard: 1), 0);
-        Assert.Empty(Read(core, B, isSynced: true, new(Replica(B), 10), new(Replica(B, shard: 1), 20)).TimesSynced());
+        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B, shard: 1), 0);
+        Assert.Empty(ReceiveDigest(core, B, isSynced: true, new(Replica(B), 10), new(Replica(B, shard: 1), 20)).SyncedEffects());
 
-        Assert.Empty(Move(core, Replica(B), 10).TimesSynced());
-        Assert.Empty(Move(core, Replica(B, shard: 1), 19).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(B, shard: 1), 20).TimesSynced());
+        Assert.Empty(MoveContext(core, Replica(B), 10).SyncedEffects());
+        Assert.Empty(MoveContext(core, Replica(B, shard: 1), 19).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B, shard: 1), 20).SyncedEffects());
     }
 
     [Fact]
     public void Sync_target_ignores_later_changes_of_a_peer()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B), 0);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 1_000));
+        core.AddReplica(Replica(B), 0);
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 1_000));
 
-        Assert.Equal([AmongPeers], Move(core, Replica(B), 10).TimesSynced());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 10).SyncedEffects());
     }
 
     /// <summary>
@@ -136,28 +136,28 @@ public sealed partial class SyncedTests
     public void Sync_target_rises_to_the_horizon_of_a_message_that_starts_below_the_target(ulong from, ulong target)
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B), 0);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
+        core.AddReplica(Replica(B), 0);
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
 
         core.Receive(B, new GossipMessage.PullReply(1, Replica(B), Delta(Replica(B), from, Math.Max(10, from + 1), horizon: 11), false));
 
-        Assert.Empty(Move(core, Replica(B), target - 1).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(B), target).TimesSynced());
+        Assert.Empty(MoveContext(core, Replica(B), target - 1).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), target).SyncedEffects());
     }
 
     [Fact]
     public void Sync_waits_for_the_contexts_of_all_unequal_buckets()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B), 10);
+        core.AddReplica(Replica(B), 10);
         core.Receive(B, new GossipMessage.DigestBuckets(1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
 
         var first = core.Receive(B, Contexts(0, new ReplicaContext(Replica(B), 10)));
-        Assert.Empty(first.TimesSynced());
+        Assert.Empty(first.SyncedEffects());
 
         // The remaining bucket is requested immediately, without waiting for the next round.
         Assert.Equal<int>([1], Assert.Single(first.Sent<GossipMessage.DigestContexts>(B)).Buckets);
-        Assert.Equal([AmongPeers], core.Receive(B, Contexts(1)).TimesSynced());
+        Assert.Equal([SyncedNotAlone], core.Receive(B, Contexts(1)).SyncedEffects());
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public sealed partial class SyncedTests
         core.Receive(B, Contexts(0));
         core.Receive(B, new GossipMessage.DigestBuckets(1, [9, 2, 9, 0, 0, 0, 0, 0], Synced: true));
 
-        Assert.Equal([AmongPeers], core.Receive(B, Contexts(1)).TimesSynced());
+        Assert.Equal([SyncedNotAlone], core.Receive(B, Contexts(1)).SyncedEffects());
     }
 
     [Fact]
@@ -176,152 +176,152 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B, C, D, Node("e", counter: 500));
 
-        Assert.Empty(Equal(core, B, isSynced: true).TimesSynced());
-        Assert.Empty(Equal(core, B, isSynced: true).TimesSynced());
-        Assert.Empty(Equal(core, C, isSynced: true).TimesSynced());
-        Assert.Equal([AmongPeers], Equal(core, D, isSynced: true).TimesSynced());
+        Assert.Empty(ReceiveEqual(core, B, isSynced: true).SyncedEffects());
+        Assert.Empty(ReceiveEqual(core, B, isSynced: true).SyncedEffects());
+        Assert.Empty(ReceiveEqual(core, C, isSynced: true).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], ReceiveEqual(core, D, isSynced: true).SyncedEffects());
     }
 
     [Fact]
     public void Sync_target_is_the_highest_context_that_any_peer_reports()
     {
         var core = Joiner(seeds: 1, B, C);
-        core.Hold(Replica(D), 0);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
-        Assert.Empty(Move(core, Replica(D), 10).TimesSynced());
-        Assert.Empty(Read(core, C, isSynced: true, new ReplicaContext(Replica(D), 12)).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(D), 12).TimesSynced());
+        core.AddReplica(Replica(D), 0);
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
+        Assert.Empty(MoveContext(core, Replica(D), 10).SyncedEffects());
+        Assert.Empty(ReceiveDigest(core, C, isSynced: true, new ReplicaContext(Replica(D), 12)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(D), 12).SyncedEffects());
     }
 
     [Fact]
     public void Nodes_that_join_at_the_same_time_do_not_wait_for_each_other()
     {
         var core = Joiner(seeds: 1, B, C);
-        Assert.Empty(Equal(core, B, isSynced: true).TimesSynced());
+        Assert.Empty(ReceiveEqual(core, B, isSynced: true).SyncedEffects());
 
-        Assert.Equal([AmongPeers], Equal(core, C, isSynced: false).TimesSynced());
+        Assert.Equal([SyncedNotAlone], ReceiveEqual(core, C, isSynced: false).SyncedEffects());
     }
 
     [Fact]
     public void Contexts_of_a_peer_become_the_sync_target_only_once_that_peer_is_synced()
     {
         var core = Joiner(seeds: 1, Node("elder", counter: 1));
-        var elder = Node("elder", counter: 1);
-        core.Hold(Replica(elder), 0);
-        Read(core, elder, isSynced: false, new ReplicaContext(Replica(elder), 5));
-        Assert.Empty(Move(core, Replica(elder), 5).TimesSynced());
+        var older = Node("elder", counter: 1);
+        core.AddReplica(Replica(older), 0);
+        ReceiveDigest(core, older, isSynced: false, new ReplicaContext(Replica(older), 5));
+        Assert.Empty(MoveContext(core, Replica(older), 5).SyncedEffects());
 
-        Assert.Empty(Read(core, elder, isSynced: true, new ReplicaContext(Replica(elder), 8)).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(elder), 8).TimesSynced());
+        Assert.Empty(ReceiveDigest(core, older, isSynced: true, new ReplicaContext(Replica(older), 8)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(older), 8).SyncedEffects());
     }
 
     [Fact]
     public void Sync_needs_a_new_digest_from_a_peer_that_was_gone()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B), 0);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
-        core.Give(new GossipInput.PeerGone(B));
-        core.Give(new GossipInput.ReplicaRemoved(Replica(B)));
+        core.AddReplica(Replica(B), 0);
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
+        core.Feed(new GossipInput.PeerGone(B));
+        core.Feed(new GossipInput.ReplicaRemoved(Replica(B)));
 
-        Assert.Empty(core.Give(new GossipInput.PeerUp(B)).TimesSynced());
-        core.Hold(Replica(B), 0);
-        Assert.Empty(Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 12)).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(B), 12).TimesSynced());
+        Assert.Empty(core.Feed(new GossipInput.PeerUp(B)).SyncedEffects());
+        core.AddReplica(Replica(B), 0);
+        Assert.Empty(ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 12)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 12).SyncedEffects());
     }
 
     [Fact]
     public void Sync_needs_new_digests_after_a_shard_restart()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B), 0);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
+        core.AddReplica(Replica(B), 0);
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
 
-        Assert.Empty(core.Give(new GossipInput.ReplicaRemoved(Replica(B))).TimesSynced());
-        core.Hold(Replica(B), 0);
-        Assert.Empty(Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 10)).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(B), 10).TimesSynced());
+        Assert.Empty(core.Feed(new GossipInput.ReplicaRemoved(Replica(B))).SyncedEffects());
+        core.AddReplica(Replica(B), 0);
+        Assert.Empty(ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 10).SyncedEffects());
     }
 
     [Fact]
     public void Removed_replica_is_dropped_from_the_sync_target()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(D), 0);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
+        core.AddReplica(Replica(D), 0);
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
 
-        Assert.Equal([AmongPeers], core.Give(new GossipInput.ReplicaRemoved(Replica(D))).TimesSynced());
+        Assert.Equal([SyncedNotAlone], core.Feed(new GossipInput.ReplicaRemoved(Replica(D))).SyncedEffects());
     }
 
     [Fact]
     public void Sync_waits_for_a_replica_whose_node_becomes_known_late()
     {
         var core = Joiner(seeds: 1, B);
-        Assert.Empty(Read(core, B, isSynced: true, new ReplicaContext(Replica(D), 10)).TimesSynced());
+        Assert.Empty(ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10)).SyncedEffects());
         core.Advance(1.5 * Second);
-        core.Hold(Replica(D), 0);
+        core.AddReplica(Replica(D), 0);
 
-        Assert.Empty(core.Advance(10 * Second).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(D), 10).TimesSynced());
+        Assert.Empty(core.Advance(10 * Second).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(D), 10).SyncedEffects());
     }
 
     [Fact]
     public void Sync_waits_at_most_2_s_for_the_replica_of_an_unknown_node()
     {
         var core = Joiner(seeds: 1, B);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
 
-        Assert.Empty(core.Advance(1.99 * Second).TimesSynced());
-        Assert.Equal([AmongPeers], core.Advance(0.01 * Second).TimesSynced());
+        Assert.Empty(core.Advance(1.99 * Second).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Advance(0.01 * Second).SyncedEffects());
     }
 
     [Fact]
     public void Sync_waits_longer_for_a_replica_of_a_known_peer_that_the_shards_have_not_added_yet()
     {
         var core = Joiner(seeds: 1, B);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
-        Assert.Empty(core.Advance(9 * Second).TimesSynced());
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
+        Assert.Empty(core.Advance(9 * Second).SyncedEffects());
 
-        core.Hold(Replica(B), 0);
-        Assert.Empty(core.Advance(10 * Second).TimesSynced());
-        Assert.Equal([AmongPeers], Move(core, Replica(B), 10).TimesSynced());
+        core.AddReplica(Replica(B), 0);
+        Assert.Empty(core.Advance(10 * Second).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 10).SyncedEffects());
     }
 
     [Fact]
     public void Sync_waits_at_most_2_s_for_a_superseded_epoch()
     {
         var core = Joiner(seeds: 1, B);
-        core.Hold(Replica(B) with { Epoch = 2 }, 0);
-        Read(core, B, isSynced: true, new ReplicaContext(Replica(B) with { Epoch = 1 }, 10));
+        core.AddReplica(Replica(B) with { Epoch = 2 }, 0);
+        ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B) with { Epoch = 1 }, 10));
 
-        Assert.Empty(core.Advance(1.99 * Second).TimesSynced());
-        Assert.Equal([AmongPeers], core.Advance(0.01 * Second).TimesSynced());
+        Assert.Empty(core.Advance(1.99 * Second).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Advance(0.01 * Second).SyncedEffects());
     }
 
     [Fact]
     public void Oldest_node_waits_10_s_after_losing_a_synced_peer()
     {
         var core = Joiner(seeds: 1, B, C);
-        core.Give(new GossipInput.SeedsPending(0));
+        core.Feed(new GossipInput.SeedsPending(0));
         core.Receive(B, new GossipMessage.DigestBuckets(1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
-        Equal(core, C, isSynced: false);
+        ReceiveEqual(core, C, isSynced: false);
 
-        Assert.Empty(core.Give(new GossipInput.PeerGone(B)).TimesSynced());
-        Assert.Empty(core.Advance(9.99 * Second).TimesSynced());
-        Assert.Equal([AmongPeers], core.Advance(0.01 * Second).TimesSynced());
+        Assert.Empty(core.Feed(new GossipInput.PeerGone(B)).SyncedEffects());
+        Assert.Empty(core.Advance(9.99 * Second).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Advance(0.01 * Second).SyncedEffects());
     }
 
     [Fact]
     public void Digests_report_whether_their_sender_is_synced()
     {
         var core = Joiner(seeds: 1, B, C);
-        core.Hold(Replica(B), 4);
+        core.AddReplica(Replica(B), 4);
         Assert.False(
             Assert.Single(core.Receive(B, new GossipMessage.DigestRoot(1, 0, Synced: false)).Sent<GossipMessage.DigestBuckets>()).Synced
         );
 
-        Equal(core, B, isSynced: true);
-        Equal(core, C, isSynced: true);
+        ReceiveEqual(core, B, isSynced: true);
+        ReceiveEqual(core, C, isSynced: true);
         Assert.True(
             Assert.Single(core.Receive(B, new GossipMessage.DigestRoot(1, 0, Synced: false)).Sent<GossipMessage.DigestBuckets>()).Synced
         );
@@ -339,27 +339,27 @@ public sealed partial class SyncedTests
     private static CoreDriver Joiner(int seeds, params NodeId[] peers)
     {
         var core = new CoreDriver();
-        core.Give(new GossipInput.SeedsPending(seeds));
-        Assert.Empty(core.Give(new GossipInput.Started()).TimesSynced());
+        core.Feed(new GossipInput.SeedsPending(seeds));
+        Assert.Empty(core.Feed(new GossipInput.Started()).SyncedEffects());
         foreach (var peer in peers)
         {
-            core.Give(new GossipInput.PeerUp(peer));
+            core.Feed(new GossipInput.PeerUp(peer));
         }
 
         return core;
     }
 
-    private static List<GossipEffect> Equal(CoreDriver core, NodeId from, bool isSynced) =>
+    private static List<GossipEffect> ReceiveEqual(CoreDriver core, NodeId from, bool isSynced) =>
         core.Receive(from, new GossipMessage.DigestEqual(isSynced));
 
     /// <summary>Delivers a peer's complete digest: hashes that differ in every bucket, and then its contexts.</summary>
-    private static List<GossipEffect> Read(CoreDriver core, NodeId from, bool isSynced, params ReplicaContext[] contexts)
+    private static List<GossipEffect> ReceiveDigest(CoreDriver core, NodeId from, bool isSynced, params ReplicaContext[] contexts)
     {
         ImmutableArray<int> all = [0, 1, 2, 3, 4, 5, 6, 7];
         core.Receive(from, new GossipMessage.DigestBuckets(1, [.. all.Select(bucket => 1_000ul + (ulong)bucket)], isSynced));
         return core.Receive(from, new GossipMessage.DigestContexts(1, all, [.. contexts], Reply: false, isSynced));
     }
 
-    private static List<GossipEffect> Move(CoreDriver core, ReplicaId replica, ulong context) =>
-        core.Give(new GossipInput.ContextMoved(replica, At(context)));
+    private static List<GossipEffect> MoveContext(CoreDriver core, ReplicaId replica, ulong context) =>
+        core.Feed(new GossipInput.ContextMoved(replica, At(context)));
 }

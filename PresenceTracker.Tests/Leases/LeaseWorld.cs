@@ -64,7 +64,7 @@ internal sealed class LeaseWorld : Checker
         }
     }
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, Turn turn, bool isRelease) =>
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch turn, bool isRelease) =>
         Nodes[node.Slot].Told.AddRange(turn.Diffs.SelectMany(diff => diff.Events));
 
     public override string ToString() => string.Join("; ", Nodes);

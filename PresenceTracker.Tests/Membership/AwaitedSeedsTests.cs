@@ -11,13 +11,13 @@ public sealed class AwaitedSeedsTests
     public void Seeds_are_not_reported_as_contacted_until_discovery_completes()
     {
         var driver = new CoreDriver(Awaiting);
-        Assert.Empty(driver.Give(new MembershipInput.Started()));
-        Assert.Empty(driver.Give(new MembershipInput.SeedsChanged([], AwaitsMore: true)));
+        Assert.Empty(driver.Feed(new MembershipInput.Started()));
+        Assert.Empty(driver.Feed(new MembershipInput.SeedsChanged([], AwaitsMore: true)));
 
         Assert.Collection(
-            driver.Give(new MembershipInput.SeedsChanged([OwnAddress])),
+            driver.Feed(new MembershipInput.SeedsChanged([OwnAddress])),
             effect => Assert.Empty(Assert.IsType<MembershipEffect.SeedsContacted>(effect).Unanswered),
-            effect => Assert.IsType<MembershipEffect.Announceable>(effect)
+            effect => Assert.IsType<MembershipEffect.IdentityConfirmed>(effect)
         );
     }
 
@@ -27,7 +27,7 @@ public sealed class AwaitedSeedsTests
         var driver = Started(Options("b:1") with { AwaitsMoreSeeds = true });
         Assert.Equal([Up(B)], driver.Receive(Welcome(B)));
 
-        var effects = driver.Give(new MembershipInput.SeedsChanged(["b:1", "c:1"]));
+        var effects = driver.Feed(new MembershipInput.SeedsChanged(["b:1", "c:1"]));
 
         Assert.Equal(["c:1"], Assert.IsType<MembershipEffect.SeedsContacted>(Assert.Single(effects.Decisions())).Unanswered.ToArray());
         Assert.Equal(["c:1"], effects.ReceiversOf<MembershipMessage.Hello>());
@@ -36,7 +36,7 @@ public sealed class AwaitedSeedsTests
 
     [Fact]
     public void Identity_is_confirmed_after_the_first_contact_timeout_even_if_discovery_continues() =>
-        Assert.IsType<MembershipEffect.Announceable>(Assert.Single(Started(Awaiting).Advance(TimeSpan.FromSeconds(2))));
+        Assert.IsType<MembershipEffect.IdentityConfirmed>(Assert.Single(Started(Awaiting).Advance(TimeSpan.FromSeconds(2))));
 
     [Fact]
     public void Node_stops_if_it_is_rejected_during_discovery() =>

@@ -7,9 +7,9 @@ namespace PresenceTracker.Tests.Membership;
 /// </summary>
 public sealed class ClusterPeersTests
 {
-    private static readonly TimeSpan LastAnswers = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan InFlightDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly VirtualCluster _cluster = new() { Configure = Given };
+    private readonly VirtualCluster _cluster = new() { Configure = InAkkaCluster };
     private readonly Dictionary<VirtualNode, ClusterPeers> _peers = [];
 
     [Fact]
@@ -18,13 +18,13 @@ public sealed class ClusterPeersTests
         var nodes = Start("a:1", "b:1", "c:1");
         _cluster.Run(Second);
         Assert.All(nodes, node => Assert.Empty(node.Core.Members));
-        Assert.DoesNotContain(nodes[0].Events, told => told is MembershipEffect.SeedsContacted or MembershipEffect.Announceable);
+        Assert.DoesNotContain(nodes[0].Events, effect => effect is MembershipEffect.SeedsContacted or MembershipEffect.IdentityConfirmed);
 
         SnapshotTo(nodes);
 
         _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 2 * Second, "all nodes see each other");
-        _cluster.Run(LastAnswers);
-        Assert.All(nodes, node => Assert.Single(node.Events.OfType<MembershipEffect.Announceable>()));
+        _cluster.Run(InFlightDelay);
+        Assert.All(nodes, node => Assert.Single(node.Events.OfType<MembershipEffect.IdentityConfirmed>()));
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class ClusterPeersTests
         SnapshotTo([node]);
 
         Assert.Empty(Assert.Single(node.Events.OfType<MembershipEffect.SeedsContacted>()).Unanswered);
-        Assert.Single(node.Events.OfType<MembershipEffect.Announceable>());
+        Assert.Single(node.Events.OfType<MembershipEffect.IdentityConfirmed>());
     }
 
     [Fact]
@@ -43,12 +43,12 @@ public sealed class ClusterPeersTests
     {
         var nodes = Started("a:1", "b:1");
         _cluster.Configure = options => options;
-        var stranger = _cluster.Start("s:1", 7, "a:1");
+        var outsider = _cluster.Start("s:1", 7, "a:1");
 
         _cluster.Run(5 * Second);
 
-        Assert.All(nodes, node => Assert.DoesNotContain("s:1", node.In(MemberState.Up)));
-        Assert.Empty(stranger.Core.Members);
+        Assert.All(nodes, node => Assert.DoesNotContain("s:1", node.MembersIn(MemberState.Up)));
+        Assert.Empty(outsider.Core.Members);
         Assert.Contains(nodes[0].Events.OfType<MembershipEffect.ReportViolation>(), report =>
             report.Violation is { Kind: MembershipViolationKind.OutsideCluster, Address: "s:1" }
         );
@@ -64,7 +64,7 @@ public sealed class ClusterPeersTests
         _cluster.Run(Second);
         Change(nodes[0], new ClusterChange.Changed(Member(late)));
         _cluster.Run(2 * Second);
-        Assert.DoesNotContain("c:1", nodes[1].In(MemberState.Up));
+        Assert.DoesNotContain("c:1", nodes[1].MembersIn(MemberState.Up));
 
         Change(nodes[1], new ClusterChange.Changed(Member(late)));
 
@@ -105,7 +105,7 @@ public sealed class ClusterPeersTests
         Assert.All(nodes, node =>
             Assert.Equal(
                 reason,
-                Assert.Single(node.Events.OfType<MembershipEffect.NodeRemoved>(), told => told.Node.Address == "c:1").Reason
+                Assert.Single(node.Events.OfType<MembershipEffect.NodeRemoved>(), effect => effect.Node.Address == "c:1").Reason
             )
         );
 
@@ -134,7 +134,7 @@ public sealed class ClusterPeersTests
         nodes = [nodes[0], next];
         nodes.ForEach(node => SnapshotTo([node], nodes));
         _cluster.Events.RunUntil(_cluster.AllSeeEachOther, 3 * Second, "the new incarnation is up");
-        _cluster.Run(LastAnswers);
+        _cluster.Run(InFlightDelay);
         _cluster.ClearEvents();
 
         // Deliver a late duplicate of the removal.
@@ -168,11 +168,11 @@ public sealed class ClusterPeersTests
     {
         var nodes = Started("a:1", "b:1", "c:1");
         _cluster.ClearEvents();
-        _cluster.Cut(nodes[0], nodes[2]);
-        _cluster.Cut(nodes[1], nodes[2]);
+        _cluster.Partition(nodes[0], nodes[2]);
+        _cluster.Partition(nodes[1], nodes[2]);
         nodes[..2].ForEach(node => Change(node, new ClusterChange.Unreachable("c:1")));
 
-        _cluster.Events.RunUntil(() => nodes[0].In(MemberState.Down).Contains("c:1"), 15 * Second, "c is down");
+        _cluster.Events.RunUntil(() => nodes[0].MembersIn(MemberState.Down).Contains("c:1"), 15 * Second, "c is down");
         Assert.Single(nodes[0].Events.OfType<MembershipEffect.NodeDown>());
 
         _cluster.Heal();
@@ -188,7 +188,12 @@ public sealed class ClusterPeersTests
         Assert.Equal([new MembershipInput.PeerUnreachable("c:1")], peers.Handle(new ClusterChange.Unreachable("c:1")).ToArray());
     }
 
-    private static MembershipOptions Given(MembershipOptions options) => options with { PeersAreGiven = true, AwaitsMoreSeeds = true };
+    private static MembershipOptions InAkkaCluster(MembershipOptions options) =>
+        options with
+        {
+            UsesAkkaCluster = true,
+            AwaitsMoreSeeds = true,
+        };
 
     private static ClusterMember Member(VirtualNode node) => new(node.Address, (uint)node.ProcessId);
 

@@ -19,7 +19,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     public CoreDriver(MembershipOptions? options = null, NodeId? self = null)
     {
         Core = new MembershipCore(options ?? Options(), self ?? Node(OwnAddress, 100), new Prng(1));
-        Wait(TimeSpan.FromHours(5));
+        Pause(TimeSpan.FromHours(5));
     }
 
     public MembershipCore Core { get; }
@@ -50,8 +50,13 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         new(Record(node, refutation, epochs), []);
 
     /// <summary>Builds an announcement with one update about a third node. The accuser of a suspicion defaults to the sender.</summary>
-    public static MembershipMessage.Announcement Told(NodeId teller, UpdateKind kind, NodeId of, ulong refutation = 1, string? by = null) =>
-        new(Record(teller), [new MemberUpdate(of, refutation, kind, kind == UpdateKind.Suspect ? by ?? teller.Address : null)]);
+    public static MembershipMessage.Announcement UpdateFrom(
+        NodeId sender,
+        UpdateKind kind,
+        NodeId subject,
+        ulong refutation = 1,
+        string? accuser = null
+    ) => new(Record(sender), [new MemberUpdate(subject, refutation, kind, kind == UpdateKind.Suspect ? accuser ?? sender.Address : null)]);
 
     public static MembershipEffect Sent(string to, MembershipMessage message) => new MembershipEffect.SendMessage(to, message);
 
@@ -63,23 +68,23 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     public static CoreDriver Started(MembershipOptions options)
     {
         var driver = new CoreDriver(options);
-        driver.Give(new MembershipInput.Started());
+        driver.Feed(new MembershipInput.Started());
         return driver;
     }
 
     /// <summary>A started core without seeds that has these members.</summary>
-    public static CoreDriver With(params NodeId[] members)
+    public static CoreDriver WithMembers(params NodeId[] members)
     {
         var driver = Started();
         driver.Join(members);
         return driver;
     }
 
-    /// <summary>Like <see cref="With"/>, with an empty queue of membership updates.</summary>
+    /// <summary>Like <see cref="WithMembers"/>, with an empty queue of membership updates.</summary>
     public static CoreDriver Settled(params NodeId[] members)
     {
-        var driver = With(members);
-        driver.TellAll(members[0]);
+        var driver = WithMembers(members);
+        driver.DrainUpdates(members[0]);
         return driver;
     }
 
@@ -94,7 +99,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     }
 
     /// <summary>Pings the core from that member until its queue of membership updates is empty.</summary>
-    public void TellAll(NodeId member)
+    public void DrainUpdates(NodeId member)
     {
         while (!Ping(member).Updates.IsEmpty)
         {
@@ -111,9 +116,9 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     }
 
     /// <returns>The effects, without timers and without the messages that simulated peers have answered.</returns>
-    public override List<MembershipEffect> Give(MembershipInput input)
+    public override List<MembershipEffect> Feed(MembershipInput input)
     {
-        var effects = base.Give(input);
+        var effects = base.Feed(input);
         effects.RemoveAll(effect => effect is MembershipEffect.ScheduleTimer);
         var answers = new List<MembershipMessage>();
         effects.RemoveAll(effect => TryAnswer(effect, answers));
@@ -122,10 +127,10 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     }
 
     public List<MembershipEffect> Receive(MembershipMessage message, string from = "b:1") =>
-        Give(new MembershipInput.MessageReceived(from, message));
+        Feed(new MembershipInput.MessageReceived(from, message));
 
     /// <summary>Advances time while these nodes respond immediately and refute any suspicion of themselves.</summary>
-    public List<MembershipEffect> AdvanceHearing(TimeSpan span, params NodeId[] nodes)
+    public List<MembershipEffect> AdvanceRefuting(TimeSpan span, params NodeId[] nodes)
     {
         foreach (var node in nodes)
         {
@@ -138,7 +143,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     }
 
     /// <summary>Advances time while these nodes ack each ping within 50 ms, but refute no suspicion.</summary>
-    public List<MembershipEffect> AdvanceAnswering(TimeSpan span, params NodeId[] nodes)
+    public List<MembershipEffect> AdvanceAcking(TimeSpan span, params NodeId[] nodes)
     {
         var effects = new List<MembershipEffect>();
         for (var end = Now + span; Now < end; )
@@ -157,12 +162,12 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
 
     /// <summary>Another node reports the member as down, and the member does not refute that in time.</summary>
     /// <returns>The effects other than messages, up to the point where the member is down.</returns>
-    public List<MembershipEffect> HearDown(NodeId reporter, NodeId member, ulong refutation = 1)
+    public List<MembershipEffect> MarkDown(NodeId reporter, NodeId member, ulong refutation = 1)
     {
-        var effects = Receive(Told(reporter, UpdateKind.Down, member, refutation));
+        var effects = Receive(UpdateFrom(reporter, UpdateKind.Down, member, refutation));
         for (var end = Now + (10 * Second); StateOf(member.Address) != MemberState.Down && Now < end; )
         {
-            effects.AddRange(AdvanceAnswering(Step, [.. Core.Members.Select(view => view.Node)]));
+            effects.AddRange(AdvanceAcking(Step, [.. Core.Members.Select(view => view.Node)]));
         }
 
         Assert.Equal(MemberState.Down, StateOf(member.Address));
@@ -184,7 +189,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         var updates = message switch
         {
             MembershipMessage.Ping ping => ping.Updates,
-            MembershipMessage.Announcement told => told.Updates,
+            MembershipMessage.Announcement announced => announced.Updates,
             _ => [],
         };
         var (node, refutation) = answering;

@@ -11,15 +11,15 @@ public sealed class DisseminationTests
     public void Update_is_sent_to_three_members_every_200_ms_until_its_transmission_limit()
     {
         var driver = Settled([.. Enumerable.Range(0, 9).Select(i => Node($"m{i}:1", 5))]);
-        driver.AdvanceHearing(Second, [.. driver.Core.Members.Select(member => member.Node)]);
+        driver.AdvanceRefuting(Second, [.. driver.Core.Members.Select(member => member.Node)]);
         driver.Receive(new MembershipMessage.Leaving(driver.Core.Members[8].Node));
 
         // With nine nodes left, the limit is four transmissions. A probe may have used one of them.
-        Assert.Equal(3, Told().Distinct().Count());
-        Assert.InRange(Told().Count(), 0, 1);
-        Assert.Empty(Told());
+        Assert.Equal(3, NextRecipients().Distinct().Count());
+        Assert.InRange(NextRecipients().Count(), 0, 1);
+        Assert.Empty(NextRecipients());
 
-        IEnumerable<string> Told() =>
+        IEnumerable<string> NextRecipients() =>
             driver
                 .Advance(Interval)
                 .Sent<MembershipMessage.Announcement>()
@@ -30,7 +30,7 @@ public sealed class DisseminationTests
     [Fact]
     public void No_announcements_are_sent_without_updates()
     {
-        Assert.Empty(Settled(B, C).AdvanceAnswering(60 * Second, B, C).Sent<MembershipMessage.Announcement>());
+        Assert.Empty(Settled(B, C).AdvanceAcking(60 * Second, B, C).Sent<MembershipMessage.Announcement>());
     }
 
     [Fact]
@@ -58,12 +58,19 @@ public sealed class DisseminationTests
         foreach (var node in cluster.Nodes.Where(node => node.Address != accuser.Node.Address))
         {
             node.Feed(
-                new MembershipInput.MessageReceived(accuser.Node.Address, Told(accuser.Node, UpdateKind.Suspect, suspect.Core.Self.Node))
+                new MembershipInput.MessageReceived(
+                    accuser.Node.Address,
+                    UpdateFrom(accuser.Node, UpdateKind.Suspect, suspect.Core.Self.Node)
+                )
             );
         }
 
-        Assert.Contains(suspect.Address, cluster.Nodes[0].In(MemberState.Suspect));
+        Assert.Contains(suspect.Address, cluster.Nodes[0].MembersIn(MemberState.Suspect));
 
-        cluster.Events.RunUntil(() => cluster.Nodes.TrueForAll(node => !node.In(MemberState.Suspect).Any()), Second, "no node is suspect");
+        cluster.Events.RunUntil(
+            () => cluster.Nodes.TrueForAll(node => !node.MembersIn(MemberState.Suspect).Any()),
+            Second,
+            "no node is suspect"
+        );
     }
 }

@@ -9,7 +9,7 @@ public sealed class HandshakeTests
     [Fact]
     public void Startup_sends_a_hello_to_every_seed_except_the_node_itself()
     {
-        var effects = new CoreDriver(Options("c:1", OwnAddress, "b:1")).Give(new MembershipInput.Started());
+        var effects = new CoreDriver(Options("c:1", OwnAddress, "b:1")).Feed(new MembershipInput.Started());
 
         Assert.Equal(["b:1", "c:1"], effects.ReceiversOf<MembershipMessage.Hello>());
         Assert.Equal(["b:1", "c:1"], Unanswered(Assert.Single(effects.Decisions())));
@@ -20,14 +20,14 @@ public sealed class HandshakeTests
     {
         var driver = new CoreDriver(Options(OwnAddress));
 
-        AssertAnnounceable(driver, driver.Give(new MembershipInput.Started()));
+        AssertIdentityConfirmed(driver, driver.Feed(new MembershipInput.Started()));
     }
 
     [Fact]
     public void Valid_hello_adds_the_member_and_is_answered_with_a_welcome_and_a_hello()
     {
-        var driver = With(C, D);
-        driver.AdvanceHearing(TimeSpan.FromSeconds(10), C);
+        var driver = WithMembers(C, D);
+        driver.AdvanceRefuting(TimeSpan.FromSeconds(10), C);
         Assert.Equal(MemberState.Down, driver.StateOf("d:1"));
 
         var effects = driver.Receive(Hello(B));
@@ -116,7 +116,7 @@ public sealed class HandshakeTests
         var driver = Started("b:1");
         driver.Join(C);
         driver.Receive(new MembershipMessage.Leaving(C));
-        Assert.Single(driver.Advance(TimeSpan.FromSeconds(2)).OfType<MembershipEffect.Announceable>());
+        Assert.Single(driver.Advance(TimeSpan.FromSeconds(2)).OfType<MembershipEffect.IdentityConfirmed>());
 
         Assert.Equal(MembershipViolationKind.RefusedWhileRunning, driver.Receive(Refused).OnlyViolation());
         Assert.Contains("b:1", driver.Advance(Second).ReceiversOf<MembershipMessage.Hello>());
@@ -155,9 +155,9 @@ public sealed class HandshakeTests
 
         effects = driver.Receive(Welcome(C));
         Assert.Equal(Up(C), effects[0]);
-        AssertAnnounceable(driver, effects[1..]);
+        AssertIdentityConfirmed(driver, effects[1..]);
 
-        Assert.Empty(driver.AdvanceHearing(TimeSpan.FromSeconds(3), B, C).Decisions());
+        Assert.Empty(driver.AdvanceRefuting(TimeSpan.FromSeconds(3), B, C).Decisions());
     }
 
     [Fact]
@@ -166,7 +166,7 @@ public sealed class HandshakeTests
         var driver = Started("b:1");
 
         Assert.Empty(driver.Advance(TimeSpan.FromSeconds(2) - TimeSpan.FromTicks(1)).Decisions());
-        Assert.Single(driver.Advance(TimeSpan.FromTicks(1)).OfType<MembershipEffect.Announceable>());
+        Assert.Single(driver.Advance(TimeSpan.FromTicks(1)).OfType<MembershipEffect.IdentityConfirmed>());
 
         var effects = driver.Advance(TimeSpan.FromSeconds(5));
         Assert.Equal(Enumerable.Repeat("b:1", 5), effects.ReceiversOf<MembershipMessage.Hello>());
@@ -178,7 +178,7 @@ public sealed class HandshakeTests
     {
         var driver = Started("localhost:1");
 
-        AssertAnnounceable(driver, driver.Receive(Hello(driver.Core.Self.Node, target: "localhost:1")));
+        AssertIdentityConfirmed(driver, driver.Receive(Hello(driver.Core.Self.Node, target: "localhost:1")));
         Assert.Empty(driver.Advance(TimeSpan.FromMinutes(1)));
         Assert.Empty(driver.Core.Members);
     }
@@ -191,8 +191,8 @@ public sealed class HandshakeTests
 
         var effects = driver.Receive(Welcome(b) with { Target = "b:1" });
         Assert.Equal(Up(b), effects[0]);
-        AssertAnnounceable(driver, effects[1..]);
-        Assert.Empty(driver.AdvanceHearing(TimeSpan.FromSeconds(5), b).Sent<MembershipMessage.Hello>());
+        AssertIdentityConfirmed(driver, effects[1..]);
+        Assert.Empty(driver.AdvanceRefuting(TimeSpan.FromSeconds(5), b).Sent<MembershipMessage.Hello>());
 
         Assert.Contains("b:1", driver.Advance(TimeSpan.FromMinutes(21)).ReceiversOf<MembershipMessage.Hello>());
         Assert.Equal(MemberState.Removed, driver.StateOf("b.example:1"));
@@ -232,7 +232,10 @@ public sealed class HandshakeTests
         Assert.Equal(101UL, Assert.Single(effects.Sent<MembershipMessage.Announcement>()).Message.Self.Node.Incarnation.Counter);
         Assert.Equal(101UL, Assert.Single(effects.Sent<MembershipMessage.Hello>()).Message.Self.Node.Incarnation.Counter);
         Assert.Equal(3, effects.Count);
-        Assert.Equal(101UL, Assert.Single(driver.Receive(Welcome(B)).OfType<MembershipEffect.Announceable>()).Self.Incarnation.Counter);
+        Assert.Equal(
+            101UL,
+            Assert.Single(driver.Receive(Welcome(B)).OfType<MembershipEffect.IdentityConfirmed>()).Self.Incarnation.Counter
+        );
     }
 
     [Fact]
@@ -243,7 +246,7 @@ public sealed class HandshakeTests
         var old = driver.Core.Self.Node;
         var raised = Node(OwnAddress, 701, old.Incarnation.ProcessId);
 
-        Assert.Contains(new MembershipEffect.SelfRaised(old, raised), driver.Receive(Welcome(B, knownCounter: 700)));
+        Assert.Contains(new MembershipEffect.IncarnationRaised(old, raised), driver.Receive(Welcome(B, knownCounter: 700)));
         Assert.Equal(raised, driver.Core.Self.Node);
     }
 
@@ -260,7 +263,7 @@ public sealed class HandshakeTests
     )
     {
         var latest = Node("b:1", 50, process);
-        var driver = With(latest);
+        var driver = WithMembers(latest);
 
         Assert.Equal(
             knownCounter,
@@ -273,7 +276,7 @@ public sealed class HandshakeTests
     public void Hello_from_a_later_incarnation_removes_the_earlier_one_first()
     {
         var latest = Node("b:1", 60);
-        var driver = With(B);
+        var driver = WithMembers(B);
 
         var effects = driver.Receive(Hello(latest));
 
@@ -285,9 +288,9 @@ public sealed class HandshakeTests
     private static string[] Unanswered(MembershipEffect effect) => [.. Assert.IsType<MembershipEffect.SeedsContacted>(effect).Unanswered];
 
     /// <summary>Asserts that the effects only report that all seeds have responded and that the identity is final.</summary>
-    private static void AssertAnnounceable(CoreDriver driver, List<MembershipEffect> effects)
+    private static void AssertIdentityConfirmed(CoreDriver driver, List<MembershipEffect> effects)
     {
         Assert.Empty(Unanswered(effects[0]));
-        Assert.Equal([new MembershipEffect.Announceable(driver.Core.Self.Node)], effects[1..]);
+        Assert.Equal([new MembershipEffect.IdentityConfirmed(driver.Core.Self.Node)], effects[1..]);
     }
 }

@@ -16,7 +16,7 @@ public sealed class HandshakeTokenTests
         var a = StartedWith(Token);
         var b = new CoreDriver(Options(OwnAddress) with { Token = new SharedToken(Secret) }, B);
 
-        var welcomed = a.Receive(Assert.Single(b.Give(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message);
+        var welcomed = a.Receive(Assert.Single(b.Feed(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message);
         b.Receive(Assert.Single(welcomed.Sent<MembershipMessage.Welcome>()).Message);
 
         Assert.Equal(MemberState.Up, a.StateOf("b:1"));
@@ -36,7 +36,7 @@ public sealed class HandshakeTokenTests
         var a = StartedWith(TokenOf(here));
         var b = new CoreDriver(Options(OwnAddress) with { Token = TokenOf(there) }, B);
 
-        var answer = a.Receive(Assert.Single(b.Give(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message);
+        var answer = a.Receive(Assert.Single(b.Feed(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message);
         foreach (var welcome in answer.Sent<MembershipMessage.Welcome>())
             b.Receive(welcome.Message);
 
@@ -76,7 +76,7 @@ public sealed class HandshakeTokenTests
     public void Proof_is_valid_only_for_its_sender_incarnation_and_target_address()
     {
         var hello = HelloOf("b:1", Token);
-        MembershipMessage.Hello[] borrowed =
+        MembershipMessage.Hello[] tampered =
         [
             hello with
             {
@@ -104,7 +104,7 @@ public sealed class HandshakeTokenTests
             },
         ];
 
-        Assert.All(borrowed, message =>
+        Assert.All(tampered, message =>
         {
             var a = StartedWith(Token);
             Assert.Equal(MembershipViolationKind.OtherToken, a.Receive(message)[..1].OnlyViolation());
@@ -137,9 +137,9 @@ public sealed class HandshakeTokenTests
     [Fact]
     public void Joiner_does_not_contact_the_address_in_a_hello_with_a_wrong_token()
     {
-        var stranger = HelloOf("b:1", Other) with { Self = Record(Node("b:1", 0)) };
+        var hello = HelloOf("b:1", Other) with { Self = Record(Node("b:1", 0)) };
 
-        Assert.Equal(MembershipViolationKind.OtherToken, StartedWith(Token, "c:1").Receive(stranger).OnlyViolation());
+        Assert.Equal(MembershipViolationKind.OtherToken, StartedWith(Token, "c:1").Receive(hello).OnlyViolation());
     }
 
     [Fact]
@@ -154,6 +154,6 @@ public sealed class HandshakeTokenTests
     private static MembershipMessage.Hello HelloOf(string address, SharedToken? token, string target = OwnAddress)
     {
         var sender = new CoreDriver(Options(address == target ? "x:1" : target) with { Token = token }, Node(address, 5));
-        return Assert.Single(sender.Give(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message;
+        return Assert.Single(sender.Feed(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message;
     }
 }

@@ -10,10 +10,10 @@ public sealed class IndirectProbeTests
     [Fact]
     public void Helper_probes_the_target_and_relays_the_ack_with_the_token_of_the_requester()
     {
-        var driver = With(B, C);
+        var driver = WithMembers(B, C);
 
         var (to, ack) = driver
-            .Receive(new MembershipMessage.Ack(TokenFor(driver, C), Record(C, refutation: 3), []))
+            .Receive(new MembershipMessage.Ack(RequestProbe(driver, C), Record(C, refutation: 3), []))
             .OnlySent<MembershipMessage.Ack>();
 
         Assert.Equal(("b:1", 70UL, new MemberUpdate(C, 3, UpdateKind.Alive)), (to, ack.Token, ack.Updates[0]));
@@ -23,14 +23,14 @@ public sealed class IndirectProbeTests
     [Fact]
     public void Helper_sends_a_nack_after_80_percent_of_the_timeout_and_still_relays_a_late_ack()
     {
-        var driver = With(B, C);
-        var token = TokenFor(driver, C);
+        var driver = WithMembers(B, C);
+        var token = RequestProbe(driver, C);
 
         Assert.Empty(driver.Advance(TimeSpan.FromMilliseconds(399)).Sent<MembershipMessage.Nack>());
         var (to, nack) = Assert.Single(driver.Advance(TimeSpan.FromMilliseconds(1)).Sent<MembershipMessage.Nack>());
 
         Assert.Equal(("b:1", 70UL), (to, nack.Token));
-        AssertPassedOn(driver, token, C);
+        AssertRelayed(driver, token, C);
     }
 
     /// <summary>
@@ -53,8 +53,8 @@ public sealed class IndirectProbeTests
     [Fact]
     public void Nack_includes_an_accusation_if_the_helper_has_marked_the_target_down()
     {
-        var driver = With(B, C);
-        driver.HearDown(B, C, refutation: 4);
+        var driver = WithMembers(B, C);
+        driver.MarkDown(B, C, refutation: 4);
         driver.Receive(Request(C));
 
         Assert.Equal(
@@ -66,11 +66,11 @@ public sealed class IndirectProbeTests
     [Fact]
     public void Concurrent_requests_for_different_targets_are_handled_independently()
     {
-        var driver = With(B, C, D);
-        var first = TokenFor(driver, C);
-        TokenFor(driver, D, asked: 71);
+        var driver = WithMembers(B, C, D);
+        var first = RequestProbe(driver, C);
+        RequestProbe(driver, D, requestToken: 71);
 
-        AssertPassedOn(driver, first, C);
+        AssertRelayed(driver, first, C);
         Assert.Equal([71UL], NacksIn(driver, TimeSpan.FromMilliseconds(400)).Select(nack => nack.Token));
     }
 
@@ -78,11 +78,11 @@ public sealed class IndirectProbeTests
     public void Oldest_request_is_dropped_above_the_limit()
     {
         NodeId[] targets = [.. Enumerable.Range(0, 257).Select(i => Node($"m{i:d3}:1", 5))];
-        var driver = With([B, .. targets]);
-        var pings = targets.Select(target => TokenFor(driver, target)).ToList();
+        var driver = WithMembers([B, .. targets]);
+        var pings = targets.Select(target => RequestProbe(driver, target)).ToList();
 
         Assert.Empty(driver.Receive(new MembershipMessage.Ack(pings[0], Record(targets[0]), [])));
-        AssertPassedOn(driver, pings[1], targets[1]);
+        AssertRelayed(driver, pings[1], targets[1]);
     }
 
     [Theory]
@@ -90,18 +90,18 @@ public sealed class IndirectProbeTests
     [InlineData("c:1", 5)]
     public void Request_for_an_unknown_node_or_incarnation_gets_a_nack_without_a_probe(string address, ulong counter)
     {
-        Assert.Equal("b:1", With(B, C).Receive(Request(Node(address, counter))).OnlySent<MembershipMessage.Nack>().To);
+        Assert.Equal("b:1", WithMembers(B, C).Receive(Request(Node(address, counter))).OnlySent<MembershipMessage.Nack>().To);
     }
 
     [Fact]
     public void Request_from_an_unknown_node_only_starts_a_handshake() =>
-        Assert.Equal("b:1", With(C).Receive(Request(C)).OnlySent<MembershipMessage.Hello>().To);
+        Assert.Equal("b:1", WithMembers(C).Receive(Request(C)).OnlySent<MembershipMessage.Hello>().To);
 
     [Fact]
     public void Requester_that_has_left_gets_no_response()
     {
-        var driver = With(B, C);
-        var token = TokenFor(driver, C);
+        var driver = WithMembers(B, C);
+        var token = RequestProbe(driver, C);
         driver.Receive(new MembershipMessage.Leaving(B));
 
         Assert.Empty(driver.Receive(new MembershipMessage.Ack(token, Record(C), [])).Sent<MembershipMessage.Ack>());
@@ -111,27 +111,27 @@ public sealed class IndirectProbeTests
     [Fact]
     public void Only_the_latest_request_per_requester_and_target_is_kept()
     {
-        var driver = With(B, C);
-        var first = TokenFor(driver, C);
-        var second = TokenFor(driver, C, asked: 71);
+        var driver = WithMembers(B, C);
+        var first = RequestProbe(driver, C);
+        var second = RequestProbe(driver, C, requestToken: 71);
 
         Assert.Empty(driver.Receive(new MembershipMessage.Ack(first, Record(C), [])));
-        AssertPassedOn(driver, second, C, asked: 71);
+        AssertRelayed(driver, second, C, requestToken: 71);
     }
 
     /// <summary>Delivers a ping request for the target from B.</summary>
     /// <returns>The token of the resulting ping.</returns>
-    private static ulong TokenFor(CoreDriver driver, NodeId target, ulong asked = 70)
+    private static ulong RequestProbe(CoreDriver driver, NodeId target, ulong requestToken = 70)
     {
-        var (to, ping) = driver.Receive(Request(target, asked)).OnlySent<MembershipMessage.Ping>();
+        var (to, ping) = driver.Receive(Request(target, requestToken)).OnlySent<MembershipMessage.Ping>();
         Assert.Equal(target.Address, to);
         return ping.Token;
     }
 
-    private static void AssertPassedOn(CoreDriver driver, ulong token, NodeId target, ulong asked = 70)
+    private static void AssertRelayed(CoreDriver driver, ulong token, NodeId target, ulong requestToken = 70)
     {
         var (to, ack) = driver.Receive(new MembershipMessage.Ack(token, Record(target), [])).OnlySent<MembershipMessage.Ack>();
-        Assert.Equal(("b:1", asked), (to, ack.Token));
+        Assert.Equal(("b:1", requestToken), (to, ack.Token));
     }
 
     private static IEnumerable<MembershipMessage.Nack> NacksIn(CoreDriver driver, TimeSpan span) =>

@@ -18,7 +18,7 @@ public sealed class MembershipClusterTests
         Assert.True(cluster.AllSeeEachOther());
         foreach (var node in new[] { a, b, c })
         {
-            Assert.Single(node.Events.OfType<MembershipEffect.Announceable>());
+            Assert.Single(node.Events.OfType<MembershipEffect.IdentityConfirmed>());
             Assert.Equal(2, node.Events.OfType<MembershipEffect.NodeUp>().Count());
         }
     }
@@ -41,7 +41,7 @@ public sealed class MembershipClusterTests
             Assert.Equal(4, node.Events.OfType<MembershipEffect.NodeUp>().Count());
             Assert.Empty(node.Events.OfType<MembershipEffect.SeedsContacted>().Last().Unanswered);
             Assert.DoesNotContain(node.Events, effect =>
-                effect is not (MembershipEffect.NodeUp or MembershipEffect.SeedsContacted or MembershipEffect.Announceable)
+                effect is not (MembershipEffect.NodeUp or MembershipEffect.SeedsContacted or MembershipEffect.IdentityConfirmed)
             );
         }
     }
@@ -52,10 +52,10 @@ public sealed class MembershipClusterTests
         var (cluster, nodes) = Joined(3);
 
         cluster.Kill(nodes[2]);
-        cluster.Events.RunUntil(() => nodes[0].In(MemberState.Suspect).Any(), TimeSpan.FromSeconds(5), "c is suspected");
-        cluster.Events.RunUntil(() => nodes[0].In(MemberState.Down).Any(), TimeSpan.FromSeconds(4.1), "c is down");
+        cluster.Events.RunUntil(() => nodes[0].MembersIn(MemberState.Suspect).Any(), TimeSpan.FromSeconds(5), "c is suspected");
+        cluster.Events.RunUntil(() => nodes[0].MembersIn(MemberState.Down).Any(), TimeSpan.FromSeconds(4.1), "c is down");
         cluster.Run(TimeSpan.FromMinutes(20) + Second);
-        Assert.Equal(["c:1"], nodes[0].In(MemberState.Removed));
+        Assert.Equal(["c:1"], nodes[0].MembersIn(MemberState.Removed));
 
         foreach (var node in cluster.Nodes)
         {
@@ -83,7 +83,7 @@ public sealed class MembershipClusterTests
 
         Assert.True(cluster.AllSeeEachOther());
         Assert.True(restarted.Core.Self.Node.Supersedes(former));
-        Assert.Empty(restarted.Events.OfType<MembershipEffect.SelfRaised>());
+        Assert.Empty(restarted.Events.OfType<MembershipEffect.IncarnationRaised>());
         foreach (var node in nodes[..2])
         {
             var removed = Assert.Single(node.Events.OfType<MembershipEffect.NodeRemoved>());
@@ -140,7 +140,7 @@ public sealed class MembershipClusterTests
 
         Assert.Empty(nodes[0].Events);
         Assert.DoesNotContain(nodes[1].Events, effect => effect is not MembershipEffect.ReportViolation);
-        Assert.Equal(["c:1"], nodes[0].In(MemberState.Removed));
+        Assert.Equal(["c:1"], nodes[0].MembersIn(MemberState.Removed));
     }
 
     [Fact]

@@ -8,10 +8,10 @@ public sealed class MembershipCoreTests
     public void Started_must_be_the_first_input_and_cannot_be_repeated()
     {
         var driver = new CoreDriver();
-        Assert.Throws<InvalidOperationException>(() => driver.Give(new MembershipInput.LeaveRequested()));
+        Assert.Throws<InvalidOperationException>(() => driver.Feed(new MembershipInput.LeaveRequested()));
 
-        driver.Give(new MembershipInput.Started());
-        Assert.Throws<InvalidOperationException>(() => driver.Give(new MembershipInput.Started()));
+        driver.Feed(new MembershipInput.Started());
+        Assert.Throws<InvalidOperationException>(() => driver.Feed(new MembershipInput.Started()));
     }
 
     [Fact]
@@ -39,12 +39,12 @@ public sealed class MembershipCoreTests
         var driver = Started("b:1", "c:1");
         driver.Receive(Welcome(B));
 
-        var effects = driver.Give(new MembershipInput.SeedsChanged(["d:1", "b:1"]));
+        var effects = driver.Feed(new MembershipInput.SeedsChanged(["d:1", "b:1"]));
 
         Assert.Equal(["d:1"], effects.ReceiversOf<MembershipMessage.Hello>());
         Assert.Equal(["d:1"], Assert.Single(effects.OfType<MembershipEffect.SeedsContacted>()).Unanswered.ToArray());
         Assert.Equal(["d:1"], driver.Advance(Second).ReceiversOf<MembershipMessage.Hello>());
-        Assert.Throws<ArgumentException>(() => driver.Give(new MembershipInput.SeedsChanged(["d"])));
+        Assert.Throws<ArgumentException>(() => driver.Feed(new MembershipInput.SeedsChanged(["d"])));
         Assert.Equal(["d:1"], driver.Advance(Second).ReceiversOf<MembershipMessage.Hello>());
     }
 

@@ -12,7 +12,7 @@ public sealed class PartitionTests
 
         nodes[2].Suspend();
         cluster.Run(TimeSpan.FromSeconds(60));
-        Assert.Equal(["c:1"], nodes[0].In(MemberState.Down));
+        Assert.Equal(["c:1"], nodes[0].MembersIn(MemberState.Down));
         nodes[2].Resume();
         cluster.Run(Second);
 
@@ -29,7 +29,7 @@ public sealed class PartitionTests
 
         nodes[2].Suspend();
         cluster.Run(TimeSpan.FromMinutes(21));
-        Assert.Equal(["c:1"], nodes[0].In(MemberState.Removed));
+        Assert.Equal(["c:1"], nodes[0].MembersIn(MemberState.Removed));
         cluster.ClearEvents();
         nodes[2].Resume();
         cluster.Run(2 * Second);
@@ -48,10 +48,10 @@ public sealed class PartitionTests
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
 
-        cluster.CutOff(nodes[0]);
+        cluster.Isolate(nodes[0]);
         cluster.Run(TimeSpan.FromSeconds(seconds));
-        Assert.Empty(nodes[0].In(MemberState.Up));
-        Assert.Equal(["c:1"], nodes[1].In(MemberState.Up));
+        Assert.Empty(nodes[0].MembersIn(MemberState.Up));
+        Assert.Equal(["c:1"], nodes[1].MembersIn(MemberState.Up));
         cluster.Heal();
         cluster.Run(2 * Second);
 
@@ -67,21 +67,21 @@ public sealed class PartitionTests
     public void Isolated_node_learns_of_a_missed_failure_within_ten_seconds_after_the_partition_heals(int count)
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(count);
-        var (lonely, dead) = (nodes[3], nodes[7]);
-        cluster.CutOff(lonely);
+        var (isolated, dead) = (nodes[3], nodes[7]);
+        cluster.Isolate(isolated);
         cluster.Run(Second);
         cluster.Kill(dead);
         cluster.Run(15 * Second);
-        Assert.All(cluster.Nodes.Where(node => node != lonely), node => Assert.Contains(dead.Address, node.In(MemberState.Down)));
-        Assert.DoesNotContain(dead.Address, lonely.In(MemberState.Down));
+        Assert.All(cluster.Nodes.Where(node => node != isolated), node => Assert.Contains(dead.Address, node.MembersIn(MemberState.Down)));
+        Assert.DoesNotContain(dead.Address, isolated.MembersIn(MemberState.Down));
         cluster.Heal();
 
         cluster.Events.RunUntil(
-            () => lonely.In(MemberState.Down).Contains(dead.Address),
+            () => isolated.MembersIn(MemberState.Down).Contains(dead.Address),
             10 * Second,
             "the isolated node marks the dead node down"
         );
-        cluster.Events.RunUntil(cluster.NobodyIsMissed, Second, "all live nodes are up");
+        cluster.Events.RunUntil(cluster.AllLiveNodesAreUp, Second, "all live nodes are up");
     }
 
     /// <summary>Each side reports the other side as down when they reconnect, although all nodes are alive.</summary>
@@ -92,7 +92,7 @@ public sealed class PartitionTests
         var (left, right) = (nodes[..6], nodes[6..]);
         foreach (var node in left)
         {
-            Array.ForEach(right, other => cluster.Cut(node, other));
+            Array.ForEach(right, other => cluster.Partition(node, other));
         }
 
         cluster.Run(TimeSpan.FromMinutes(1));
@@ -111,7 +111,7 @@ public sealed class PartitionTests
 
         for (var heal = 0; heal < 20; heal++)
         {
-            cluster.CutOff(nodes[0]);
+            cluster.Isolate(nodes[0]);
             cluster.Run(TimeSpan.FromSeconds(20 + (0.37 * heal)));
             cluster.Heal();
             cluster.Run(30 * Second);
@@ -126,7 +126,7 @@ public sealed class PartitionTests
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
 
-        cluster.CutOff(nodes[0]);
+        cluster.Isolate(nodes[0]);
         cluster.Run(TimeSpan.FromHours(25));
         cluster.Heal();
         cluster.Run(TimeSpan.FromSeconds(30));
@@ -141,16 +141,16 @@ public sealed class PartitionTests
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(2);
 
-        cluster.Cut(nodes[0], nodes[1]);
+        cluster.Partition(nodes[0], nodes[1]);
         cluster.Run(TimeSpan.FromSeconds(seconds));
         var left = cluster.Start("c:1", 100, "a:1");
         var right = cluster.Start("d:1", 100, "b:1");
-        cluster.Cut(left, nodes[1]);
-        cluster.Cut(left, right);
-        cluster.Cut(right, nodes[0]);
+        cluster.Partition(left, nodes[1]);
+        cluster.Partition(left, right);
+        cluster.Partition(right, nodes[0]);
         cluster.Run(3 * Second);
-        Assert.Equal(["a:1"], left.In(MemberState.Up));
-        Assert.Equal(["b:1"], right.In(MemberState.Up));
+        Assert.Equal(["a:1"], left.MembersIn(MemberState.Up));
+        Assert.Equal(["b:1"], right.MembersIn(MemberState.Up));
         cluster.Heal();
         cluster.Run(2 * Second);
 
@@ -162,7 +162,7 @@ public sealed class PartitionTests
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
 
-        cluster.CutOneWay(nodes[0], nodes[1]);
+        cluster.PartitionOneWay(nodes[0], nodes[1]);
         cluster.Run(TimeSpan.FromMinutes(2));
 
         Assert.True(cluster.AllSeeEachOther());
@@ -174,10 +174,10 @@ public sealed class PartitionTests
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(2);
 
-        cluster.CutOneWay(nodes[0], nodes[1]);
+        cluster.PartitionOneWay(nodes[0], nodes[1]);
         cluster.Run(TimeSpan.FromSeconds(30));
-        Assert.Equal(["a:1"], nodes[1].In(MemberState.Down));
-        Assert.Equal(["b:1"], nodes[0].In(MemberState.Down));
+        Assert.Equal(["a:1"], nodes[1].MembersIn(MemberState.Down));
+        Assert.Equal(["b:1"], nodes[0].MembersIn(MemberState.Down));
         cluster.Heal();
         cluster.Run(2 * Second);
 
@@ -189,7 +189,7 @@ public sealed class PartitionTests
     {
         var (cluster, nodes) = MembershipClusterTests.Joined(3);
         var (a, b, c) = (nodes[0], nodes[1], nodes[2]);
-        cluster.CutOff(a);
+        cluster.Isolate(a);
         cluster.Run(TimeSpan.FromSeconds(20));
 
         // Only b sees an incarnation of c with counter 900. The next process at that address starts lower, at 110.
@@ -199,7 +199,7 @@ public sealed class PartitionTests
         cluster.Kill(later);
         cluster.Run(Second);
         cluster.Heal();
-        cluster.Cut(b, later);
+        cluster.Partition(b, later);
         var present = cluster.Start("c:1", 110, "a:1");
         cluster.Run(5 * Second);
         Assert.Equal(110UL, present.Core.Self.Node.Incarnation.Counter);
@@ -208,7 +208,7 @@ public sealed class PartitionTests
 
         Assert.True(cluster.AllSeeEachOther());
         Assert.True(present.Core.Self.Node.Incarnation.Counter > 900);
-        Assert.Single(present.Events.OfType<MembershipEffect.SelfRaised>());
+        Assert.Single(present.Events.OfType<MembershipEffect.IncarnationRaised>());
         Assert.Single(a.Events.OfType<MembershipEffect.NodeRenamed>());
         Assert.Null(present.StopCause);
     }

@@ -24,28 +24,28 @@ public sealed class PeerContactTests
     [Fact]
     public void Unknown_later_epoch_of_a_member_triggers_a_handshake()
     {
-        var driver = With(B);
-        driver.AdvanceHearing(TimeSpan.FromSeconds(10), B);
+        var driver = WithMembers(B);
+        driver.AdvanceRefuting(TimeSpan.FromSeconds(10), B);
 
-        Assert.Empty(HeardOf(B, epoch: 0));
-        Assert.Empty(HeardOf(Node("b:1", 4), epoch: 1));
-        Assert.Equal(["b:1"], HeardOf(B, epoch: 1).ReceiversOf<MembershipMessage.Hello>());
+        Assert.Empty(ReportReplica(B, epoch: 0));
+        Assert.Empty(ReportReplica(Node("b:1", 4), epoch: 1));
+        Assert.Equal(["b:1"], ReportReplica(B, epoch: 1).ReceiversOf<MembershipMessage.Hello>());
 
         Assert.Contains(
             new MembershipEffect.EpochRaised(B, new(3, 1, 10)),
             driver.Receive(Welcome(B) with { Self = Record(B, 1, new ShardEpoch(3, 1, 10)) })
         );
-        Assert.Empty(HeardOf(B, epoch: 1));
+        Assert.Empty(ReportReplica(B, epoch: 1));
 
-        List<MembershipEffect> HeardOf(NodeId node, int epoch) =>
-            driver.Give(new MembershipInput.UnknownReplicaSeen(new ReplicaId(node, 3, epoch)));
+        List<MembershipEffect> ReportReplica(NodeId node, int epoch) =>
+            driver.Feed(new MembershipInput.UnknownReplicaSeen(new ReplicaId(node, 3, epoch)));
     }
 
     [Fact]
     public void Removed_node_is_contacted_every_second_even_if_it_is_not_a_seed()
     {
-        var driver = With(B);
-        driver.AdvanceHearing(TimeSpan.FromHours(2), B);
+        var driver = WithMembers(B);
+        driver.AdvanceRefuting(TimeSpan.FromHours(2), B);
         driver.Advance(TimeSpan.FromMinutes(20) + TimeSpan.FromSeconds(9));
         Assert.Equal(MemberState.Removed, driver.StateOf("b:1"));
 
@@ -55,7 +55,7 @@ public sealed class PeerContactTests
     [Fact]
     public void Node_that_left_gracefully_is_contacted_only_in_the_slow_rotation()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
         driver.Receive(new MembershipMessage.Leaving(B));
 
         Assert.Equal(6, ContactedIn(driver, TimeSpan.FromMinutes(1)).Length);
@@ -99,8 +99,8 @@ public sealed class PeerContactTests
     [Fact]
     public void Slow_rotation_starts_after_the_local_address_and_alternates_with_the_seeds()
     {
-        var driver = new CoreDriver(Options("s:1", "t:1") with { SlowGreetingAfter = Second }, Node("c:1", 100));
-        driver.Give(new MembershipInput.Started());
+        var driver = new CoreDriver(Options("s:1", "t:1") with { SlowContactAfter = Second }, Node("c:1", 100));
+        driver.Feed(new MembershipInput.Started());
         foreach (var node in new[] { B, D, E })
         {
             driver.Receive(Hello(node));
@@ -130,7 +130,7 @@ public sealed class PeerContactTests
         driver.Join(seed, B, C, D);
         foreach (var down in new[] { seed, C, B })
         {
-            driver.HearDown(D, down);
+            driver.MarkDown(D, down);
             driver.Advance(TimeSpan.FromMilliseconds(1));
         }
 
@@ -145,7 +145,7 @@ public sealed class PeerContactTests
         var driver = Started(Options("alias:1") with { AddressesMax = 2 });
         driver.Receive(Welcome(B) with { Target = "alias:1" });
         driver.Receive(Hello(C));
-        driver.HearDown(C, B);
+        driver.MarkDown(C, B);
 
         Assert.Equal(MembershipViolationKind.TooManyAddresses, driver.Receive(Hello(D)).OnlyViolation());
         Assert.Equal(MemberState.Down, driver.StateOf("b:1"));
@@ -166,7 +166,7 @@ public sealed class PeerContactTests
         Assert.Equal(MemberState.Up, driver.StateOf("e:1"));
         Assert.Equal(
             ["b:1", "s:1"],
-            driver.AdvanceHearing(TimeSpan.FromMinutes(1), D, E).ReceiversOf<MembershipMessage.Hello>().Distinct().Order()
+            driver.AdvanceRefuting(TimeSpan.FromMinutes(1), D, E).ReceiversOf<MembershipMessage.Hello>().Distinct().Order()
         );
     }
 

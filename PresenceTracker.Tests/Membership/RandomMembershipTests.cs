@@ -9,7 +9,7 @@ namespace PresenceTracker.Tests.Membership;
 [Trait(Suite.Name, Suite.Both)]
 public sealed class RandomMembershipTests(ITestOutputHelper output)
 {
-    private static readonly string[] Wanted =
+    private static readonly string[] RequiredCoverage =
     [
         "NodeUp",
         "NodeSuspected",
@@ -18,7 +18,7 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
         "NodeReturned",
         "NodeRemoved",
         "NodeRenamed",
-        "SelfRaised",
+        "IncarnationRaised",
         "EpochRaised",
     ];
 
@@ -39,7 +39,7 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
             is var (coverage, runs)
         )
         {
-            Assert.All(Wanted, name => Assert.InRange(coverage.GetValueOrDefault(name), runs / 50, runs));
+            Assert.All(RequiredCoverage, name => Assert.InRange(coverage.GetValueOrDefault(name), runs / 50, runs));
         }
     }
 
@@ -55,7 +55,7 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
 
         for (var i = 0; i < 40; i++)
         {
-            Disturb(cluster, prng, ref epoch);
+            InjectFault(cluster, prng, ref epoch);
             cluster.Run(TimeSpan.FromSeconds(prng.Next(prng.Next(10) == 0 ? 60 : 6)));
             Collect(cluster, seen);
         }
@@ -65,14 +65,14 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
         cluster.Nodes.ForEach(node => node.Resume());
         StartIfFree(cluster, "a:1", prng);
         cluster.Run(RefutedWithin);
-        Assert.True(cluster.NobodyIsMissed(), Describe(cluster));
+        Assert.True(cluster.AllLiveNodesAreUp(), Describe(cluster));
         cluster.Run(DownWithin);
         Collect(cluster, seen);
         Assert.True(cluster.AllSeeEachOther(), Describe(cluster));
         return seen.Select(effect => effect.GetType().Name).Distinct();
     }
 
-    private static void Disturb(VirtualCluster cluster, Prng prng, ref int epoch)
+    private static void InjectFault(VirtualCluster cluster, Prng prng, ref int epoch)
     {
         var node = cluster.Nodes.Count == 0 ? null : cluster.Nodes[prng.Next(cluster.Nodes.Count)];
         var other = cluster.Nodes.Count == 0 ? null : cluster.Nodes[prng.Next(cluster.Nodes.Count)];
@@ -94,10 +94,10 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
                 node.Resume();
                 break;
             case 7 when node != other:
-                cluster.Cut(node!, other!);
+                cluster.Partition(node!, other!);
                 break;
             case 8 when node != other:
-                cluster.CutOneWay(node!, other!);
+                cluster.PartitionOneWay(node!, other!);
                 break;
             case 9:
                 cluster.Heal();

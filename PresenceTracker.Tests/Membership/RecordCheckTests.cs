@@ -67,7 +67,7 @@ public sealed class RecordCheckTests
         ];
         foreach (var updates in malformed)
         {
-            var driver = With(B, C);
+            var driver = WithMembers(B, C);
             var effects = driver.Receive(new MembershipMessage.Announcement(Record(B, 2), updates));
             Assert.Equal(MembershipViolationKind.MalformedRecord, effects.OnlyViolation());
             Assert.All(driver.Core.Members, member => Assert.Equal((MemberState.Up, 1UL), (member.State, member.Refutation)));

@@ -7,7 +7,7 @@ public sealed class RefutationTests
     [Fact]
     public void Node_refutes_a_removal_notice_and_sends_a_hello_to_its_sender()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
         var self = driver.Core.Self.Node;
 
         var (to, hello) = driver.Receive(new MembershipMessage.RemovalNotice(self, 1)).OnlySent<MembershipMessage.Hello>();
@@ -18,21 +18,21 @@ public sealed class RefutationTests
     [Fact]
     public void Outdated_suspicion_is_answered_with_the_existing_refutation()
     {
-        var driver = With(B, C);
+        var driver = WithMembers(B, C);
         var self = driver.Core.Self.Node;
-        driver.Receive(Told(B, UpdateKind.Suspect, self));
+        driver.Receive(UpdateFrom(B, UpdateKind.Suspect, self));
         var refuted = driver.Core.Self;
 
-        var (to, told) = Assert.Single(driver.Receive(Told(C, UpdateKind.Suspect, self)).Sent<MembershipMessage.Announcement>());
+        var (to, announced) = Assert.Single(driver.Receive(UpdateFrom(C, UpdateKind.Suspect, self)).Sent<MembershipMessage.Announcement>());
 
-        Assert.Equal(("c:1", refuted), (to, told.Self));
+        Assert.Equal(("c:1", refuted), (to, announced.Self));
         Assert.Equal(refuted, driver.Core.Self);
     }
 
     [Fact]
     public void Outdated_removal_notice_is_ignored()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
         var self = driver.Core.Self.Node;
 
         Assert.Empty(driver.Receive(new MembershipMessage.RemovalNotice(self, 0)));
@@ -43,7 +43,7 @@ public sealed class RefutationTests
     [Fact]
     public void Notice_for_another_node_or_with_an_impossible_refutation_is_a_violation()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
         var self = driver.Core.Self;
 
         Assert.Equal(
@@ -57,13 +57,13 @@ public sealed class RefutationTests
     [Fact]
     public void Notice_of_a_higher_incarnation_makes_the_node_raise_its_own_and_notify_all_members()
     {
-        var driver = With(B, C);
+        var driver = WithMembers(B, C);
         var old = driver.Core.Self.Node;
         var raised = Node(OwnAddress, 701, old.Incarnation.ProcessId);
 
         var effects = driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, 700), 0));
 
-        Assert.Equal([new MembershipEffect.SelfRaised(old, raised)], effects.Decisions());
+        Assert.Equal([new MembershipEffect.IncarnationRaised(old, raised)], effects.Decisions());
         Assert.Equal(["b:1", "c:1"], effects.ReceiversOf<MembershipMessage.Announcement>());
         Assert.Equal(raised, Assert.Single(effects.Sent<MembershipMessage.Hello>()).Message.Self.Node);
         Assert.Equal(4, effects.Count);
@@ -72,13 +72,13 @@ public sealed class RefutationTests
     [Fact]
     public void Node_stops_if_another_process_has_its_address_and_all_members_are_silent()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
 
         // The transport repeats the report on each attempt to reach the peer.
         var effects = new List<MembershipEffect>();
         for (var second = 0; second < 10; second++)
         {
-            effects.AddRange(driver.Give(new MembershipInput.Supplanted()));
+            effects.AddRange(driver.Feed(new MembershipInput.Supplanted()));
             effects.AddRange(driver.Advance(Second));
         }
 
@@ -88,9 +88,9 @@ public sealed class RefutationTests
     [Fact]
     public void Node_keeps_running_if_its_members_fail_just_after_reporting_an_address_conflict()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
 
-        driver.Give(new MembershipInput.Supplanted());
+        driver.Feed(new MembershipInput.Supplanted());
 
         Assert.Null(driver.Advance(TimeSpan.FromSeconds(30)).CauseOfStop());
     }
@@ -98,10 +98,10 @@ public sealed class RefutationTests
     [Fact]
     public void Node_ignores_a_reported_address_conflict_if_members_keep_responding()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
 
-        Assert.Null(driver.Give(new MembershipInput.Supplanted()).CauseOfStop());
-        Assert.Null(driver.AdvanceHearing(TimeSpan.FromSeconds(30), B).CauseOfStop());
+        Assert.Null(driver.Feed(new MembershipInput.Supplanted()).CauseOfStop());
+        Assert.Null(driver.AdvanceRefuting(TimeSpan.FromSeconds(30), B).CauseOfStop());
         Assert.Null(driver.Advance(TimeSpan.FromSeconds(30)).CauseOfStop());
         Assert.Equal(MemberState.Down, driver.StateOf(B.Address));
     }
@@ -109,14 +109,14 @@ public sealed class RefutationTests
     [Fact]
     public void Node_stops_if_one_process_forces_it_to_raise_its_incarnation_three_times_in_a_minute()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
 
-        Assert.Null(ForceToRise(driver, processId: 9));
+        Assert.Null(ForceRaise(driver, processId: 9));
         driver.Advance(TimeSpan.FromSeconds(30));
-        Assert.Null(ForceToRise(driver, processId: 9));
+        Assert.Null(ForceRaise(driver, processId: 9));
         driver.Advance(TimeSpan.FromSeconds(29));
 
-        Assert.Equal(new StopCause.AddressTaken(OwnAddress), ForceToRise(driver, processId: 9));
+        Assert.Equal(new StopCause.AddressTaken(OwnAddress), ForceRaise(driver, processId: 9));
         Assert.Empty(driver.Advance(TimeSpan.FromMinutes(1)));
     }
 
@@ -130,10 +130,10 @@ public sealed class RefutationTests
         ulong third
     )
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
         foreach (var processId in new[] { first, second, third })
         {
-            Assert.Null(ForceToRise(driver, processId));
+            Assert.Null(ForceRaise(driver, processId));
             driver.Advance(TimeSpan.FromSeconds(secondsBetween));
         }
 
@@ -144,16 +144,16 @@ public sealed class RefutationTests
     [Fact]
     public void Message_from_another_process_at_the_local_address_is_a_violation_and_raises_the_incarnation()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
 
         var effects = driver.Receive(Announcement(Node(OwnAddress, 700)));
 
         Assert.Equal(MembershipViolationKind.AddressClaimed, effects[..1].OnlyViolation());
-        Assert.Equal(701UL, Assert.IsType<MembershipEffect.SelfRaised>(effects[1]).Node.Incarnation.Counter);
+        Assert.Equal(701UL, Assert.IsType<MembershipEffect.IncarnationRaised>(effects[1]).Node.Incarnation.Counter);
         Assert.Equal("b:1", effects[2..].OnlySent<MembershipMessage.Announcement>().To);
     }
 
-    private static StopCause? ForceToRise(CoreDriver driver, ulong processId)
+    private static StopCause? ForceRaise(CoreDriver driver, ulong processId)
     {
         var above = driver.Core.Self.Node.Incarnation.Counter + 1;
         return driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, above, processId), 0)).CauseOfStop();

@@ -53,7 +53,7 @@ public sealed class RemovalTests
     [Fact]
     public void Graceful_leave_removes_the_incarnation_immediately_and_permanently()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
 
         Assert.Equal([new MembershipEffect.NodeRemoved(B, LeaveReason.NodeLeft)], driver.Receive(new MembershipMessage.Leaving(B)));
         Assert.Equal(
@@ -66,7 +66,7 @@ public sealed class RemovalTests
     [Fact]
     public void Leave_of_an_earlier_incarnation_or_an_unknown_node_changes_nothing()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
 
         Assert.All([Node("b:1", 4), C, driver.Core.Self.Node], node => Assert.Empty(driver.Receive(new MembershipMessage.Leaving(node))));
         Assert.Equal(B, Assert.Single(driver.Core.Members).Node);
@@ -75,7 +75,7 @@ public sealed class RemovalTests
     [Fact]
     public void Leave_of_a_later_incarnation_removes_the_known_one_as_down_and_blocks_both()
     {
-        var driver = With(B);
+        var driver = WithMembers(B);
         var later = Node("b:1", 60);
 
         Assert.Equal([new MembershipEffect.NodeRemoved(B, LeaveReason.NodeDown)], driver.Receive(new MembershipMessage.Leaving(later)));
@@ -87,10 +87,10 @@ public sealed class RemovalTests
     [Fact]
     public void Leaving_node_notifies_every_member_and_then_ignores_all_inputs()
     {
-        var driver = With(B, C);
+        var driver = WithMembers(B, C);
         var leaving = new MembershipMessage.Leaving(driver.Core.Self.Node);
 
-        Assert.Equal([Sent("b:1", leaving), Sent("c:1", leaving)], driver.Give(new MembershipInput.LeaveRequested()));
+        Assert.Equal([Sent("b:1", leaving), Sent("c:1", leaving)], driver.Feed(new MembershipInput.LeaveRequested()));
         Assert.Empty(driver.Receive(Announcement(B)));
         Assert.Empty(driver.Receive(Hello(D)));
         Assert.Empty(driver.Advance(TimeSpan.FromMinutes(1)));

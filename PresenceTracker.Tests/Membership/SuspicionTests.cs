@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Membership;
 /// <summary>Tests the timeout and the dissemination of suspicions (SWIM §4.1 and §4.2, Lifeguard §IV-B).</summary>
 public sealed class SuspicionTests
 {
-    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
     /// With α = 4, β = 6 and 10 nodes, the timeout is 24 s without confirmations and 4 s with two. Three nodes are too few to confirm, so
@@ -22,15 +22,15 @@ public sealed class SuspicionTests
     {
         var members = Members(nodes - 1);
         var driver = Settled(members);
-        driver.Receive(Told(members[1], UpdateKind.Suspect, members[0]));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
         for (var accuser = 2; accuser < 2 + confirmations; accuser++)
         {
-            driver.Receive(Told(members[accuser], UpdateKind.Suspect, members[0]));
+            driver.Receive(UpdateFrom(members[accuser], UpdateKind.Suspect, members[0]));
         }
 
-        driver.AdvanceAnswering(TimeSpan.FromMilliseconds(milliseconds) - Moment, members);
+        driver.AdvanceAcking(TimeSpan.FromMilliseconds(milliseconds) - Millisecond, members);
         Assert.Equal(MemberState.Suspect, driver.StateOf(members[0].Address));
-        driver.AdvanceAnswering(2 * Moment, members);
+        driver.AdvanceAcking(2 * Millisecond, members);
 
         Assert.Equal(MemberState.Down, driver.StateOf(members[0].Address));
     }
@@ -40,12 +40,12 @@ public sealed class SuspicionTests
     {
         var members = Members(9);
         var driver = Settled(members);
-        foreach (var teller in members[1..])
+        foreach (var relay in members[1..])
         {
-            driver.Receive(Told(teller, UpdateKind.Suspect, members[0], by: members[1].Address));
+            driver.Receive(UpdateFrom(relay, UpdateKind.Suspect, members[0], accuser: members[1].Address));
         }
 
-        driver.AdvanceAnswering(TimeSpan.FromSeconds(12), members);
+        driver.AdvanceAcking(TimeSpan.FromSeconds(12), members);
 
         Assert.Equal(MemberState.Suspect, driver.StateOf(members[0].Address));
     }
@@ -57,12 +57,12 @@ public sealed class SuspicionTests
         var driver = Settled(members);
         foreach (var accuser in members[1..4])
         {
-            driver.Receive(Told(accuser, UpdateKind.Suspect, members[0]));
-            Assert.Equal([accuser.Address], AccusersTold(driver, members));
+            driver.Receive(UpdateFrom(accuser, UpdateKind.Suspect, members[0]));
+            Assert.Equal([accuser.Address], GossipedAccusers(driver, members));
         }
 
-        driver.Receive(Told(members[4], UpdateKind.Suspect, members[0]));
-        Assert.Empty(AccusersTold(driver, members));
+        driver.Receive(UpdateFrom(members[4], UpdateKind.Suspect, members[0]));
+        Assert.Empty(GossipedAccusers(driver, members));
     }
 
     [Fact]
@@ -70,15 +70,15 @@ public sealed class SuspicionTests
     {
         var members = Members(3);
         var driver = Settled(members);
-        driver.Receive(Told(members[1], UpdateKind.Suspect, members[0]));
-        driver.Receive(Told(members[2], UpdateKind.Alive, members[0], refutation: 2));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
+        driver.Receive(UpdateFrom(members[2], UpdateKind.Alive, members[0], refutation: 2));
         Assert.Equal(MemberState.Up, driver.StateOf(members[0].Address));
 
-        driver.Receive(Told(members[1], UpdateKind.Suspect, members[0]));
-        driver.Receive(Told(members[1], UpdateKind.Down, members[0]));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Down, members[0]));
         Assert.Equal(MemberState.Up, driver.StateOf(members[0].Address));
 
-        driver.AdvanceAnswering(TimeSpan.FromMinutes(1), members);
+        driver.AdvanceAcking(TimeSpan.FromMinutes(1), members);
         Assert.Equal(MemberState.Up, driver.StateOf(members[0].Address));
     }
 
@@ -87,12 +87,12 @@ public sealed class SuspicionTests
     {
         var members = Members(9);
         var driver = Settled(members);
-        driver.Receive(Told(members[1], UpdateKind.Down, members[0]));
-        driver.Receive(Told(members[2], UpdateKind.Down, members[0]));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Down, members[0]));
+        driver.Receive(UpdateFrom(members[2], UpdateKind.Down, members[0]));
 
-        driver.AdvanceAnswering((4 * Second) - Moment, members);
+        driver.AdvanceAcking((4 * Second) - Millisecond, members);
         Assert.Equal(MemberState.Suspect, driver.StateOf(members[0].Address));
-        driver.AdvanceAnswering(2 * Moment, members);
+        driver.AdvanceAcking(2 * Millisecond, members);
 
         Assert.Equal(MemberState.Down, driver.StateOf(members[0].Address));
     }
@@ -103,15 +103,15 @@ public sealed class SuspicionTests
     {
         var members = Members(9);
         var driver = Settled(members);
-        driver.Receive(Told(members[1], UpdateKind.Suspect, members[0]));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
 
         // Let the ordinary gossip about the suspicion finish, because it may also go to the suspect.
-        driver.AdvanceAnswering(2 * Second, members);
+        driver.AdvanceAcking(2 * Second, members);
         Assert.DoesNotContain(
             members[0].Address,
-            driver.AdvanceAnswering(TimeSpan.FromSeconds(0.9), members).ReceiversOf<MembershipMessage.Announcement>()
+            driver.AdvanceAcking(TimeSpan.FromSeconds(0.9), members).ReceiversOf<MembershipMessage.Announcement>()
         );
-        Assert.Contains(members[0].Address, driver.AdvanceAnswering(Second, members).ReceiversOf<MembershipMessage.Announcement>());
+        Assert.Contains(members[0].Address, driver.AdvanceAcking(Second, members).ReceiversOf<MembershipMessage.Announcement>());
         Assert.Contains(members[0].Address, driver.Advance(TimeSpan.FromSeconds(1.2)).ReceiversOf<MembershipMessage.Announcement>());
         driver.Receive(Announcement(members[0], refutation: 2));
         Assert.Equal(MemberState.Up, driver.StateOf(members[0].Address));
@@ -123,18 +123,20 @@ public sealed class SuspicionTests
     {
         var members = Members(3);
         var driver = Settled(members);
-        driver.Receive(Told(members[1], UpdateKind.Alive, members[0], refutation: 2));
-        driver.AdvanceAnswering(TimeSpan.FromSeconds(10), members);
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Alive, members[0], refutation: 2));
+        driver.AdvanceAcking(TimeSpan.FromSeconds(10), members);
 
         Assert.Empty(
-            driver.Receive(Told(members[1], UpdateKind.Suspect, members[0], by: members[2].Address)).Sent<MembershipMessage.Announcement>()
+            driver
+                .Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0], accuser: members[2].Address))
+                .Sent<MembershipMessage.Announcement>()
         );
 
-        var (receiver, told) = Assert.Single(
-            driver.Receive(Told(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>()
+        var (receiver, announced) = Assert.Single(
+            driver.Receive(UpdateFrom(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>()
         );
         Assert.Equal(members[2].Address, receiver);
-        Assert.Equal([new MemberUpdate(members[0], 2, UpdateKind.Alive)], told.Updates.AsEnumerable());
+        Assert.Equal([new MemberUpdate(members[0], 2, UpdateKind.Alive)], announced.Updates.AsEnumerable());
     }
 
     [Fact]
@@ -142,10 +144,10 @@ public sealed class SuspicionTests
     {
         var members = Members(3);
         var driver = Settled(members);
-        driver.HearDown(members[1], members[0], refutation: 2);
-        driver.AdvanceAnswering(TimeSpan.FromSeconds(10), members[1..]);
+        driver.MarkDown(members[1], members[0], refutation: 2);
+        driver.AdvanceAcking(TimeSpan.FromSeconds(10), members[1..]);
 
-        Assert.Empty(driver.Receive(Told(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>());
+        Assert.Empty(driver.Receive(UpdateFrom(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>());
     }
 
     /// <summary>Accusations are broadcast in the overlay, so otherwise every node would respond.</summary>
@@ -154,14 +156,14 @@ public sealed class SuspicionTests
     {
         var members = Members(3);
         var driver = Settled(members);
-        driver.Receive(Told(members[1], UpdateKind.Alive, members[0], refutation: 2));
-        driver.AdvanceAnswering(TimeSpan.FromSeconds(10), members);
-        driver.Give(new MembershipInput.NeighborsChanged([members[1]]));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Alive, members[0], refutation: 2));
+        driver.AdvanceAcking(TimeSpan.FromSeconds(10), members);
+        driver.Feed(new MembershipInput.NeighborsChanged([members[1]]));
 
-        Assert.Empty(driver.Receive(Told(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>());
+        Assert.Empty(driver.Receive(UpdateFrom(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>());
         Assert.Equal(
             [members[1].Address],
-            driver.Receive(Told(members[1], UpdateKind.Suspect, members[0])).ReceiversOf<MembershipMessage.Announcement>()
+            driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0])).ReceiversOf<MembershipMessage.Announcement>()
         );
     }
 
@@ -170,10 +172,10 @@ public sealed class SuspicionTests
     {
         var members = Members(3);
         var driver = Settled(members);
-        driver.Receive(Told(members[1], UpdateKind.Suspect, members[0]));
+        driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
 
-        driver.Wait(TimeSpan.FromMinutes(1));
-        driver.AdvanceAnswering(TimeSpan.FromMilliseconds(900), members);
+        driver.Pause(TimeSpan.FromMinutes(1));
+        driver.AdvanceAcking(TimeSpan.FromMilliseconds(900), members);
         Assert.Equal(MemberState.Suspect, driver.StateOf(members[0].Address));
         driver.Receive(Announcement(members[0], refutation: 2));
 
@@ -197,7 +199,7 @@ public sealed class SuspicionTests
     public void Message_carries_a_limited_number_of_updates_and_the_least_sent_go_first()
     {
         var members = Members(60);
-        var driver = With(members);
+        var driver = WithMembers(members);
 
         var seen = new List<string>();
         for (var ping = 0; ping < 6; ping++)
@@ -213,7 +215,7 @@ public sealed class SuspicionTests
     private static NodeId[] Members(int count) => [.. Enumerable.Range(0, count).Select(i => Node($"m{i:d2}:1", 5))];
 
     /// <summary>Pings the node repeatedly, and returns the accusers of the first member that its acks report.</summary>
-    private static string[] AccusersTold(CoreDriver driver, NodeId[] members) =>
+    private static string[] GossipedAccusers(CoreDriver driver, NodeId[] members) =>
         [
             .. Enumerable
                 .Range(0, 8)

@@ -10,7 +10,7 @@ internal sealed class VirtualCluster(ulong seed = 1)
 
     private readonly Prng _prng = new(seed);
     private readonly SortedDictionary<(string From, string To), MonotonicTime> _lastArrival = [];
-    private readonly SortedSet<(string From, string To)> _cuts = [];
+    private readonly SortedSet<(string From, string To)> _blockedLinks = [];
 
     public EventQueue Events { get; } = new();
 
@@ -40,18 +40,18 @@ internal sealed class VirtualCluster(ulong seed = 1)
     }
 
     /// <summary>Drops all messages between the two nodes, in both directions.</summary>
-    public void Cut(VirtualNode left, VirtualNode right)
+    public void Partition(VirtualNode left, VirtualNode right)
     {
-        CutOneWay(left, right);
-        CutOneWay(right, left);
+        PartitionOneWay(left, right);
+        PartitionOneWay(right, left);
     }
 
     /// <summary>Partitions the node from all other running nodes.</summary>
-    public void CutOff(VirtualNode node) => Nodes.FindAll(other => other != node).ForEach(other => Cut(node, other));
+    public void Isolate(VirtualNode node) => Nodes.FindAll(other => other != node).ForEach(other => Partition(node, other));
 
-    public void CutOneWay(VirtualNode from, VirtualNode to) => _cuts.Add((from.Address, to.Address));
+    public void PartitionOneWay(VirtualNode from, VirtualNode to) => _blockedLinks.Add((from.Address, to.Address));
 
-    public void Heal() => _cuts.Clear();
+    public void Heal() => _blockedLinks.Clear();
 
     public void Leave(VirtualNode node)
     {
@@ -63,13 +63,13 @@ internal sealed class VirtualCluster(ulong seed = 1)
 
     public bool AllSeeEachOther() =>
         Nodes.TrueForAll(node =>
-            node.In(MemberState.Up)
+            node.MembersIn(MemberState.Up)
                 .SequenceEqual(Nodes.Where(other => other != node).Select(other => other.Address).Order(StringComparer.Ordinal))
         );
 
     /// <summary>Like <see cref="AllSeeEachOther"/>, but allows dead nodes to still be listed as up.</summary>
-    public bool NobodyIsMissed() =>
-        Nodes.TrueForAll(node => Nodes.TrueForAll(other => other == node || node.In(MemberState.Up).Contains(other.Address)));
+    public bool AllLiveNodesAreUp() =>
+        Nodes.TrueForAll(node => Nodes.TrueForAll(other => other == node || node.MembersIn(MemberState.Up).Contains(other.Address)));
 
     public void ClearEvents() => Nodes.ForEach(node => node.Events.Clear());
 
@@ -88,7 +88,7 @@ internal sealed class VirtualCluster(ulong seed = 1)
 
     private void Deliver(string from, string to, MembershipMessage message)
     {
-        if (_cuts.Contains((from, to)))
+        if (_blockedLinks.Contains((from, to)))
             return;
         foreach (var receiver in Nodes.FindAll(node => node.Address == to))
         {

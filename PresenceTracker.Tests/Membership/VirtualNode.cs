@@ -24,17 +24,18 @@ internal sealed class VirtualNode(VirtualCluster cluster, MembershipOptions opti
 
     protected override bool IsAlive => !IsKilled;
 
-    public IEnumerable<string> In(MemberState state) => Core.Members.Where(view => view.State == state).Select(view => view.Node.Address);
+    public IEnumerable<string> MembersIn(MemberState state) =>
+        Core.Members.Where(view => view.State == state).Select(view => view.Node.Address);
 
     public void Feed(MembershipInput input) => Deliver(input);
 
     public override void Tell(Part part, object message)
     {
         if (message is MembershipEffect decided)
-            Note(decided);
+            Record(decided);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         if (effect is MembershipEffect.SendMessage(var to, var message))
         {
@@ -42,13 +43,13 @@ internal sealed class VirtualNode(VirtualCluster cluster, MembershipOptions opti
         }
         else
         {
-            Note((MembershipEffect)effect);
+            Record((MembershipEffect)effect);
         }
     }
 
     protected override void Receive(object message) => _part.Receive((MembershipInput)message, this);
 
-    private void Note(MembershipEffect effect)
+    private void Record(MembershipEffect effect)
     {
         _order.Check(effect, Now);
         Events.Add(effect);

@@ -11,7 +11,7 @@ public sealed class WelcomeSizeTests
                 CoreDriver.Node($"node-{i:000}.presence.some-namespace-with-a-long-name.svc.cluster.local:4053", counter: 1_700_000_000)
             )
             .ToArray();
-        var driver = CoreDriver.With(members);
+        var driver = CoreDriver.WithMembers(members);
         var joiner = CoreDriver.Node("joiner:1", counter: 1_700_000_001);
 
         var welcome = Assert.Single(driver.Receive(CoreDriver.Hello(joiner)).Sent<MembershipMessage.Welcome>()).Message;

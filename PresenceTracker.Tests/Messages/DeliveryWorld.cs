@@ -222,7 +222,7 @@ internal sealed class DeliveryWorld
             Deliver(message);
         }
 
-        public override void Carry(object effect)
+        public override void Execute(object effect)
         {
             switch (effect)
             {
@@ -245,10 +245,10 @@ internal sealed class DeliveryWorld
                 case DeliveryEffect.Found(var number, var members):
                     world.Found.Add(number, [.. members]);
                     break;
-                case DeliveryEffect.Refused(var number):
+                case DeliveryEffect.Rejected(var number):
                     Assert.True(world.Waiting.Remove(number));
                     break;
-                case DeliveryEffect.PassOver:
+                case DeliveryEffect.SkipStalledReaders:
                     world.BacklogReleasedAfter ??= world._events.Elapsed;
                     Deliver(new DeliveryInput.Handled(_unhandled));
                     _unhandled = 0;

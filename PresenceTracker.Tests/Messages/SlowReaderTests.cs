@@ -69,7 +69,7 @@ public sealed class SlowReaderTests
 
         core.Handle(new DeliveryInput.PeerUp(Peer), now, effects);
         Receive(2_000);
-        while (!effects.Contains(new DeliveryEffect.PassOver()))
+        while (!effects.Contains(new DeliveryEffect.SkipStalledReaders()))
         {
             Assert.True(now - default(MonotonicTime) < TimeSpan.FromSeconds(2), "The backlog was not released.");
             now += TimeSpan.FromSeconds(0.25);

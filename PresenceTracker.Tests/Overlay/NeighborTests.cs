@@ -16,11 +16,11 @@ public sealed class NeighborTests
     [Fact]
     public void Node_that_rejects_a_request_does_not_become_a_neighbor()
     {
-        var request = AskAnn();
+        var request = RequestLinkToAnn();
         Assert.Equal(NeighborPriority.Low, request.Priority);
         Assert.DoesNotContain(Ann, _node.Core.ActiveView);
 
-        Assert.Empty(_node.Receive(Ann, Refused(request.Token)));
+        Assert.Empty(_node.Receive(Ann, Rejected(request.Token)));
 
         Assert.Equal([Bob], _node.Core.ActiveView);
         Assert.Contains(Ann, _node.Core.PassiveView);
@@ -29,7 +29,7 @@ public sealed class NeighborTests
     [Fact]
     public void Rejected_request_is_retried_only_in_the_next_shuffle_period()
     {
-        _node.Receive(Ann, Refused(AskAnn().Token));
+        _node.Receive(Ann, Rejected(RequestLinkToAnn().Token));
 
         Assert.Empty(_node.Receive(Bob, KeepLink));
         RequestTo(Ann, ShuffleWithBob());
@@ -40,7 +40,7 @@ public sealed class NeighborTests
     {
         var neighbors = _node.Fill();
 
-        Assert.Equal([Sent(Ann, Refused(1))], _node.Receive(Ann, new OverlayMessage.NeighborRequest(1, NeighborPriority.Low)));
+        Assert.Equal([Sent(Ann, Rejected(1))], _node.Receive(Ann, new OverlayMessage.NeighborRequest(1, NeighborPriority.Low)));
         Assert.Equal(neighbors, _node.Core.ActiveView);
 
         var effects = _node.Receive(Ann, new OverlayMessage.NeighborRequest(2, NeighborPriority.High));
@@ -59,12 +59,12 @@ public sealed class NeighborTests
         var request = new OverlayMessage.NeighborRequest(1, NeighborPriority.Low);
         _node.Now += TimeSpan.FromSeconds(1);
 
-        Assert.Equal([Sent(Ann, Refused(1)), .. neighbors.Select(neighbor => Sent(neighbor, KeepLink))], _node.Receive(Ann, request));
+        Assert.Equal([Sent(Ann, Rejected(1)), .. neighbors.Select(neighbor => Sent(neighbor, KeepLink))], _node.Receive(Ann, request));
         _node.Now += TimeSpan.FromSeconds(0.9);
-        Assert.Equal([Sent(Bob, Refused(1))], _node.Receive(Bob, request));
+        Assert.Equal([Sent(Bob, Rejected(1))], _node.Receive(Bob, request));
         Assert.Equal([Ann, Bob], _node.Core.PassiveView);
 
-        var effects = _node.Give(new OverlayInput.PeerLost(neighbors[0]));
+        var effects = _node.Feed(new OverlayInput.PeerLost(neighbors[0]));
         Assert.Equal(new OverlayEffect.NeighborDown(neighbors[0]), effects[0]);
         Assert.Contains(OnlyMessage(effects[1..]).To, new[] { Ann, Bob });
     }
@@ -72,10 +72,10 @@ public sealed class NeighborTests
     [Fact]
     public void Node_without_neighbors_retries_a_rejected_request_with_high_priority()
     {
-        var low = AskAnn();
-        Assert.Equal([new OverlayEffect.NeighborDown(Bob)], _node.Give(new OverlayInput.PeerLost(Bob)));
+        var low = RequestLinkToAnn();
+        Assert.Equal([new OverlayEffect.NeighborDown(Bob)], _node.Feed(new OverlayInput.PeerLost(Bob)));
 
-        Assert.Equal(NeighborPriority.High, RequestTo(Ann, _node.Receive(Ann, Refused(low.Token))).Priority);
+        Assert.Equal(NeighborPriority.High, RequestTo(Ann, _node.Receive(Ann, Rejected(low.Token))).Priority);
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class NeighborTests
     {
         _node.Fill(3);
 
-        var asked = _node.Tell(Node("n0"), Ann, Bob, Node("cid")).ConvertAll(effect => OnlyMessage([effect]));
+        var asked = _node.ReceiveShuffle(Node("n0"), Ann, Bob, Node("cid")).ConvertAll(effect => OnlyMessage([effect]));
 
         Assert.All(asked, send => Assert.Equal(NeighborPriority.Low, Assert.IsType<OverlayMessage.NeighborRequest>(send.Message).Priority));
         Assert.Equal((2, 2), (asked.Count, asked.DistinctBy(send => send.To).Count()));
@@ -92,22 +92,22 @@ public sealed class NeighborTests
     [Fact]
     public void The_late_timer_of_an_older_request_does_not_end_a_newer_one()
     {
-        var first = AskAnn();
-        _node.Receive(Ann, Refused(first.Token));
+        var first = RequestLinkToAnn();
+        _node.Receive(Ann, Rejected(first.Token));
         var second = RequestTo(Ann, ShuffleWithBob());
 
-        Assert.Empty(GiveUpAnn(first));
+        Assert.Empty(TimeOutRequestToAnn(first));
         Assert.Equal([new OverlayEffect.NeighborUp(Ann), ContactWanted], _node.Receive(Ann, Granted(second.Token)));
-        Assert.Empty(GiveUpAnn(second));
+        Assert.Empty(TimeOutRequestToAnn(second));
         Assert.Equal([Bob, Ann], _node.Core.ActiveView);
     }
 
     [Fact]
     public void Request_timeout_disconnects_the_candidate_and_removes_it_from_the_passive_view()
     {
-        var request = AskAnn();
+        var request = RequestLinkToAnn();
 
-        Assert.Equal([Sent(Ann, Disconnect), ContactWanted], GiveUpAnn(request));
+        Assert.Equal([Sent(Ann, Disconnect), ContactWanted], TimeOutRequestToAnn(request));
         Assert.DoesNotContain(Ann, _node.Core.PassiveView);
 
         // A late acceptance would leave a one-sided link, so the node disconnects again.
@@ -118,17 +118,17 @@ public sealed class NeighborTests
     [Fact]
     public void Crossing_requests_create_one_link_even_if_one_is_rejected()
     {
-        var request = AskAnn();
+        var request = RequestLinkToAnn();
         _node.Connect(Ann);
 
-        Assert.Empty(_node.Receive(Ann, Refused(request.Token)));
+        Assert.Empty(_node.Receive(Ann, Rejected(request.Token)));
         Assert.Equal([Bob, Ann], _node.Core.ActiveView);
     }
 
     [Fact]
     public void Accepted_request_is_disconnected_if_the_free_slot_was_filled_meanwhile()
     {
-        var request = AskAnn();
+        var request = RequestLinkToAnn();
         _node.Fill(4);
 
         Assert.Equal([Sent(Ann, Disconnect)], _node.Receive(Ann, Granted(request.Token)));
@@ -142,7 +142,7 @@ public sealed class NeighborTests
     [Fact]
     public void KeepLink_from_a_node_with_a_pending_request_is_not_answered_with_Disconnect()
     {
-        var request = AskAnn();
+        var request = RequestLinkToAnn();
 
         Assert.Empty(_node.Receive(Ann, KeepLink));
         Assert.Equal(new OverlayEffect.NeighborUp(Ann), _node.Receive(Ann, Granted(request.Token))[0]);
@@ -152,19 +152,19 @@ public sealed class NeighborTests
     public void Losing_most_neighbors_sends_KeepLink_to_the_whole_passive_view_once()
     {
         var neighbors = _node.Fill();
-        _node.Tell(neighbors[0], Ann, Bob, Node("cid"), Node("dan"));
+        _node.ReceiveShuffle(neighbors[0], Ann, Bob, Node("cid"), Node("dan"));
         Lose(0);
         Lose(1);
 
-        var remembered = Lose(2)[..^1];
-        Assert.Equal(4, remembered.Count);
-        Assert.Equal(_node.Core.PassiveView.Select(node => Sent(node, KeepLink)), remembered);
+        var keepLinks = Lose(2)[..^1];
+        Assert.Equal(4, keepLinks.Count);
+        Assert.Equal(_node.Core.PassiveView.Select(node => Sent(node, KeepLink)), keepLinks);
         Assert.Single(Lose(3));
 
         // Returns the effects after NeighborDown. The last one must be a request for a replacement.
         List<OverlayEffect> Lose(int neighbor)
         {
-            var effects = _node.Give(new OverlayInput.PeerLost(neighbors[neighbor]));
+            var effects = _node.Feed(new OverlayInput.PeerLost(neighbors[neighbor]));
             Assert.Equal(new OverlayEffect.NeighborDown(neighbors[neighbor]), effects[0]);
             Assert.IsType<OverlayMessage.NeighborRequest>(OnlyMessage(effects[^1..]).Message);
             return effects[1..];
@@ -184,9 +184,9 @@ public sealed class NeighborTests
     public void Failed_neighbor_is_replaced_from_the_passive_view_and_a_disconnected_one_moves_into_it()
     {
         var neighbors = _node.Fill();
-        Assert.Empty(_node.Tell(neighbors[0], Ann));
+        Assert.Empty(_node.ReceiveShuffle(neighbors[0], Ann));
 
-        var effects = _node.Give(new OverlayInput.PeerLost(neighbors[0]));
+        var effects = _node.Feed(new OverlayInput.PeerLost(neighbors[0]));
         Assert.Equal(new OverlayEffect.NeighborDown(neighbors[0]), effects[0]);
         Assert.Equal([new OverlayEffect.NeighborUp(Ann)], _node.Receive(Ann, Granted(RequestTo(Ann, effects[1..]).Token)));
         Assert.DoesNotContain(neighbors[0], _node.Core.PassiveView);
@@ -201,23 +201,23 @@ public sealed class NeighborTests
         var neighbors = _node.Fill(2);
         Assert.Equal(
             neighbors.SelectMany(neighbor => new[] { Sent(neighbor, Disconnect), new OverlayEffect.NeighborDown(neighbor) }),
-            _node.Give(new OverlayInput.Left())
+            _node.Feed(new OverlayInput.Left())
         );
 
-        Assert.Equal([Sent(Ann, Refused(3))], _node.Receive(Ann, new OverlayMessage.Join(3)));
-        Assert.Equal([Sent(Ann, Refused(4))], _node.Receive(Ann, new OverlayMessage.NeighborRequest(4, NeighborPriority.High)));
+        Assert.Equal([Sent(Ann, Rejected(3))], _node.Receive(Ann, new OverlayMessage.Join(3)));
+        Assert.Equal([Sent(Ann, Rejected(4))], _node.Receive(Ann, new OverlayMessage.NeighborRequest(4, NeighborPriority.High)));
         Assert.Equal([Sent(neighbors[0], Disconnect)], _node.Receive(neighbors[0], KeepLink));
         Assert.Empty(_node.FireShuffle());
 
         var former = _node.NextShuffle;
-        _node.Give(new OverlayInput.Started());
+        _node.Feed(new OverlayInput.Started());
         Assert.NotEqual(former, _node.NextShuffle);
     }
 
     [Fact]
     public void Contact_that_rejects_a_join_is_not_retried()
     {
-        Assert.Empty(_node.Receive(Ann, Refused(_node.Join(Ann).Token)));
+        Assert.Empty(_node.Receive(Ann, Rejected(_node.Join(Ann).Token)));
 
         Assert.Equal([ContactWanted], _node.FireShuffle());
     }
@@ -229,7 +229,7 @@ public sealed class NeighborTests
         Assert.Equal([ContactWanted], ShuffleWithBob());
         Assert.Empty(_node.Receive(Bob, KeepLink));
 
-        Assert.Empty(_node.Give(new OverlayInput.JoinVia(Bob)));
+        Assert.Empty(_node.Feed(new OverlayInput.JoinVia(Bob)));
         _node.Join(Ann);
     }
 
@@ -241,21 +241,21 @@ public sealed class NeighborTests
         {
             var dead = Node($"dead{contact}");
             node.Join(dead);
-            Assert.Equal(contact < 10 ? [ContactWanted] : [], node.Give(new OverlayInput.PeerUnreachable(dead.Address)));
+            Assert.Equal(contact < 10 ? [ContactWanted] : [], node.Feed(new OverlayInput.PeerUnreachable(dead.Address)));
         }
 
         Assert.Equal([ContactWanted], node.FireShuffle());
     }
 
     /// <summary>Connects Bob, whose shuffle reports Ann. Returns the neighbor request that the node then sends to Ann.</summary>
-    private OverlayMessage.NeighborRequest AskAnn()
+    private OverlayMessage.NeighborRequest RequestLinkToAnn()
     {
         _node.Connect(Bob);
-        return RequestTo(Ann, _node.Tell(Bob, Ann));
+        return RequestTo(Ann, _node.ReceiveShuffle(Bob, Ann));
     }
 
-    private List<OverlayEffect> GiveUpAnn(OverlayMessage.NeighborRequest request) =>
-        _node.Give(new OverlayInput.TimerFired(new OverlayTimer.RequestOverdue(Ann, request.Token)));
+    private List<OverlayEffect> TimeOutRequestToAnn(OverlayMessage.NeighborRequest request) =>
+        _node.Feed(new OverlayInput.TimerFired(new OverlayTimer.RequestOverdue(Ann, request.Token)));
 
     /// <returns>The effects of the new period, other than the KeepLink and the Shuffle to Bob.</returns>
     private List<OverlayEffect> ShuffleWithBob()

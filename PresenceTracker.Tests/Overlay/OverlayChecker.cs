@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Overlay;
 /// <summary>Checks the invariants of a simulated overlay, both during faults and after it has stabilized.</summary>
 internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
 {
-    private readonly SortedDictionary<NodeId, SortedSet<NodeId>> _told = [];
+    private readonly SortedDictionary<NodeId, SortedSet<NodeId>> _reportedNeighbors = [];
 
     /// <summary>How often each message type or named situation has occurred.</summary>
     public SortedDictionary<string, int> Seen { get; } = new(StringComparer.Ordinal);
@@ -15,20 +15,20 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
     /// </summary>
     public void Check(OverlayMeshNode node, OverlayEffect effect)
     {
-        if (!_told.TryGetValue(node.Id, out var told))
-            _told.Add(node.Id, told = []);
+        if (!_reportedNeighbors.TryGetValue(node.Id, out var reported))
+            _reportedNeighbors.Add(node.Id, reported = []);
 
         switch (effect)
         {
             case OverlayEffect.NeighborUp up:
-                Assert.True(told.Add(up.Peer), $"{node.Id} reported NeighborUp twice for {up.Peer}.");
+                Assert.True(reported.Add(up.Peer), $"{node.Id} reported NeighborUp twice for {up.Peer}.");
                 break;
             case OverlayEffect.NeighborDown down:
-                Assert.True(told.Remove(down.Peer), $"{node.Id} reported NeighborDown for {down.Peer}, which was not a neighbor.");
+                Assert.True(reported.Remove(down.Peer), $"{node.Id} reported NeighborDown for {down.Peer}, which was not a neighbor.");
                 break;
             case OverlayEffect.SendMessage send:
                 Assert.NotEqual(node.Id.Address, send.To.Address);
-                Note(send.Message.GetType().Name);
+                Count(send.Message.GetType().Name);
                 CheckSize(send.Message);
                 break;
             case OverlayEffect.ReportViolation { Violation: OverlayViolation.Malformed } malformed:
@@ -51,14 +51,14 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
             Assert.Distinct(active.Select(peer => peer.Address));
             Assert.Distinct(passive.Select(peer => peer.Address));
             Assert.Empty(active.Intersect(passive));
-            Assert.Equal(_told.GetValueOrDefault(node.Id, []), active.Order());
+            Assert.Equal(_reportedNeighbors.GetValueOrDefault(node.Id, []), active.Order());
         }
     }
 
     /// <summary>
     /// Call this after several shuffle periods without faults. Checks that links are symmetric and that the overlay is connected.
     /// </summary>
-    public void CheckRest()
+    public void CheckStable()
     {
         var living = mesh.Living.ToList();
         foreach (var node in living)
@@ -73,11 +73,11 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
             }
         }
 
-        Assert.True(Apart() is null, $"{Apart()?.Id} is not reached from {living[0].Id}\n{Describe()}");
+        Assert.True(FindDisconnected() is null, $"{FindDisconnected()?.Id} is not reached from {living[0].Id}\n{Describe()}");
     }
 
     /// <summary>Returns a live node that has no path from the first node, or null if the overlay is connected.</summary>
-    public OverlayMeshNode? Apart()
+    public OverlayMeshNode? FindDisconnected()
     {
         var first = mesh.Living.First();
         var reached = new SortedSet<NodeId> { first.Id };
@@ -106,7 +106,7 @@ internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
         Assert.Distinct(nodes);
     }
 
-    private void Note(string name) => Seen[name] = Seen.GetValueOrDefault(name) + 1;
+    private void Count(string name) => Seen[name] = Seen.GetValueOrDefault(name) + 1;
 
     private string Describe() =>
         string.Join(

@@ -8,7 +8,7 @@ internal sealed class OverlayDriver
     public OverlayDriver(OverlayOptions? options = null)
     {
         Core = new OverlayCore(options ?? new OverlayOptions(), Self, new Prng(1));
-        Assert.Equal([new OverlayEffect.ContactWanted()], Give(new OverlayInput.Started()));
+        Assert.Equal([new OverlayEffect.ContactWanted()], Feed(new OverlayInput.Started()));
     }
 
     public OverlayCore Core { get; }
@@ -26,7 +26,7 @@ internal sealed class OverlayDriver
 
     public static OverlayMessage Granted(ulong token) => new OverlayMessage.NeighborReply(token, IsGranted: true);
 
-    public static OverlayMessage Refused(ulong token) => new OverlayMessage.NeighborReply(token, IsGranted: false);
+    public static OverlayMessage Rejected(ulong token) => new OverlayMessage.NeighborReply(token, IsGranted: false);
 
     /// <summary>Asserts that the only effect is a message, and returns it.</summary>
     public static OverlayEffect.SendMessage OnlyMessage(IEnumerable<OverlayEffect> effects) =>
@@ -40,7 +40,7 @@ internal sealed class OverlayDriver
         return Assert.IsType<OverlayMessage.NeighborRequest>(message);
     }
 
-    public List<OverlayEffect> Give(OverlayInput input)
+    public List<OverlayEffect> Feed(OverlayInput input)
     {
         var effects = new List<OverlayEffect>();
         Core.Handle(input, Now, effects);
@@ -50,9 +50,9 @@ internal sealed class OverlayDriver
         return effects.FindAll(effect => effect is not OverlayEffect.ScheduleTimer);
     }
 
-    public List<OverlayEffect> Receive(NodeId from, OverlayMessage message) => Give(new OverlayInput.MessageReceived(from, message));
+    public List<OverlayEffect> Receive(NodeId from, OverlayMessage message) => Feed(new OverlayInput.MessageReceived(from, message));
 
-    public List<OverlayEffect> FireShuffle() => Give(new OverlayInput.TimerFired(NextShuffle!));
+    public List<OverlayEffect> FireShuffle() => Feed(new OverlayInput.TimerFired(NextShuffle!));
 
     /// <summary>Delivers a neighbor request from the peer, and asserts that it is accepted.</summary>
     public void Connect(NodeId peer)
@@ -74,7 +74,7 @@ internal sealed class OverlayDriver
 
     /// <summary>Delivers a shuffle with these nodes from a neighbor, and asserts that the core replies.</summary>
     /// <returns>The remaining effects: neighbor requests to the new nodes, if there are free slots.</returns>
-    public List<OverlayEffect> Tell(NodeId neighbor, params NodeId[] nodes)
+    public List<OverlayEffect> ReceiveShuffle(NodeId neighbor, params NodeId[] nodes)
     {
         var effects = Receive(neighbor, new OverlayMessage.Shuffle(neighbor, 1, 0, [.. nodes]));
         var (to, answer) = OnlyMessage(effects[..1]);
@@ -86,7 +86,7 @@ internal sealed class OverlayDriver
     /// <summary>Makes the core join through the contact, and returns the message that it sends.</summary>
     public OverlayMessage.Join Join(NodeId contact)
     {
-        var (to, message) = OnlyMessage(Give(new OverlayInput.JoinVia(contact)));
+        var (to, message) = OnlyMessage(Feed(new OverlayInput.JoinVia(contact)));
         Assert.Equal(contact, to);
         return Assert.IsType<OverlayMessage.Join>(message);
     }

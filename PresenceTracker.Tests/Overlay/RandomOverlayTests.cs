@@ -15,7 +15,7 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
     private const string Islands = "islands";
     private const int NodesMax = 40;
 
-    private static readonly string[] Wanted =
+    private static readonly string[] RequiredCoverage =
     [
         "Disconnect",
         "ForwardJoin",
@@ -30,7 +30,7 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
     [Fact]
     public void Overlay_is_symmetric_and_connected_after_random_faults_stop()
     {
-        if (SeededRuns.Play(output, "OVERLAY", nameof(RandomOverlayTests), Wanted, Run) is var (coverage, runs))
+        if (SeededRuns.Play(output, "OVERLAY", nameof(RandomOverlayTests), RequiredCoverage, Run) is var (coverage, runs))
         {
             Assert.InRange(coverage.GetValueOrDefault(Islands), 0, (runs / 50) + 2);
         }
@@ -51,7 +51,7 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
         mesh.Start();
         for (var i = 0; i < 60; i++)
         {
-            Disturb(mesh, prng);
+            InjectFault(mesh, prng);
             mesh.Pass(prng.Between(TimeSpan.Zero, TimeSpan.FromSeconds(prng.Chance(0.1) ? 30 : 1)));
             checker.CheckViews();
         }
@@ -62,23 +62,23 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
         // One period to detect the dead neighbors, and several more for isolated nodes to find new ones.
         mesh.Pass(options.ShufflePeriod * 6);
         checker.CheckViews();
-        HashSet<NodeId> told = [];
-        while (checker.Apart() is { } apart)
+        HashSet<NodeId> reconnected = [];
+        while (checker.FindDisconnected() is { } isolated)
         {
             // There may be several islands. One contact must be enough to connect each.
-            Assert.True(told.Add(apart.Id), $"{apart.Id} is still disconnected after it was given a contact.");
-            apart.Give(new OverlayInput.JoinVia(mesh.Living.First().Id));
+            Assert.True(reconnected.Add(isolated.Id), $"{isolated.Id} is still disconnected after it was given a contact.");
+            isolated.Give(new OverlayInput.JoinVia(mesh.Living.First().Id));
             mesh.Pass(options.ShufflePeriod * 2);
         }
 
-        if (told.Count > 0)
+        if (reconnected.Count > 0)
             checker.Seen.Add(Islands, 1);
 
-        checker.CheckRest();
+        checker.CheckStable();
         return checker.Seen.Keys;
     }
 
-    private static void Disturb(OverlayMesh mesh, Prng prng)
+    private static void InjectFault(OverlayMesh mesh, Prng prng)
     {
         var living = mesh.Living.ToList();
         var node = prng.Pick(living);

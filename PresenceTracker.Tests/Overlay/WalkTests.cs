@@ -81,8 +81,8 @@ public sealed class WalkTests
     public void Shuffle_sends_active_and_passive_nodes_and_its_reply_fills_the_passive_view()
     {
         var neighbors = _node.Fill();
-        NodeId[] told = [.. Enumerable.Range(0, 7).Select(number => Node($"passive{number}"))];
-        _node.Tell(neighbors[0], told);
+        NodeId[] passive = [.. Enumerable.Range(0, 7).Select(number => Node($"passive{number}"))];
+        _node.ReceiveShuffle(neighbors[0], passive);
 
         var effects = _node.FireShuffle();
 
@@ -91,12 +91,12 @@ public sealed class WalkTests
         var shuffle = Assert.IsType<OverlayMessage.Shuffle>(message);
         Assert.Contains(to, neighbors);
         Assert.Equal(Self, shuffle.Origin);
-        Assert.Equal(4, shuffle.Nodes.Intersect(told).Count());
+        Assert.Equal(4, shuffle.Nodes.Intersect(passive).Count());
         Assert.InRange(shuffle.Nodes.Intersect(neighbors).Count(), 2, 3);
         Assert.DoesNotContain(to, shuffle.Nodes);
 
         Assert.Empty(_node.Receive(Ann, new OverlayMessage.ShuffleReply(shuffle.Token, [Bob, Self])));
-        Assert.Equal([.. told, Bob], _node.Core.PassiveView);
+        Assert.Equal([.. passive, Bob], _node.Core.PassiveView);
         Assert.Equal(
             [Violation(OverlayViolation.UnawaitedReply, Ann)],
             _node.Receive(Ann, new OverlayMessage.ShuffleReply(shuffle.Token, [Ann]))
@@ -109,15 +109,15 @@ public sealed class WalkTests
     {
         var node = new OverlayDriver(new OverlayOptions { PassiveMax = 4 });
         var neighbors = node.Fill();
-        NodeId[] told = [.. Enumerable.Range(0, 4).Select(number => Node($"passive{number}"))];
-        node.Tell(neighbors[0], told);
+        NodeId[] passive = [.. Enumerable.Range(0, 4).Select(number => Node($"passive{number}"))];
+        node.ReceiveShuffle(neighbors[0], passive);
 
         var (to, message) = OnlyMessage(node.Receive(neighbors[0], new OverlayMessage.Shuffle(Ann, 5, 0, [Bob])));
 
         var answer = Assert.IsType<OverlayMessage.ShuffleReply>(message);
         Assert.Equal((Ann, 5UL, 2), (to, answer.Token, answer.Nodes.Length));
-        Assert.Equal([Ann, Bob], node.Core.PassiveView.Except(told).Order());
-        Assert.Equal(answer.Nodes.Order(), told.Except(node.Core.PassiveView).Order());
+        Assert.Equal([Ann, Bob], node.Core.PassiveView.Except(passive).Order());
+        Assert.Equal(answer.Nodes.Order(), passive.Except(node.Core.PassiveView).Order());
     }
 
     [Fact]
@@ -126,32 +126,32 @@ public sealed class WalkTests
         var later = Node("self", counter: 2);
         _node.Connect(Bob);
 
-        Assert.Empty(_node.Tell(Bob, Self, Node("self", counter: 0), later));
+        Assert.Empty(_node.ReceiveShuffle(Bob, Self, Node("self", counter: 0), later));
         Assert.Empty(_node.Core.PassiveView);
         Assert.Equal(
             [Violation(OverlayViolation.Superseded, later)],
             _node.Receive(later, new OverlayMessage.NeighborRequest(1, NeighborPriority.High))
         );
         Assert.Equal([Bob], _node.Core.ActiveView);
-        Assert.Throws<ArgumentException>(() => _node.Give(new OverlayInput.JoinVia(later)));
+        Assert.Throws<ArgumentException>(() => _node.Feed(new OverlayInput.JoinVia(later)));
     }
 
     [Fact]
     public void Restarted_neighbor_replaces_its_earlier_incarnation()
     {
-        var reborn = Node("ann", counter: 2);
+        var restarted = Node("ann", counter: 2);
         _node.Connect(Ann);
 
         Assert.Equal(
-            [new OverlayEffect.NeighborDown(Ann), Sent(reborn, Granted(1)), new OverlayEffect.NeighborUp(reborn)],
-            _node.Receive(reborn, new OverlayMessage.NeighborRequest(1, NeighborPriority.Low))
+            [new OverlayEffect.NeighborDown(Ann), Sent(restarted, Granted(1)), new OverlayEffect.NeighborUp(restarted)],
+            _node.Receive(restarted, new OverlayMessage.NeighborRequest(1, NeighborPriority.Low))
         );
-        Assert.Equal([reborn], _node.Core.ActiveView);
+        Assert.Equal([restarted], _node.Core.ActiveView);
 
         Assert.Equal([Violation(OverlayViolation.Superseded, Ann)], _node.Receive(Ann, new OverlayMessage.Disconnect()));
-        Assert.Empty(_node.Tell(reborn, Ann));
-        Assert.Empty(_node.Receive(reborn, new OverlayMessage.ForwardJoin(Ann, 0)));
-        Assert.Equal([reborn], _node.Core.ActiveView);
+        Assert.Empty(_node.ReceiveShuffle(restarted, Ann));
+        Assert.Empty(_node.Receive(restarted, new OverlayMessage.ForwardJoin(Ann, 0)));
+        Assert.Equal([restarted], _node.Core.ActiveView);
         Assert.Empty(_node.Core.PassiveView);
     }
 
@@ -172,7 +172,7 @@ public sealed class WalkTests
         ];
 
         Assert.All(malformed, message => Assert.Equal([Violation(OverlayViolation.Malformed, Bob)], _node.Receive(Bob, message)));
-        Assert.Equal([Violation(OverlayViolation.UnawaitedReply, Ann)], _node.Receive(Ann, Refused(77)));
+        Assert.Equal([Violation(OverlayViolation.UnawaitedReply, Ann)], _node.Receive(Ann, Rejected(77)));
         Assert.Equal([Bob], _node.Core.ActiveView);
         Assert.Empty(_node.Core.PassiveView);
     }
@@ -180,12 +180,12 @@ public sealed class WalkTests
     [Fact]
     public void Option_out_of_range_throws_an_exception_that_names_it()
     {
-        AssertRefused(new OverlayOptions { ActiveMax = 1 }, "ActiveMax");
-        AssertRefused(new OverlayOptions { PassiveMax = 101 }, "PassiveMax");
-        AssertRefused(new OverlayOptions { PassiveWalkLength = 7 }, "PassiveWalkLength");
-        AssertRefused(new OverlayOptions { ShufflePeriod = TimeSpan.Zero }, "ShufflePeriod");
+        AssertRejected(new OverlayOptions { ActiveMax = 1 }, "ActiveMax");
+        AssertRejected(new OverlayOptions { PassiveMax = 101 }, "PassiveMax");
+        AssertRejected(new OverlayOptions { PassiveWalkLength = 7 }, "PassiveWalkLength");
+        AssertRejected(new OverlayOptions { ShufflePeriod = TimeSpan.Zero }, "ShufflePeriod");
 
-        static void AssertRefused(OverlayOptions options, string name) =>
+        static void AssertRejected(OverlayOptions options, string name) =>
             Assert.Equal(name, Assert.Throws<ArgumentOutOfRangeException>(() => new OverlayDriver(options)).ParamName);
     }
 }

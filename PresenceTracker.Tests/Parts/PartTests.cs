@@ -12,9 +12,9 @@ public sealed class PartTests : IPartContext
     private static readonly LeaseOptions Options = new() { ServingMax = 2, CallsMax = 1 };
 
     private readonly LeasesPart _leases = new(Options, Self, shardCount: 1, () => "ref");
-    private readonly List<Part> _told = [];
+    private readonly List<Part> _recipients = [];
     private readonly List<object> _messages = [];
-    private readonly List<object> _carried = [];
+    private readonly List<object> _effects = [];
 
     MonotonicTime IPartContext.Now => default;
 
@@ -57,16 +57,16 @@ public sealed class PartTests : IPartContext
     {
         _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         for (ulong token = 1; token <= 2 * (ulong)Options.ServingMax; token++)
-            Ask(token);
+            ReceiveRequest(token);
 
         Assert.All(Sent<LeaseMessage.LeaseAnswer>(), answer => Assert.Equal(TrackStatus.NotTracked, Assert.Single(answer.Results).Status));
         Assert.Equal([1, 2, 3, 4], Sent<LeaseMessage.LeaseAnswer>().Select(answer => answer.Token));
-        Assert.Empty(_told);
+        Assert.Empty(_recipients);
 
-        _leases.Receive(new MembershipEffect.Announceable(Peer), this);
-        Ask(5);
+        _leases.Receive(new MembershipEffect.IdentityConfirmed(Peer), this);
+        ReceiveRequest(5);
 
-        Assert.Equal([Part.Shard0], _told);
+        Assert.Equal([Part.Shard0], _recipients);
     }
 
     [Fact]
@@ -75,11 +75,11 @@ public sealed class PartTests : IPartContext
         _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         var calls = new Calls(count: 5);
         _leases.Receive(calls, this);
-        Answer();
+        ReceiveResponse();
         Assert.Equal(2, Sent<LeaseMessage.LeaseRequest>().Count);
 
         calls.HasGivenUp = true;
-        Answer();
+        ReceiveResponse();
 
         Assert.Equal(2, Sent<LeaseMessage.LeaseRequest>().Count);
         Assert.True(calls.IsComplete);
@@ -97,7 +97,7 @@ public sealed class PartTests : IPartContext
             this
         );
 
-        Assert.Single(_carried.OfType<DeliveryEffect.Deliver>());
+        Assert.Single(_effects.OfType<DeliveryEffect.Deliver>());
     }
 
     /// <summary>An acknowledgement for a process that has stopped can reach the next process at the same address.</summary>
@@ -110,7 +110,7 @@ public sealed class PartTests : IPartContext
             delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
         }
 
-        var streams = _carried
+        var streams = _effects
             .OfType<DeliveryEffect.SendMessage>()
             .Select(send => send.Message)
             .OfType<DeliveryMessage.Frame>()
@@ -135,7 +135,7 @@ public sealed class PartTests : IPartContext
         // The node id must not change before the streams restart.
         var raised = new NodeId(Self.Address, new Incarnation(5, 2));
         Assert.Equal(Self, delivery.Self);
-        delivery.Receive(new MembershipEffect.Announceable(raised), this);
+        delivery.Receive(new MembershipEffect.IdentityConfirmed(raised), this);
         Assert.Equal(raised, delivery.Self);
         delivery.Receive(new DeliveryInput.Send(1, new byte[3]), this);
         delivery.Receive(new DeliveryInput.Flush(), this);
@@ -145,7 +145,7 @@ public sealed class PartTests : IPartContext
         Assert.Equal(3, frames[^1].Parts[^1].Content.Length);
 
         List<DeliveryMessage.Frame> SentFrames() =>
-            [.. _carried.OfType<DeliveryEffect.SendMessage>().Select(send => send.Message).OfType<DeliveryMessage.Frame>()];
+            [.. _effects.OfType<DeliveryEffect.SendMessage>().Select(send => send.Message).OfType<DeliveryMessage.Frame>()];
     }
 
     [Fact]
@@ -194,11 +194,11 @@ public sealed class PartTests : IPartContext
 
     void IPartContext.Tell(Part part, object message)
     {
-        _told.Add(part);
+        _recipients.Add(part);
         _messages.Add(message);
     }
 
-    void IPartContext.Carry(object effect) => _carried.Add(effect);
+    void IPartContext.Execute(object effect) => _effects.Add(effect);
 
     void IPartContext.Schedule(object message, TimeSpan after) { }
 
@@ -206,11 +206,11 @@ public sealed class PartTests : IPartContext
 
     void IPartContext.Unwatch(object actor) => Assert.Fail("Unexpected call to Unwatch.");
 
-    private List<T> Sent<T>() => [.. _carried.OfType<LeaseEffect.SendMessage>().Select(send => send.Message).OfType<T>()];
+    private List<T> Sent<T>() => [.. _effects.OfType<LeaseEffect.SendMessage>().Select(send => send.Message).OfType<T>()];
 
-    private void Ask(ulong token) => Receive(new LeaseMessage.LeaseRequest(token, [LeaseCall.End(Lease)]));
+    private void ReceiveRequest(ulong token) => Receive(new LeaseMessage.LeaseRequest(token, [LeaseCall.End(Lease)]));
 
-    private void Answer() =>
+    private void ReceiveResponse() =>
         Receive(new LeaseMessage.LeaseAnswer(Sent<LeaseMessage.LeaseRequest>()[^1].Token, [new(TrackStatus.Untracked, null)], default));
 
     private void Receive(LeaseMessage message) => _leases.Receive(new LeaseInput.MessageReceived(Peer, message), this);
@@ -226,6 +226,6 @@ public sealed class PartTests : IPartContext
 
         public override void Complete() => IsComplete = true;
 
-        public override void Refuse(int waitingMax) => Assert.Fail("The step was rejected.");
+        public override void Reject(int waitingMax) => Assert.Fail("The step was rejected.");
     }
 }

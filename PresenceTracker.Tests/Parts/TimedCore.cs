@@ -8,7 +8,7 @@ internal abstract class TimedCore<TInput, TEffect>
 
     public MonotonicTime Now { get; private set; }
 
-    public virtual List<TEffect> Give(TInput input)
+    public virtual List<TEffect> Feed(TInput input)
     {
         var effects = new List<TEffect>();
         Handle(input, effects);
@@ -22,7 +22,7 @@ internal abstract class TimedCore<TInput, TEffect>
     }
 
     /// <summary>Advances the clock without firing timers, as during a process pause.</summary>
-    public void Wait(TimeSpan span) => Now += span;
+    public void Pause(TimeSpan span) => Now += span;
 
     /// <summary>Advances the clock, fires every timer that becomes due, and returns the resulting effects.</summary>
     public List<TEffect> Advance(TimeSpan span)
@@ -33,7 +33,7 @@ internal abstract class TimedCore<TInput, TEffect>
         {
             _timers.Dequeue();
             Now = new MonotonicTime(Math.Max(next.Due, Now.Ticks));
-            effects.AddRange(Give(fired));
+            effects.AddRange(Feed(fired));
         }
 
         Now = end;

@@ -20,7 +20,10 @@ public sealed class KeyPresencesTests
             toggles =>
             {
                 // Nodes alternate and dots descend, so that the index order differs from the expected order.
-                var all = Enumerable.Range(0, 40).Select(number => Made(node: 1 - (number % 2), dot: 1 + (ulong)(40 - number))).ToArray();
+                var all = Enumerable
+                    .Range(0, 40)
+                    .Select(number => NewPresence(node: 1 - (number % 2), dot: 1 + (ulong)(40 - number)))
+                    .ToArray();
                 var view = TopicView.Empty(Topic);
                 var expected = new List<Presence>();
                 foreach (var presence in toggles.Select(number => all[number]))
@@ -58,16 +61,16 @@ public sealed class KeyPresencesTests
         var view = TopicView.Empty(Topic);
         for (var dot = 1; dot <= others; dot++)
         {
-            view = view.With(Made(node: 0, (ulong)dot), view.Version + 1);
+            view = view.With(NewPresence(node: 0, (ulong)dot), view.Version + 1);
         }
 
-        Assert.Throws<InvariantViolationException>(() => view.Without(Made(node: 1, 1), view.Version + 1));
+        Assert.Throws<InvariantViolationException>(() => view.Without(NewPresence(node: 1, 1), view.Version + 1));
 
         // A different instance with the same replica and dot is not listed either.
-        Assert.Throws<InvariantViolationException>(() => view.Without(Made(node: 0, 1), view.Version + 1));
+        Assert.Throws<InvariantViolationException>(() => view.Without(NewPresence(node: 0, 1), view.Version + 1));
     }
 
-    private static Presence Made(int node, ulong dot) =>
+    private static Presence NewPresence(int node, ulong dot) =>
         new(
             new ReplicaId(new NodeId($"node{node}:1", new Incarnation(1, 1)), 0, 0),
             dot,

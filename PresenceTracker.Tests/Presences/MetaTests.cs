@@ -42,8 +42,8 @@ public sealed class MetaTests
             .ForAll(json =>
             {
                 var meta = Meta.TryParse(json, out _);
-                var respelt = Meta.TryParse(" " + json, out _);
-                Assert.True(meta is null ? respelt is null : meta.StructurallyEquals(respelt!));
+                var reformatted = Meta.TryParse(" " + json, out _);
+                Assert.True(meta is null ? reformatted is null : meta.StructurallyEquals(reformatted!));
             });
     }
 

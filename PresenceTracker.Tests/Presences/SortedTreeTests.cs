@@ -30,7 +30,7 @@ public sealed class SortedTreeTests
                 {
                     earlier.Add((tree, Entries(tree)));
                     var editor = Edit(tree);
-                    foreach (var key in batch.Select(Strange))
+                    foreach (var key in batch.Select(EdgeCaseKey))
                     {
                         Assert.Equal(expected.TryGetValue(key, out var known), editor.TryGet(key, out var found));
                         Assert.Equal(known, found);
@@ -48,7 +48,7 @@ public sealed class SortedTreeTests
                     tree = editor.Complete();
                     Assert.Equal(expected.Select(entry => (entry.Key, entry.Value)), Entries(tree));
                     Assert.Equal(expected.Count, tree.Count);
-                    Assert.All(batch.Select(Strange), key => Assert.Equal(expected.ContainsKey(key), tree.TryGet(key, out _)));
+                    Assert.All(batch.Select(EdgeCaseKey), key => Assert.Equal(expected.ContainsKey(key), tree.TryGet(key, out _)));
                 }
 
                 Assert.All(earlier, before =>
@@ -87,7 +87,7 @@ public sealed class SortedTreeTests
         editor.Set("b", 1);
         var tree = editor.Complete();
 
-        var made = Enumerable
+        var derived = Enumerable
             .Range(2, 3)
             .Select(value =>
             {
@@ -99,8 +99,8 @@ public sealed class SortedTreeTests
             .ToList();
 
         Assert.Equal([("a", 1), ("b", 1)], Entries(tree));
-        Assert.Equal([2, 3, 4], made.Select(other => other.TryGet("c", out var value) ? value : 0));
-        Assert.All(made, other => Assert.Equal(["a", "b", "c"], Entries(other).Select(entry => entry.Key)));
+        Assert.Equal([2, 3, 4], derived.Select(other => other.TryGet("c", out var value) ? value : 0));
+        Assert.All(derived, other => Assert.Equal(["a", "b", "c"], Entries(other).Select(entry => entry.Key)));
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class SortedTreeTests
     /// <summary>
     /// Returns keys that share long prefixes or differ only in length, and contain the lowest and the highest character.
     /// </summary>
-    private static string Strange(int number) => number == 0 ? "" : Strange((number - 1) / 3) + "\0a\uffff"[(number - 1) % 3];
+    private static string EdgeCaseKey(int number) => number == 0 ? "" : EdgeCaseKey((number - 1) / 3) + "\0a\uffff"[(number - 1) % 3];
 
     private static string Text(int number) => number.ToString("d4", CultureInfo.InvariantCulture);
 

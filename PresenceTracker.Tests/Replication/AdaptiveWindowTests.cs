@@ -42,7 +42,7 @@ public sealed class AdaptiveWindowTests
         var core = new CoreDriver(options: Options);
         for (var writer = 0; writer < 50; writer++)
         {
-            core.Give(PushOfNewPeer(core, writer, changes: 8) with { PushNumber = 0, IsBroadcast = true });
+            core.Feed(PushOfNewPeer(core, writer, changes: 8) with { PushNumber = 0, IsBroadcast = true });
         }
 
         Assert.Equal(200, WindowMsOf(core));
@@ -103,7 +103,7 @@ public sealed class AdaptiveWindowTests
         {
             // Without entries, because the topic belongs to another shard.
             var push = PushOfNewPeer(core, writer, changes: 1_000);
-            core.Give(push with { Dots = push.Dots with { Entries = [] } });
+            core.Feed(push with { Dots = push.Dots with { Entries = [] } });
         }
 
         Assert.Equal(5, WindowMsOf(core));
@@ -119,7 +119,7 @@ public sealed class AdaptiveWindowTests
         {
             var push = PushOfNewPeer(core, writer, changes: 60);
             var removals = Enumerable.Range(1, 30).Select(dot => new Removal(30 + (ulong)dot, (ulong)dot, RemovalCause.Untracked));
-            core.Give(push with { Dots = push.Dots with { Entries = [], Removals = [.. removals] } });
+            core.Feed(push with { Dots = push.Dots with { Entries = [], Removals = [.. removals] } });
         }
 
         var (sent, _) = WriteUntilOneWaits(core);
@@ -129,15 +129,15 @@ public sealed class AdaptiveWindowTests
             core.Write(new WriteOperation.Untrack(Id($"user {user}"), RemovalCause.Untracked));
         }
 
-        var told = core.Advance(AdaptiveWindow.Max).OfType<ReplicationEffect.TellGossip>().Select(effect => effect.Input);
-        var delta = Assert.Single(Assert.Single(told.OfType<GossipInput.LocalChange>()).Deltas);
+        var gossipInputs = core.Advance(AdaptiveWindow.Max).OfType<ReplicationEffect.TellGossip>().Select(effect => effect.Input);
+        var delta = Assert.Single(Assert.Single(gossipInputs.OfType<GossipInput.LocalChange>()).Deltas);
         Assert.Equal(((ulong)sent, (ulong)sent + 1 + (2 * Leaves), (int)Leaves), (delta.From, delta.To, delta.Removals.Length));
     }
 
     private static GossipEffect.DeliverDots PushOfNewPeer(CoreDriver core, int number, int changes)
     {
         var node = new NodeId($"peer{number}:1", new Incarnation(1, 100 + (ulong)number));
-        core.Give(new MembershipEffect.NodeUp(new NodeRecord(node, 0, [])));
+        core.Feed(new MembershipEffect.NodeUp(new NodeRecord(node, 0, [])));
         return PeerDots(0, (ulong)changes, new ReplicaId(node, 0, 0));
     }
 
@@ -146,7 +146,7 @@ public sealed class AdaptiveWindowTests
         for (var writer = 0; writer < writers; writer++)
         {
             var push = PushOfNewPeer(core, writer, changesEach);
-            core.Give(isPulled ? push with { PushNumber = 0 } : push);
+            core.Feed(isPulled ? push with { PushNumber = 0 } : push);
         }
     }
 

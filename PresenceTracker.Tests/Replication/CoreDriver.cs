@@ -11,7 +11,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
     public CoreDriver(int epoch = 0, PublishedState? before = null, ReplicationOptions? options = null)
     {
         _core = new ReplicationCore(options ?? new ReplicationOptions(), new ReplicaId(Self, 0, epoch), before ?? PublishedState.Empty);
-        Effects = Give(new ReplicationInput.Started());
+        StartEffects = Feed(new ReplicationInput.Started());
     }
 
     public static NodeId Self { get; } = new("127.0.0.1:1", new Incarnation(1, 1));
@@ -23,28 +23,28 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
     public static ReplicaId PeerReplica { get; } = new(Other, 0, 0);
 
     /// <summary>The effects that the core produced when it started.</summary>
-    public IReadOnlyList<ReplicationEffect> Effects { get; }
+    public IReadOnlyList<ReplicationEffect> StartEffects { get; }
 
     /// <summary>Creates a core for which the peer is already up.</summary>
     public static CoreDriver WithPeer(int epoch = 0, PublishedState? before = null, ReplicationOptions? options = null)
     {
         var core = new CoreDriver(epoch, before, options);
-        core.Give(new MembershipEffect.NodeUp(PeerRecord));
+        core.Feed(new MembershipEffect.NodeUp(PeerRecord));
         return core;
     }
 
     public static List<TopicDiff> Diffs(IEnumerable<ReplicationEffect> effects) =>
         [.. effects.OfType<ReplicationEffect.Publish>().SelectMany(publish => publish.Batch.Diffs)];
 
-    public List<ReplicationEffect> Give(MembershipEffect effect) => Give(new ReplicationInput.FromMembership(effect));
+    public List<ReplicationEffect> Feed(MembershipEffect effect) => Feed(new ReplicationInput.FromMembership(effect));
 
-    public List<ReplicationEffect> Give(GossipEffect effect) => Give(new ReplicationInput.FromGossip(effect));
+    public List<ReplicationEffect> Feed(GossipEffect effect) => Feed(new ReplicationInput.FromGossip(effect));
 
     public List<ReplicationEffect> Track(string key, TimeSpan leaveGrace = default) =>
         Write(new WriteOperation.Track(Id(key), $"ref of {key}", Meta.Empty, leaveGrace, OrUpdate: false));
 
     public List<ReplicationEffect> Write(params WriteOperation[] operations) =>
-        Give(new ReplicationInput.Writes([new ReplicationInput.Write(++_token, [.. operations], MayBeRejected: true)]));
+        Feed(new ReplicationInput.Writes([new ReplicationInput.Write(++_token, [.. operations], MayBeRejected: true)]));
 
     public static PresenceId Id(string key) => new(Room, key, "connection:c1");
 

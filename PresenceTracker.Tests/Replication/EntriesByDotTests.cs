@@ -12,7 +12,7 @@ public sealed class EntriesByDotTests
     /// Random runs of dots (sequence numbers) to add or remove. Each run ascends, like the writes of a replica. Different runs overlap in
     /// any order, like the chunks of a catch-up.
     /// </summary>
-    private static readonly Gen<(ulong Start, int Step, int Count, bool Comes)[]> Runs = Gen.Select(
+    private static readonly Gen<(ulong Start, int Step, int Count, bool IsAdd)[]> Runs = Gen.Select(
         Gen.ULong[1, 2_000],
         Gen.Int[1, 5],
         Gen.Int[1, 400],
@@ -26,11 +26,11 @@ public sealed class EntriesByDotTests
             {
                 var entries = new EntriesByDot();
                 var expected = new SortedDictionary<ulong, Presence>();
-                foreach (var (start, step, count, comes) in runs)
+                foreach (var (start, step, count, isAdd) in runs)
                 {
                     for (var dot = start; dot < start + (ulong)(step * count); dot += (ulong)step)
                     {
-                        if (comes)
+                        if (isAdd)
                         {
                             var entry = At(dot);
                             Assert.Equal(expected.TryAdd(dot, entry), entries.Add(entry));

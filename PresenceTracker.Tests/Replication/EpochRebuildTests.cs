@@ -13,7 +13,7 @@ public sealed class EpochRebuildTests
         var core = new CoreDriver(epoch: 1, options: Options);
         core.Write(Track("alice"));
         core.Write(Track("bob"), Track("carol"));
-        core.Give(Disconnect(10, "alice"));
+        core.Feed(Disconnect(10, "alice"));
         core.Write(Track("dave"));
 
         var first = Complete(core);
@@ -37,7 +37,7 @@ public sealed class EpochRebuildTests
         Assert.Equal([new ReplicationEffect.WriteRejected(2)], core.Write(Track("dave"), Track("erin")));
         Assert.Empty(core.Write(Track("dave")));
         Assert.Equal([new ReplicationEffect.WriteRejected(4)], core.Write(Track("erin")));
-        Assert.Empty(core.Give(Disconnect(10, "alice")));
+        Assert.Empty(core.Feed(Disconnect(10, "alice")));
 
         Assert.Equal([1UL], Tokens(Complete(core)));
         Assert.Empty(core.Write(Track("erin")));
@@ -48,14 +48,14 @@ public sealed class EpochRebuildTests
     public void Timer_of_a_crashed_epoch_does_not_end_the_rebuild_of_the_next_epoch()
     {
         var crashed = new CoreDriver(epoch: 1, options: Options);
-        var timer = RebuildTimer(crashed.Give(new ReplicationInput.Replayed(Epoch: 1, [], IsLast: true)));
+        var timer = RebuildTimer(crashed.Feed(new ReplicationInput.Replayed(Epoch: 1, [], IsLast: true)));
 
         var core = new CoreDriver(epoch: 2, options: Options);
         core.Track("alice");
-        Assert.Empty(Tokens(core.Give(new ReplicationInput.TimerFired(timer))));
-        var own = RebuildTimer(core.Give(new ReplicationInput.Replayed(Epoch: 2, [], IsLast: true)));
-        Assert.Empty(Tokens(core.Give(new ReplicationInput.TimerFired(timer))));
-        Assert.Equal([1UL], Tokens(core.Give(new ReplicationInput.TimerFired(own))));
+        Assert.Empty(Tokens(core.Feed(new ReplicationInput.TimerFired(timer))));
+        var own = RebuildTimer(core.Feed(new ReplicationInput.Replayed(Epoch: 2, [], IsLast: true)));
+        Assert.Empty(Tokens(core.Feed(new ReplicationInput.TimerFired(timer))));
+        Assert.Equal([1UL], Tokens(core.Feed(new ReplicationInput.TimerFired(own))));
     }
 
     private static ReplicationTimer RebuildTimer(IEnumerable<ReplicationEffect> effects) =>
@@ -69,8 +69,8 @@ public sealed class EpochRebuildTests
 
     private static List<ReplicationEffect> Complete(CoreDriver core)
     {
-        core.Give(new ReplicationInput.Introduced());
-        return core.Give(new ReplicationInput.Replayed(Epoch: 1, [], IsLast: true));
+        core.Feed(new ReplicationInput.Introduced());
+        return core.Feed(new ReplicationInput.Replayed(Epoch: 1, [], IsLast: true));
     }
 
     private static IEnumerable<ulong> Tokens(IEnumerable<ReplicationEffect> effects) =>

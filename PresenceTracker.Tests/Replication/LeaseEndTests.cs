@@ -39,8 +39,8 @@ public sealed class LeaseEndTests
         var renewed = Written(before.Write(Track));
 
         var core = new CoreDriver(epoch: 1);
-        core.Give(new ReplicationInput.Introduced());
-        core.Give(
+        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(
             new ReplicationInput.Replayed(
                 1,
                 [new ReplayedPresence(renewed.Presence!, renewed.RenewedAt, IsDisconnected: false)],
@@ -58,7 +58,7 @@ public sealed class LeaseEndTests
         var core = WithPeer();
         core.Write(new WriteOperation.EndLease(Lease));
 
-        var listed = core.Give(
+        var listed = core.Feed(
             new GossipEffect.DeliverDots(
                 new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, TimeSpan.Zero, term: 1)], []),
                 Other,
@@ -66,14 +66,14 @@ public sealed class LeaseEndTests
             )
         );
         var (second, third) = (new NodeId(Other.Address, new Incarnation(2, 2)), new NodeId(Other.Address, new Incarnation(3, 2)));
-        var renamed = core.Give(new MembershipEffect.NodeRenamed(Other, PeerRecord with { Node = second }));
+        var renamed = core.Feed(new MembershipEffect.NodeRenamed(Other, PeerRecord with { Node = second }));
 
         // No presences have arrived under the second incarnation. That happens if another process briefly used the address.
-        var renamedAgain = core.Give(new MembershipEffect.NodeRenamed(second, PeerRecord with { Node = third }));
+        var renamedAgain = core.Feed(new MembershipEffect.NodeRenamed(second, PeerRecord with { Node = third }));
 
-        Assert.Equal([Lease], Repeated(listed));
-        Assert.Equal([Lease], Repeated(renamed));
-        Assert.Equal([Lease], Repeated(renamedAgain));
+        Assert.Equal([Lease], ResentEnds(listed));
+        Assert.Equal([Lease], ResentEnds(renamed));
+        Assert.Equal([Lease], ResentEnds(renamedAgain));
     }
 
     /// <summary>
@@ -83,19 +83,19 @@ public sealed class LeaseEndTests
     public void Lease_end_is_sent_to_a_returning_holder_even_after_a_local_takeover_has_expired()
     {
         var core = WithPeer();
-        core.Give(
+        core.Feed(
             new GossipEffect.DeliverDots(
                 new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, Second, term: 1)], []),
                 Other,
                 PushNumber: 1
             )
         );
-        core.Give(new MembershipEffect.NodeDown(Other));
+        core.Feed(new MembershipEffect.NodeDown(Other));
         core.Write(new WriteOperation.EndLease(Lease));
         var taken = Written(core.Write(new WriteOperation.Track(Lease, "r2", Meta.Empty, TimeSpan.Zero, OrUpdate: true, Second)));
         core.Write(new WriteOperation.Expire(Lease, taken.RenewedAt));
 
-        Assert.Equal([Lease], Repeated(core.Give(new MembershipEffect.NodeReturned(PeerRecord))));
+        Assert.Equal([Lease], ResentEnds(core.Feed(new MembershipEffect.NodeReturned(PeerRecord))));
     }
 
     /// <summary>
@@ -108,7 +108,7 @@ public sealed class LeaseEndTests
         core.Write(new WriteOperation.EndLease(Lease));
         core.Write(new WriteOperation.Track(Lease, "r", Meta.Empty, TimeSpan.Zero, OrUpdate: true, Second));
 
-        var listed = core.Give(
+        var listed = core.Feed(
             new GossipEffect.DeliverDots(
                 new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)], []),
                 Other,
@@ -116,7 +116,7 @@ public sealed class LeaseEndTests
             )
         );
 
-        Assert.Empty(Repeated(listed));
+        Assert.Empty(ResentEnds(listed));
     }
 
     [Fact]
@@ -124,10 +124,10 @@ public sealed class LeaseEndTests
     {
         var core = new CoreDriver();
         core.Write(Track);
-        var asked = (WriteOperation.Track)Track with { LeaveGrace = Second, OrUpdate = true };
+        var renewal = (WriteOperation.Track)Track with { LeaveGrace = Second, OrUpdate = true };
 
-        Assert.Equal(Second, Written(core.Write(asked)).Presence!.LeaveGrace);
-        Assert.Equal(TrackStatus.Unchanged, Written(core.Write(asked)).Result.Status);
+        Assert.Equal(Second, Written(core.Write(renewal)).Presence!.LeaveGrace);
+        Assert.Equal(TrackStatus.Unchanged, Written(core.Write(renewal)).Result.Status);
     }
 
     private static TrackStatus Expire(CoreDriver core, MonotonicTime renewedAt) =>
@@ -136,6 +136,6 @@ public sealed class LeaseEndTests
     private static WriteResult Written(IEnumerable<ReplicationEffect> effects) =>
         effects.OfType<ReplicationEffect.Written>().Single().Results.Single();
 
-    private static IEnumerable<PresenceId> Repeated(IEnumerable<ReplicationEffect> effects) =>
+    private static IEnumerable<PresenceId> ResentEnds(IEnumerable<ReplicationEffect> effects) =>
         effects.OfType<ReplicationEffect.RepeatEnds>().SelectMany(repeat => repeat.Ends).Select(end => end.Id);
 }

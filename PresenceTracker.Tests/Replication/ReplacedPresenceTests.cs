@@ -12,7 +12,7 @@ public sealed class ReplacedPresenceTests
 
     private readonly CoreDriver _core = WithPeer();
 
-    public ReplacedPresenceTests() => _core.Give(new MembershipEffect.NodeUp(new NodeRecord(Third.Node, 0, [])));
+    public ReplacedPresenceTests() => _core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Third.Node, 0, [])));
 
     [Theory]
     [InlineData(false)]
@@ -90,5 +90,5 @@ public sealed class ReplacedPresenceTests
         Deliver(new Dots(presence.Replica, 1, 2, 2, 2, [], [new Removal(2, presence.Dot, cause)]));
 
     private List<TopicDiff> Deliver(Dots dots) =>
-        Diffs(_core.Give(new GossipEffect.DeliverDots(dots, dots.Replica.Node, PushNumber: dots.To)));
+        Diffs(_core.Feed(new GossipEffect.DeliverDots(dots, dots.Replica.Node, PushNumber: dots.To)));
 }

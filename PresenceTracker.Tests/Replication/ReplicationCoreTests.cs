@@ -51,7 +51,7 @@ public sealed class ReplicationCoreTests
         var core = new CoreDriver(options: FixedWindow);
         core.Track("alice");
         core.Track("bob");
-        core.Wait(Window);
+        core.Pause(Window);
 
         Assert.Equal((1UL, 3UL), Assert.Single(Pushed(core.Track("carol"))));
         Assert.Empty(Pushed(core.Track("dave")));
@@ -63,9 +63,9 @@ public sealed class ReplicationCoreTests
     {
         var core = new CoreDriver();
 
-        var up = Told(core.Give(new MembershipEffect.NodeUp(PeerRecord)));
-        var down = Told(core.Give(new MembershipEffect.NodeDown(Other)));
-        var late = Told(core.Give(PeerDots(0, 1)));
+        var up = GossipInputs(core.Feed(new MembershipEffect.NodeUp(PeerRecord)));
+        var down = GossipInputs(core.Feed(new MembershipEffect.NodeDown(Other)));
+        var late = GossipInputs(core.Feed(PeerDots(0, 1)));
 
         Assert.Equal(PeerReplica, Assert.IsType<GossipInput.ReplicaAdded>(Assert.Single(up)).Replica);
         Assert.Equal(PeerReplica, Assert.IsType<GossipInput.ReplicaRemoved>(Assert.Single(down)).Replica);
@@ -77,11 +77,11 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var told = Told(core.Give(PeerDots(4, 5)));
+        var gossipInputs = GossipInputs(core.Feed(PeerDots(4, 5)));
 
         Assert.Equal(
             [new GossipInput.GapFound(PeerReplica, Other), new GossipInput.PushHandled(Other, 5)],
-            told.Where(input => input is not GossipInput.ContextMoved)
+            gossipInputs.Where(input => input is not GossipInput.ContextMoved)
         );
     }
 
@@ -90,25 +90,25 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var told = Told(core.Give(PeerDots(0, 1, horizon: 2)));
+        var gossipInputs = GossipInputs(core.Feed(PeerDots(0, 1, horizon: 2)));
 
-        Assert.Equal([new GossipInput.PushHandled(Other, 1)], told.Where(input => input is not GossipInput.ContextMoved));
+        Assert.Equal([new GossipInput.PushHandled(Other, 1)], gossipInputs.Where(input => input is not GossipInput.ContextMoved));
     }
 
     [Fact]
     public void Returned_node_is_shown_after_its_first_digest_or_one_second_after_its_latest_return()
     {
         var core = WithPeer();
-        core.Give(PeerDots(0, 1));
-        GoAndReturn(core);
+        core.Feed(PeerDots(0, 1));
+        FailAndReturn(core);
         Assert.Equal(
             ["peer's 1"],
-            Joined([.. core.Give(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 1)])), .. core.Advance(TimeSpan.Zero)])
+            Joined([.. core.Feed(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 1)])), .. core.Advance(TimeSpan.Zero)])
         );
 
-        GoAndReturn(core);
+        FailAndReturn(core);
         core.Advance(TimeSpan.FromMilliseconds(900));
-        GoAndReturn(core);
+        FailAndReturn(core);
 
         Assert.Empty(Joined(core.Advance(TimeSpan.FromMilliseconds(999))));
         Assert.Equal(["peer's 1"], Joined(core.Advance(TimeSpan.FromMilliseconds(1))));
@@ -119,15 +119,15 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var told = Told(core.Give(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, []))));
-        var shown = core.Give(PeerDots(0, 1, new ReplicaId(Renamed, 0, 0)));
+        var gossipInputs = GossipInputs(core.Feed(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, []))));
+        var shown = core.Feed(PeerDots(0, 1, new ReplicaId(Renamed, 0, 0)));
 
         Assert.Equal(
             [
                 new GossipInput.ReplicaRemoved(PeerReplica),
                 new GossipInput.ReplicaAdded(new ReplicaId(Renamed, 0, 0), new PullPosition(0, 0, 0)),
             ],
-            told
+            gossipInputs
         );
         Assert.Equal("peer's 1", Assert.Single(Assert.Single(Diffs(shown)).Joins).Key);
     }
@@ -136,12 +136,12 @@ public sealed class ReplicationCoreTests
     public void Node_that_raised_its_incarnation_keeps_its_old_presences_until_its_next_epoch_is_complete()
     {
         var core = WithPeer();
-        core.Give(PeerDots(0, 1));
+        core.Feed(PeerDots(0, 1));
 
-        var atRename = core.Give(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, [])));
-        var atEpoch = core.Give(new MembershipEffect.EpochRaised(Renamed, new ShardEpoch(0, 1, CompleteAt: 2)));
-        var half = core.Give(PeerDots(0, 1, new ReplicaId(Renamed, 0, 1)));
-        var whole = core.Give(PeerDots(1, 2, new ReplicaId(Renamed, 0, 1)));
+        var atRename = core.Feed(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, [])));
+        var atEpoch = core.Feed(new MembershipEffect.EpochRaised(Renamed, new ShardEpoch(0, 1, CompleteAt: 2)));
+        var half = core.Feed(PeerDots(0, 1, new ReplicaId(Renamed, 0, 1)));
+        var whole = core.Feed(PeerDots(1, 2, new ReplicaId(Renamed, 0, 1)));
 
         Assert.Empty(Diffs([.. atRename, .. atEpoch, .. half]));
         Assert.Equal("peer's 2", Assert.Single(Assert.Single(Diffs(whole)).Joins).Key);
@@ -168,7 +168,7 @@ public sealed class ReplicationCoreTests
             last.Term
         );
 
-        var effects = core.Give(push with { Dots = push.Dots with { Entries = [push.Dots.Entries[0], misplaced] } });
+        var effects = core.Feed(push with { Dots = push.Dots with { Entries = [push.Dots.Entries[0], misplaced] } });
 
         Assert.Equal(
             [
@@ -177,16 +177,16 @@ public sealed class ReplicationCoreTests
             ],
             effects
         );
-        Assert.Equal(["peer's 1", "peer's 2"], Diffs(core.Give(push)).SelectMany(diff => diff.KeysJoined));
+        Assert.Equal(["peer's 1", "peer's 2"], Diffs(core.Feed(push)).SelectMany(diff => diff.KeysJoined));
     }
 
     [Fact]
     public void Presences_of_a_removed_node_leave_in_slices_of_1000()
     {
         var core = WithPeer();
-        core.Give(PeerDots(0, 2_500));
+        core.Feed(PeerDots(0, 2_500));
 
-        core.Give(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
+        core.Feed(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
         var published = core.Advance(TimeSpan.Zero).OfType<ReplicationEffect.Publish>().ToList();
 
         Assert.Equal([1_000, 1_000, 500], published.Select(effect => effect.Batch.Diffs.Sum(diff => diff.Leaves.Count())));
@@ -197,11 +197,11 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
         var ann = new Presence(PeerReplica, 1, CoreDriver.Id("ann"), "r1", Meta.Empty, leaveGrace: TimeSpan.FromSeconds(3));
-        core.Give(new GossipEffect.DeliverDots(new Dots(PeerReplica, 0, 1, 1, 1, [ann], []), Other, PushNumber: 1));
-        core.Give(new MembershipEffect.NodeDown(Other));
+        core.Feed(new GossipEffect.DeliverDots(new Dots(PeerReplica, 0, 1, 1, 1, [ann], []), Other, PushNumber: 1));
+        core.Feed(new MembershipEffect.NodeDown(Other));
         core.Advance(TimeSpan.FromSeconds(1));
 
-        core.Give(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
+        core.Feed(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
 
         Assert.Equal([(ann, LeaveReason.NodeLeft)], Diffs(core.Advance(TimeSpan.FromSeconds(3))).SelectMany(diff => diff.Leaves));
     }
@@ -210,14 +210,14 @@ public sealed class ReplicationCoreTests
     public void Presence_that_arrives_while_its_node_is_being_hidden_joins_only_after_the_node_returns()
     {
         var core = WithPeer();
-        core.Give(PeerDots(1, 2));
-        core.Give(new MembershipEffect.NodeDown(Other));
+        core.Feed(PeerDots(1, 2));
+        core.Feed(new MembershipEffect.NodeDown(Other));
 
-        var late = core.Give(PeerDots(0, 2, horizon: 3));
+        var late = core.Feed(PeerDots(0, 2, horizon: 3));
         var hidden = core.Advance(TimeSpan.Zero);
-        core.Give(new MembershipEffect.NodeReturned(PeerRecord));
-        core.Give(PeerDots(0, 2, horizon: 3));
-        var shown = core.Give(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 2)]));
+        core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
+        core.Feed(PeerDots(0, 2, horizon: 3));
+        var shown = core.Feed(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 2)]));
 
         Assert.Empty(Joined(late));
         Assert.Equal(["peer's 2"], Diffs(hidden).SelectMany(diff => diff.KeysLeft));
@@ -258,17 +258,17 @@ public sealed class ReplicationCoreTests
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         Assert.Equal(
             [typeof(ReplicationEffect.RequestIntroduction), typeof(ReplicationEffect.RequestReplay)],
-            core.Effects.Select(effect => effect.GetType()).Where(type => type != typeof(ReplicationEffect.TellGossip))
+            core.StartEffects.Select(effect => effect.GetType()).Where(type => type != typeof(ReplicationEffect.TellGossip))
         );
 
         Assert.Empty(core.Track("carol"));
-        core.Give(new MembershipEffect.NodeUp(PeerRecord));
-        core.Give(new ReplicationInput.Introduced());
-        var replayed = core.Give(Replayed());
+        core.Feed(new MembershipEffect.NodeUp(PeerRecord));
+        core.Feed(new ReplicationInput.Introduced());
+        var replayed = core.Feed(Replayed());
         Assert.Equal(new ShardEpoch(0, 1, 1), Assert.Single(replayed.OfType<ReplicationEffect.AnnounceEpoch>()).Epoch);
         Assert.Empty(replayed.OfType<ReplicationEffect.Publish>());
 
-        var complete = core.Give(PeerDots(0, 1));
+        var complete = core.Feed(PeerDots(0, 1));
 
         Assert.Equal(["carol"], Joined(complete));
         Assert.Empty(Diffs(complete).SelectMany(diff => diff.Leaves));
@@ -280,25 +280,25 @@ public sealed class ReplicationCoreTests
     {
         var before = BeforeTheCrash();
         var core = new CoreDriver(epoch: 1, before);
-        core.Give(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.Introduced());
 
-        var turn = Assert.Single(core.Give(new ReplicationInput.Replayed(1, [], IsLast: true)).OfType<ReplicationEffect.Publish>()).Batch;
+        var batch = Assert.Single(core.Feed(new ReplicationInput.Replayed(1, [], IsLast: true)).OfType<ReplicationEffect.Publish>()).Batch;
 
-        Assert.Equal(["alice", "peer's 1"], turn.Diffs.SelectMany(diff => diff.KeysLeft).Order());
-        Assert.True(turn.Version > before.Version, $"Key subscribers would ignore version {turn.Version} after {before.Version}.");
+        Assert.Equal(["alice", "peer's 1"], batch.Diffs.SelectMany(diff => diff.KeysLeft).Order());
+        Assert.True(batch.Version > before.Version, $"Key subscribers would ignore version {batch.Version} after {before.Version}.");
     }
 
     [Fact]
     public void Replay_for_an_earlier_epoch_is_ignored()
     {
         var core = WithPeer(epoch: 2, BeforeTheCrash());
-        core.Give(new ReplicationInput.Introduced());
-        core.Give(PeerDots(0, 1));
+        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(PeerDots(0, 1));
 
-        var early = core.Give(Replayed(epoch: 1));
-        var own = core.Give(Replayed(epoch: 2));
+        var early = core.Feed(Replayed(epoch: 1));
+        var own = core.Feed(Replayed(epoch: 2));
         core.Write(new WriteOperation.Untrack(Id("alice"), RemovalCause.Untracked));
-        var late = core.Give(Replayed(epoch: 1));
+        var late = core.Feed(Replayed(epoch: 1));
 
         Assert.Empty(early);
         Assert.Single(own.OfType<ReplicationEffect.AnnounceEpoch>());
@@ -310,12 +310,12 @@ public sealed class ReplicationCoreTests
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         var next = new ReplicaId(Other, 0, 1);
-        core.Give(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [new ShardEpoch(0, 1, CompleteAt: 1)])));
-        core.Give(new ReplicationInput.Introduced());
-        Assert.Empty(core.Give(Replayed()).OfType<ReplicationEffect.Publish>());
+        core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [new ShardEpoch(0, 1, CompleteAt: 1)])));
+        core.Feed(new ReplicationInput.Introduced());
+        Assert.Empty(core.Feed(Replayed()).OfType<ReplicationEffect.Publish>());
 
         var presence = new Presence(next, 1, Id("peer's 1"), "r1", Meta.Empty, TimeSpan.Zero);
-        var complete = core.Give(new GossipEffect.DeliverDots(new Dots(next, 0, 1, 1, 1, [presence], []), Other, PushNumber: 1));
+        var complete = core.Feed(new GossipEffect.DeliverDots(new Dots(next, 0, 1, 1, 1, [presence], []), Other, PushNumber: 1));
 
         var published = Assert.Single(complete.OfType<ReplicationEffect.Publish>());
         Assert.Empty(published.Batch.Diffs.SelectMany(diff => diff.Events));
@@ -325,12 +325,12 @@ public sealed class ReplicationCoreTests
     public void Restarted_shard_publishes_no_contexts_before_its_rebuild_is_complete()
     {
         var core = WithPeer(epoch: 1, BeforeTheCrash());
-        core.Give(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.Introduced());
 
-        var replayed = core.Give(Replayed());
-        var complete = core.Give(PeerDots(0, 1));
+        var replayed = core.Feed(Replayed());
+        var complete = core.Feed(PeerDots(0, 1));
 
-        Assert.DoesNotContain(core.Effects.Concat(replayed), IsContext);
+        Assert.DoesNotContain(core.StartEffects.Concat(replayed), IsContext);
         Assert.Equal(
             [
                 new ReplicationEffect.ForgetContext(new ReplicaId(Self, 0, 0)),
@@ -346,7 +346,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var effects = core.Give(new ReplicationInput.Ended());
+        var effects = core.Feed(new ReplicationInput.Ended());
 
         Assert.Equal(
             [
@@ -357,11 +357,11 @@ public sealed class ReplicationCoreTests
         );
     }
 
-    private static void GoAndReturn(CoreDriver core)
+    private static void FailAndReturn(CoreDriver core)
     {
-        core.Give(new MembershipEffect.NodeDown(Other));
+        core.Feed(new MembershipEffect.NodeDown(Other));
         core.Advance(TimeSpan.Zero);
-        core.Give(new MembershipEffect.NodeReturned(PeerRecord));
+        core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
     }
 
     /// <summary>Returns a published state with one local presence (Alice) and one presence of the peer.</summary>
@@ -369,8 +369,8 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
         core.Track("alice");
-        var turn = Assert.Single(core.Give(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
-        return new PublishedState(turn.Version, [turn.Diffs[0].After], [new(new ReplicaId(Self, 0, 0), 1), new(PeerReplica, 1)]);
+        var batch = Assert.Single(core.Feed(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
+        return new PublishedState(batch.Version, [batch.Diffs[0].After], [new(new ReplicaId(Self, 0, 0), 1), new(PeerReplica, 1)]);
     }
 
     private static ReplicationInput.Replayed Replayed(int epoch = 1) =>
@@ -389,11 +389,11 @@ public sealed class ReplicationCoreTests
     private static bool IsContext(ReplicationEffect effect) =>
         effect is ReplicationEffect.PublishContext or ReplicationEffect.ForgetContext;
 
-    private static IEnumerable<GossipInput> Told(IEnumerable<ReplicationEffect> effects) =>
+    private static IEnumerable<GossipInput> GossipInputs(IEnumerable<ReplicationEffect> effects) =>
         effects.OfType<ReplicationEffect.TellGossip>().Select(effect => effect.Input);
 
     private static IEnumerable<(ulong From, ulong To)> Pushed(IEnumerable<ReplicationEffect> effects) =>
-        Told(effects).OfType<GossipInput.LocalChange>().SelectMany(change => change.Deltas).Select(delta => (delta.From, delta.To));
+        GossipInputs(effects).OfType<GossipInput.LocalChange>().SelectMany(change => change.Deltas).Select(delta => (delta.From, delta.To));
 
     private static IEnumerable<string> Joined(IEnumerable<ReplicationEffect> effects) =>
         Diffs(effects).SelectMany(diff => diff.Joins).Select(presence => presence.Key);

@@ -14,7 +14,7 @@ public sealed class SharedBatchTests
         var core = new CoreDriver();
         core.Track("alice");
 
-        var effects = Share(
+        var effects = WriteInOneBatch(
             core,
             new WriteOperation.Update(Id("alice"), "r2", Away, ExpectedRef: null),
             new WriteOperation.Untrack(Id("alice"), RemovalCause.OwnerDied)
@@ -37,27 +37,32 @@ public sealed class SharedBatchTests
     {
         var core = new CoreDriver();
 
-        var effects = Share(core, Track("connection:c1"), new WriteOperation.Disconnect(Of("connection:c1")), Track("connection:c2"));
+        var effects = WriteInOneBatch(
+            core,
+            Track("connection:c1"),
+            new WriteOperation.Disconnect(IdOf("connection:c1")),
+            Track("connection:c2")
+        );
 
         Assert.Equal(
             ["Tracked connection:c1", "Tracked connection:c1", "Tracked connection:c2", "ended connection:c1"],
-            effects.Select(Told).OfType<string>()
+            effects.Select(Describe).OfType<string>()
         );
     }
 
-    private static List<ReplicationEffect> Share(CoreDriver core, params WriteOperation[] operations) =>
-        core.Give(
+    private static List<ReplicationEffect> WriteInOneBatch(CoreDriver core, params WriteOperation[] operations) =>
+        core.Feed(
             new ReplicationInput.Writes([
                 .. operations.Select((operation, i) => new ReplicationInput.Write((ulong)i + 1, [operation], MayBeRejected: true)),
             ])
         );
 
     private static WriteOperation Track(string owner) =>
-        new WriteOperation.Track(Of(owner), $"ref of {owner}", Meta.Empty, Grace, OrUpdate: false);
+        new WriteOperation.Track(IdOf(owner), $"ref of {owner}", Meta.Empty, Grace, OrUpdate: false);
 
-    private static PresenceId Of(string owner) => new(Room, "alice", owner);
+    private static PresenceId IdOf(string owner) => new(Room, "alice", owner);
 
-    private static string? Told(ReplicationEffect effect) =>
+    private static string? Describe(ReplicationEffect effect) =>
         effect switch
         {
             ReplicationEffect.Written written => $"{written.Results[0].Result.Status} {written.Results[0].Presence!.Owner}",

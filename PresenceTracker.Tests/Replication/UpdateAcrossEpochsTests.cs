@@ -18,11 +18,11 @@ public sealed class UpdateAcrossEpochsTests
     public void Remote_update_stays_one_event_after_the_remote_shard_restarts(bool isDelta)
     {
         var core = WithPeer();
-        core.Give(PeerDots(0, 1));
-        core.Give(new MembershipEffect.EpochRaised(Other, NextEpoch));
+        core.Feed(PeerDots(0, 1));
+        core.Feed(new MembershipEffect.EpochRaised(Other, NextEpoch));
 
-        Assert.Empty(Events(core.Give(FirstPart(isDelta))));
-        AssertUpdated(Events(core.Give(LastPart(isDelta))));
+        Assert.Empty(Events(core.Feed(FirstPart(isDelta))));
+        AssertUpdated(Events(core.Feed(LastPart(isDelta))));
     }
 
     [Theory]
@@ -30,19 +30,19 @@ public sealed class UpdateAcrossEpochsTests
     public void Remote_update_stays_one_event_after_the_local_shard_restarts(bool isDelta)
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
-        core.Give(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [NextEpoch])));
-        core.Give(new ReplicationInput.Introduced());
-        core.Give(new ReplicationInput.Replayed(1, [], IsLast: true));
+        core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [NextEpoch])));
+        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.Replayed(1, [], IsLast: true));
 
-        Assert.Empty(Events(core.Give(FirstPart(isDelta))));
-        AssertUpdated(Events(core.Give(LastPart(isDelta))));
+        Assert.Empty(Events(core.Feed(FirstPart(isDelta))));
+        AssertUpdated(Events(core.Feed(LastPart(isDelta))));
     }
 
     private static PublishedState BeforeTheCrash()
     {
         var core = WithPeer();
-        var turn = Assert.Single(core.Give(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
-        return new PublishedState(turn.Version, [turn.Diffs[0].After], [new(PeerReplica, 1)]);
+        var batch = Assert.Single(core.Feed(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
+        return new PublishedState(batch.Version, [batch.Diffs[0].After], [new(PeerReplica, 1)]);
     }
 
     /// <summary>

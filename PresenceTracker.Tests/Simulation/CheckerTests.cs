@@ -48,7 +48,7 @@ public sealed class CheckerTests
     public void Presence_that_was_never_tracked_is_detected()
     {
         var node = Node();
-        var batch = new Turn(1, [Diff(Empty, Alice, PresenceEvent.Joined(Presence("r1")))]);
+        var batch = new ChangeBatch(1, [Diff(Empty, Alice, PresenceEvent.Joined(Presence("r1")))]);
         var checker = new GhostChecker();
         checker.EpochBegan(node, new ReplicaId(node.StartedAs, 0, 0));
 

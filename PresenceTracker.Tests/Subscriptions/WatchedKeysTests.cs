@@ -27,7 +27,7 @@ public sealed class WatchedKeysTests : IAsyncDisposable
     {
         var shard = new PresenceSet(new ReplicaId(Runtime.StartedAs, 0, 0), new PresenceSetOptions());
         var alice = new PresenceId("room:1", "alice", "connection:c1");
-        Turn[] batches = [Tracked(), Untracked(), Tracked()];
+        ChangeBatch[] batches = [Tracked(), Untracked(), Tracked()];
         var keys = batches.Select(_views[0].Publish).ToList();
 
         Assert.Equal<string>(["alice"], [.. _watched.Add(_friends)]);
@@ -42,16 +42,16 @@ public sealed class WatchedKeysTests : IAsyncDisposable
         Assert.All(batches.Zip(keys), batch => Assert.Empty(_watched.Apply(0, batch.First.Version, batch.Second)));
         Assert.Equal(["alice"], Assert.Single(_watched.Apply(0, 4, Absent("alice"))).Diff.WentOffline);
 
-        Turn Tracked()
+        ChangeBatch Tracked()
         {
             shard.Track(alice, "r", Meta.Empty, TimeSpan.Zero);
-            return shard.CompleteTurn();
+            return shard.CompleteBatch();
         }
 
-        Turn Untracked()
+        ChangeBatch Untracked()
         {
             shard.Untrack(alice, RemovalCause.Untracked);
-            return shard.CompleteTurn();
+            return shard.CompleteBatch();
         }
     }
 

@@ -90,11 +90,11 @@ public sealed class BanPartitionTests
     [Fact]
     public void A_node_that_is_not_a_member_cannot_ban()
     {
-        var (node, stranger) = (_cluster.Nodes[0], new NodeId("stranger:4053", new Incarnation(1, 1)));
+        var (node, nonMember) = (_cluster.Nodes[0], new NodeId("stranger:4053", new Incarnation(1, 1)));
         var ban = new BanValue(SimulatedTable.UtcNowOf(node), UtcTicks.Max, "forged", UtcTicks.Max, 0);
         var page = new TableMessage.BanPage(new(node.ProcessId, Number: 1, [new(Bob, ban)], IsLast: true));
 
-        node.Tell(Part.Bans, new TableMessageReceived(stranger, page));
+        node.Tell(Part.Bans, new TableMessageReceived(nonMember, page));
         _cluster.Pass(seconds: 1);
         Assert.Equal(BanValue.None, node.Bans[Bob]);
 

@@ -57,7 +57,7 @@ public sealed class BanTableTests : IPartContext
         Assert.InRange(_rejected, 800, 999);
     }
 
-    void IPartContext.Carry(object effect) => _rejected += effect is BanRejected ? 1 : 0;
+    void IPartContext.Execute(object effect) => _rejected += effect is BanRejected ? 1 : 0;
 
     void IPartContext.Tell(Part part, object message) => throw new NotSupportedException();
 

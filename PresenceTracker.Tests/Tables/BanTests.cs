@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Tables;
 /// <summary>Bans on real nodes, including programs that use the bans topic directly, as nodes of release 0.2 do.</summary>
 public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF, presence.limits.bans-size = 16 KiB")
 {
-    private const string Listed = PresenceBan.KeyPrefix + "bob";
+    private const string BobsBanKey = PresenceBan.KeyPrefix + "bob";
 
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly Owner Lease = Owner.Lease(Hour, "ban");
@@ -36,9 +36,14 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
         await A.UnbanAsync("bob");
         await UntilUnbannedAsync();
 
-        await B.TrackOrUpdateAsync(Tracker.BansTopic, Listed, Lease, new PresenceBan(DateTimeOffset.UtcNow + Hour, "second", null));
+        await B.TrackOrUpdateAsync(Tracker.BansTopic, BobsBanKey, Lease, new PresenceBan(DateTimeOffset.UtcNow + Hour, "second", null));
         await UntilBannedAsync("second");
-        await B.TrackOrUpdateAsync(Tracker.BansTopic, Listed, Lease, new PresenceBan(DateTimeOffset.UtcNow + (Hour / 2), "third", null));
+        await B.TrackOrUpdateAsync(
+            Tracker.BansTopic,
+            BobsBanKey,
+            Lease,
+            new PresenceBan(DateTimeOffset.UtcNow + (Hour / 2), "third", null)
+        );
         await UntilBannedAsync("third");
 
         await A.UnbanAsync("bob");
@@ -51,7 +56,7 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
         await A.BanAsync("bob", Hour, "spam");
         await UntilBannedAsync("spam");
 
-        await B.UntrackAsync(Tracker.BansTopic, Listed, Lease);
+        await B.UntrackAsync(Tracker.BansTopic, BobsBanKey, Lease);
 
         await UntilUnbannedAsync();
     }
@@ -84,5 +89,5 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
     private Task UntilUnbannedAsync() =>
         UntilAsync(node => node.FindBan(Room, "bob") is null && node.Count(Tracker.BansTopic).Metas == 0, "bob to be unbanned");
 
-    private Task UntilAsync(Func<Tracker, bool> holds, string what) => Expect.UntilAsync(() => holds(A) && holds(B), what);
+    private Task UntilAsync(Func<Tracker, bool> condition, string what) => Expect.UntilAsync(() => condition(A) && condition(B), what);
 }

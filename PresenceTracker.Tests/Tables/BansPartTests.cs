@@ -43,7 +43,7 @@ public sealed class BansPartTests : IPartContext
 
     void IPartContext.Schedule(object message, TimeSpan after) => _timers.Add((message, Now + after));
 
-    void IPartContext.Carry(object effect) { }
+    void IPartContext.Execute(object effect) { }
 
     void IPartContext.Watch(object actor) => throw new NotSupportedException();
 

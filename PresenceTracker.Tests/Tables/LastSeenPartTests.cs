@@ -52,7 +52,7 @@ public sealed class LastSeenPartTests : IPartContext
         Assert.Equal(("ann", _now), Assert.Single(_part.Shared));
     }
 
-    void IPartContext.Carry(object effect) { }
+    void IPartContext.Execute(object effect) { }
 
     void IPartContext.Schedule(object message, TimeSpan after) { }
 

@@ -51,7 +51,7 @@ public sealed class TopologyCoreTests
         var token = Assert.IsType<OverlayMessage.Join>(join.Message).Token;
         node.Advance(0.5 * Second);
 
-        node.Give(new TopologyInput.OverlayReceived(join.To, new OverlayMessage.NeighborReply(token, IsGranted: true)));
+        node.Feed(new TopologyInput.OverlayReceived(join.To, new OverlayMessage.NeighborReply(token, IsGranted: true)));
         node.Advance(1.9 * Second);
         Assert.Empty(node.Take<TopologyEffect.NeighborsChanged>());
         node.Advance(0.1 * Second);
@@ -66,12 +66,12 @@ public sealed class TopologyCoreTests
     public void Suspect_neighbor_is_sent_no_payloads()
     {
         var node = Settled(limit: 3, others: 3, neighbors: [1, 2]);
-        node.Tell(new MembershipEffect.NodeSuspected(Node(1)));
-        node.Give(new TopologyInput.Publish([1]));
+        node.FeedMembership(new MembershipEffect.NodeSuspected(Node(1)));
+        node.Feed(new TopologyInput.Publish([1]));
         Assert.Equal(Node(2), Assert.Single(node.Take<TopologyEffect.SendBroadcast>()).To);
 
-        node.Tell(new MembershipEffect.NodeTrusted(Node(1)));
-        node.Give(new TopologyInput.Publish([2]));
+        node.FeedMembership(new MembershipEffect.NodeTrusted(Node(1)));
+        node.Feed(new TopologyInput.Publish([2]));
         Assert.Equal([Node(1), Node(2)], node.Take<TopologyEffect.SendBroadcast>().Select(sent => sent.To));
     }
 
@@ -93,7 +93,7 @@ public sealed class TopologyCoreTests
         var effects = node.Take<TopologyEffect>();
         Assert.Equal(
             (Node(1), Node(1)),
-            Assert.Single(effects.OfType<TopologyEffect.Deliver>()) is var told ? (told.Origin, told.Via) : default
+            Assert.Single(effects.OfType<TopologyEffect.Deliver>()) is var delivery ? (delivery.Origin, delivery.Via) : default
         );
         Assert.Equal(Node(2), Assert.Single(effects.OfType<TopologyEffect.SendBroadcast>()).To);
 
@@ -123,7 +123,7 @@ public sealed class TopologyCoreTests
     {
         var node = Settled(limit: 4, others: 4, neighbors: [1]);
 
-        node.Give(new TopologyInput.PeerUnreachable(Node(1).Address));
+        node.Feed(new TopologyInput.PeerUnreachable(Node(1).Address));
 
         Assert.Null(node.TakeNeighbors());
     }
@@ -137,7 +137,7 @@ public sealed class TopologyCoreTests
         {
             var join = Assert.Single(node.Take<TopologyEffect.SendOverlay>());
             Assert.IsType<OverlayMessage.Join>(join.Message);
-            node.Give(new TopologyInput.PeerUnreachable(join.To.Address));
+            node.Feed(new TopologyInput.PeerUnreachable(join.To.Address));
         }
 
         node.Take<TopologyEffect>();
@@ -156,7 +156,7 @@ public sealed class TopologyCoreTests
             [(OverlayViolation.NotAMember, Node(99)), (OverlayViolation.NotAMember, Node(99))],
             node.Take<TopologyEffect>()
                 .Select(effect => Assert.IsType<TopologyEffect.ReportOverlay>(effect))
-                .Select(fault => (fault.Violation, fault.From))
+                .Select(report => (report.Violation, report.From))
         );
 
         node.Receive(1, new OverlayMessage.Shuffle(Node(1), 5, 0, [Node(98), Node(99), Node(2)]));
@@ -174,7 +174,7 @@ public sealed class TopologyCoreTests
     {
         var node = Settled(limit: 4, others: 6, neighbors: [1, 2]);
 
-        node.Tell(new MembershipEffect.NodeDown(Node(1)));
+        node.FeedMembership(new MembershipEffect.NodeDown(Node(1)));
 
         Assert.Equal([Node(2)], node.TakeNeighbors()!);
     }
@@ -184,14 +184,14 @@ public sealed class TopologyCoreTests
     {
         // With no more members than active view slots, the probability of a join is 1.
         var node = Settled(limit: 4, others: 5, neighbors: [1]);
-        node.Tell(new MembershipEffect.NodeDown(Node(4)));
+        node.FeedMembership(new MembershipEffect.NodeDown(Node(4)));
         node.Advance(60 * Second);
         node.Take<TopologyEffect>();
 
-        node.Tell(new MembershipEffect.NodeReturned(new NodeRecord(Node(4), 2, [])));
+        node.FeedMembership(new MembershipEffect.NodeReturned(new NodeRecord(Node(4), 2, [])));
         Assert.Contains(node.Take<TopologyEffect.SendOverlay>(), sent => sent.To == Node(4) && sent.Message is OverlayMessage.Join);
 
-        node.Tell(new MembershipEffect.RootDiffers(Node(3)));
+        node.FeedMembership(new MembershipEffect.RootDiffers(Node(3)));
         Assert.Contains(node.Take<TopologyEffect.SendOverlay>(), sent => sent.To == Node(3) && sent.Message is OverlayMessage.Join);
     }
 
@@ -201,7 +201,7 @@ public sealed class TopologyCoreTests
         var node = Settled(limit: 4, others: 4, neighbors: [1, 2]);
         var next = Node(0, counter: 101);
 
-        node.Tell(new MembershipEffect.SelfRaised(Self, next));
+        node.FeedMembership(new MembershipEffect.IncarnationRaised(Self, next));
 
         var effects = node.Take<TopologyEffect>();
         Assert.Equal(next, node.Core.Self);

@@ -23,21 +23,21 @@ internal sealed class TopologyDriver : TimedCore<TopologyInput, TopologyEffect>
 
     public static NodeId Node(int number, ulong counter = 100) => new($"node{number}:1", new Incarnation(counter, (ulong)number + 1));
 
-    public void Tell(MembershipEffect effect) => Give(new TopologyInput.FromMembership(effect));
+    public void FeedMembership(MembershipEffect effect) => Feed(new TopologyInput.FromMembership(effect));
 
     public void Up(params int[] numbers)
     {
         foreach (var number in numbers)
         {
-            Tell(new MembershipEffect.NodeUp(new NodeRecord(Node(number), 1, [])));
+            FeedMembership(new MembershipEffect.NodeUp(new NodeRecord(Node(number), 1, [])));
         }
     }
 
-    public void Leave(int number) => Tell(new MembershipEffect.NodeRemoved(Node(number), LeaveReason.NodeLeft));
+    public void Leave(int number) => FeedMembership(new MembershipEffect.NodeRemoved(Node(number), LeaveReason.NodeLeft));
 
-    public void Receive(int number, OverlayMessage message) => Give(new TopologyInput.OverlayReceived(Node(number), message));
+    public void Receive(int number, OverlayMessage message) => Feed(new TopologyInput.OverlayReceived(Node(number), message));
 
-    public void Receive(int number, BroadcastMessage message) => Give(new TopologyInput.BroadcastReceived(Node(number), message));
+    public void Receive(int number, BroadcastMessage message) => Feed(new TopologyInput.BroadcastReceived(Node(number), message));
 
     /// <summary>Delivers a high-priority neighbor request from that node.</summary>
     public void Link(int number) => Receive(number, new OverlayMessage.NeighborRequest(1, NeighborPriority.High));

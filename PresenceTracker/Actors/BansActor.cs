@@ -16,7 +16,7 @@ internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.
         runtime.Refs.Next
     );
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -27,7 +27,7 @@ internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.
                 Runtime.Metrics.BanRejected();
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

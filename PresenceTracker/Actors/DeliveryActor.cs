@@ -138,7 +138,7 @@ internal sealed class DeliveryActor : PartActor
         Handle(new DeliveryInput.Handled(handled));
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -156,11 +156,11 @@ internal sealed class DeliveryActor : PartActor
                 if (_callers.Remove(number, out var asker))
                     asker.TrySetResult(members);
                 break;
-            case DeliveryEffect.Refused(var number):
+            case DeliveryEffect.Rejected(var number):
                 if (_callers.Remove(number, out var refused))
                     refused.TrySetException(MessageExchange.QueueFull());
                 break;
-            case DeliveryEffect.PassOver:
+            case DeliveryEffect.SkipStalledReaders:
                 _handledBytes += _exchange.Channels.Values.Sum(channel => channel.ReleaseIfStalled());
                 break;
             case ReachabilityChanged(var peer, var isReachable):
@@ -191,7 +191,7 @@ internal sealed class DeliveryActor : PartActor
                 Runtime.Metrics.DeliveryViolated(violation.ToString(), from);
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -36,7 +36,7 @@ internal sealed class HeartbeatActor : PartActor
                 _senders.OnReceived(envelope);
                 message = new GossipInput.MessageReceived(envelope.From, envelope.Message);
                 break;
-            case MembershipEffect.SelfRaised:
+            case MembershipEffect.IncarnationRaised:
                 _senders.OnSelfIdChanged();
                 break;
             case GossipInput.PeerUp(var peer):
@@ -52,7 +52,7 @@ internal sealed class HeartbeatActor : PartActor
         Runtime.Gossip.Publish(_part.Core, Now);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -71,7 +71,7 @@ internal sealed class HeartbeatActor : PartActor
                 Runtime.Metrics.GossipViolated(violation, from);
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -14,7 +14,7 @@ internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, P
 
     private readonly ILogger _log = Context.GetLogger().AsLogger();
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         if (effect is LastSeenLoaded(var isComplete))
         {
@@ -27,7 +27,7 @@ internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, P
         }
         else
         {
-            base.Carry(effect);
+            base.Execute(effect);
         }
     }
 

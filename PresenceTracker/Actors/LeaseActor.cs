@@ -43,7 +43,7 @@ internal sealed class LeaseActor : PartActor
             _part.Receive(message, this);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -70,7 +70,7 @@ internal sealed class LeaseActor : PartActor
                 _log.PeerRequestFailed(from, count, fault.ToException()?.Message);
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -32,7 +32,7 @@ internal sealed record NodeOptions(
                 ShardCount = settings.ShardCount,
                 Seeds = settings.Seeds,
                 AwaitsMoreSeeds = !discoveries.IsEmpty || settings.IsInAkkaCluster,
-                PeersAreGiven = settings.IsInAkkaCluster,
+                UsesAkkaCluster = settings.IsInAkkaCluster,
                 Token = settings.Token,
                 Swim = new SwimOptions
                 {

@@ -49,7 +49,7 @@ internal sealed class OverlayActor : PartActor
         Runtime.Metrics.OverlayReceived(message);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -71,7 +71,7 @@ internal sealed class OverlayActor : PartActor
                 Runtime.Metrics.OverlayViolated(violation.ToString(), from);
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -55,7 +55,7 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
 
     public void Unwatch(object actor) => Context.Unwatch((IActorRef)actor);
 
-    public virtual void Carry(object effect) =>
+    public virtual void Execute(object effect) =>
         throw new InvalidOperationException($"The {part} actor cannot run the effect {effect.GetType().Name}.");
 
     /// <summary>

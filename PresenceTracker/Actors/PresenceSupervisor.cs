@@ -87,7 +87,7 @@ internal sealed class PresenceSupervisor : PartActor
             return Directive.Stop;
         });
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -117,7 +117,7 @@ internal sealed class PresenceSupervisor : PartActor
                 ApplyMembership(change);
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }
@@ -141,7 +141,7 @@ internal sealed class PresenceSupervisor : PartActor
     {
         _membershipLog.Write(change);
         Runtime.Apply(change);
-        if (change is MembershipEffect.SelfRaised(_, var self))
+        if (change is MembershipEffect.IncarnationRaised(_, var self))
         {
             _log.IncarnationRaised(self.Address, self);
         }

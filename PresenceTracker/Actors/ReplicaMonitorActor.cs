@@ -167,7 +167,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     {
         switch (message)
         {
-            case MembershipEffect.Announceable:
+            case MembershipEffect.IdentityConfirmed:
                 foreach (var seed in _seeds.Silent)
                 {
                     _log.SeedNotResponding(seed);
@@ -182,7 +182,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         base.Tell(other, message);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -205,7 +205,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 _membershipLog.Write(violation);
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

@@ -56,7 +56,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
             base.Tell(other, message);
     }
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         switch (effect)
         {
@@ -87,7 +87,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
                 );
                 break;
             default:
-                base.Carry(effect);
+                base.Execute(effect);
                 break;
         }
     }

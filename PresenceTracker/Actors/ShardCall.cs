@@ -11,7 +11,7 @@ namespace PresenceTracker.Actors;
 /// </summary>
 /// <param name="toAnswer">Converts the results, which are in the order of the operations. Runs on the shard's thread.</param>
 internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Func<ImmutableArray<WriteResult>, T> toAnswer)
-    : ShardRequest(operations, mayBeRefused: true)
+    : ShardRequest(operations, mayBeRejected: true)
 {
     private readonly TaskCompletionSource<T> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private CancellationTokenRegistration _stopRegistration;
@@ -56,9 +56,9 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
 internal sealed class OwnerGoneCall(string owner, int shard, bool isConnectionLost, TaskCompletionSource<int> count)
     : OwnerGone(owner, shard, isConnectionLost)
 {
-    public override void Done(int ended) => count.TrySetResult(ended);
+    public override void OnCompleted(int ended) => count.TrySetResult(ended);
 
-    public override void Undone(RequestFault fault)
+    public override void OnFailed(RequestFault fault)
     {
         if (fault.ToException() is { } cause)
             count.TrySetException(cause);

@@ -13,7 +13,7 @@ internal abstract class TableActor : PartActor
     protected TableActor(NodeRuntime runtime, Part part, string name)
         : base(runtime, part) => _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, name);
 
-    public override void Carry(object effect)
+    public override void Execute(object effect)
     {
         if (effect is SendTableMessage(var to, var message))
         {
@@ -21,7 +21,7 @@ internal abstract class TableActor : PartActor
         }
         else
         {
-            base.Carry(effect);
+            base.Execute(effect);
         }
     }
 

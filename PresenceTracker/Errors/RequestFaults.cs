@@ -14,7 +14,7 @@ internal static class RequestFaults
         {
             RequestFault.Crashed(var shard, var cause) => new ShardUnavailableException(shard, cause),
             RequestFault.StaysDown(var shard) => new ShardUnavailableException(shard, cause: null),
-            RequestFault.TooManyWait(var max) when max.ToString(CultureInfo.InvariantCulture) is var limit => new LimitExceededException(
+            RequestFault.QueueFull(var max) when max.ToString(CultureInfo.InvariantCulture) is var limit => new LimitExceededException(
                 "waiting-writes",
                 $"more than {limit} at one time",
                 $"at most {limit} waiting for a restarting shard",

@@ -34,7 +34,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     {
         var all = presences.ToList();
         var results = new TrackResult?[all.Count];
-        await RunAsync(_steps.Order(new HolderCall(action, [], text), all, results), cancellationToken).ConfigureAwait(false);
+        await RunAsync(_steps.CallHolders(new HolderCall(action, [], text), all, results), cancellationToken).ConfigureAwait(false);
 
         // A presence that is no longer tracked does not count, because somebody else ended it.
         return new HoldersResult(
@@ -61,10 +61,10 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
         {
             switch (step)
             {
-                case WriteStep.Here { Operations: [var only] } here:
+                case WriteStep.Local { Operations: [var only] } here:
                     here.Results = [await shards.WriteAsync(only, cancellationToken).ConfigureAwait(false)];
                     break;
-                case WriteStep.Here here:
+                case WriteStep.Local here:
                     here.Results = await shards.WriteAsync(here.Operations, cancellationToken).ConfigureAwait(false);
                     break;
                 case WriteStep.AtHolders there:
@@ -91,6 +91,6 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
 
         public override void Complete() => Answered.TrySetResult();
 
-        public override void Refuse(int waitingMax) => Answered.TrySetException(TooManyWait(waitingMax));
+        public override void Reject(int waitingMax) => Answered.TrySetException(TooManyWait(waitingMax));
     }
 }

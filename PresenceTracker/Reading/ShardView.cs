@@ -67,7 +67,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     /// <returns>
     /// The keys that joined their first topic or left their last topic in this shard, each with whether it is now present.
     /// </returns>
-    public IReadOnlyList<(string Key, bool IsPresent)> Publish(Turn batch)
+    public IReadOnlyList<(string Key, bool IsPresent)> Publish(ChangeBatch batch)
     {
         foreach (var diff in batch.Diffs)
         {
@@ -116,7 +116,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     /// <summary>
     /// Updates the key index. Additions come before removals, so a key that moves to another topic never appears offline.
     /// </summary>
-    private List<(string Key, bool IsPresent)> PublishKeys(Turn batch)
+    private List<(string Key, bool IsPresent)> PublishKeys(ChangeBatch batch)
     {
         // A typical diff adds or removes one key.
         var changed = new List<(string Key, bool IsPresent)>(batch.Diffs.Length);

@@ -70,7 +70,7 @@ internal sealed class NodeEvents
     }
 
     /// <summary>A failing handler does not affect the other handlers.</summary>
-    public void RaiseRefreshed(Turn batch)
+    public void RaiseRefreshed(ChangeBatch batch)
     {
         if (Refreshed is not { } handlers)
         {

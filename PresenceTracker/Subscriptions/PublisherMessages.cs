@@ -7,7 +7,7 @@ internal static class PublisherMessages
 {
     /// <summary>The changes that a shard made in one batch.</summary>
     /// <param name="Keys">The keys that have joined or left the shard, each with whether it is present now.</param>
-    public sealed record ShardBatch(int Shard, Turn Changes, IReadOnlyList<(string Key, bool IsPresent)> Keys);
+    public sealed record ShardBatch(int Shard, ChangeBatch Changes, IReadOnlyList<(string Key, bool IsPresent)> Keys);
 
     /// <summary>A topic's snapshot for a subscription. The shard sends it, so that it is ordered with the shard's diffs.</summary>
     public sealed record Subscribed(Subscription Subscription, TopicView View);

@@ -10,7 +10,7 @@ internal sealed class SubscribeCall(Subscription subscription) : ShardRequest([]
 
     public void Deconstruct(out Subscription subscription) => subscription = Subscription;
 
-    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Carry(this);
+    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Execute(this);
 
     public override void Fail(RequestFault fault, IPartContext context)
     {
@@ -24,7 +24,7 @@ internal sealed class SubscribeAllCall(ShardSubscription subscription) : ShardRe
 {
     public void Deconstruct(out ShardSubscription all) => all = subscription;
 
-    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Carry(this);
+    public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Execute(this);
 
     public override void Fail(RequestFault fault, IPartContext context)
     {

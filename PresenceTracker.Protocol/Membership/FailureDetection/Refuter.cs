@@ -100,7 +100,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         var old = state.Self.Node;
         state.Self.RaiseCounterAbove(counter);
         if (state.Self.IsConfirmed)
-            step.Emit(new MembershipEffect.SelfRaised(old, state.Self.Node));
+            step.Emit(new MembershipEffect.IncarnationRaised(old, state.Self.Node));
         dissemination.AnnounceToAll(step);
     }
 

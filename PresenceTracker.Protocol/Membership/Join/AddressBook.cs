@@ -91,7 +91,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
 
     /// <summary>
     /// Returns the addresses to contact now. Recently lost addresses are always due. After
-    /// <see cref="MembershipOptions.SlowGreetingAfter"/>, addresses share one slow round-robin attempt. Each node starts the rotation at
+    /// <see cref="MembershipOptions.SlowContactAfter"/>, addresses share one slow round-robin attempt. Each node starts the rotation at
     /// its own address, so a larger cluster covers all addresses sooner. Every second slow attempt goes to a seed, because a seed knows
     /// the other nodes.
     /// </summary>
@@ -103,12 +103,12 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         {
             if (UpdatePending(contact, now))
             {
-                var isSlow = contact.HasLeft || now - contact.PendingSince >= options.SlowGreetingAfter;
+                var isSlow = contact.HasLeft || now - contact.PendingSince >= options.SlowContactAfter;
                 (isSlow ? slow : due).Add(contact);
             }
         }
 
-        if (slow.Count > 0 && (_lastSlowContact is not { } last || now - last >= options.SlowGreetingInterval))
+        if (slow.Count > 0 && (_lastSlowContact is not { } last || now - last >= options.SlowContactInterval))
         {
             _lastSlowContact = now;
             due.Add(NextInRotation(slow));
@@ -139,7 +139,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
             return false;
 
         // If a surrounding Akka.Cluster decides which nodes are peers, a former peer never comes back as the same incarnation.
-        if (options.PeersAreGiven && !contact.IsSeed)
+        if (options.UsesAkkaCluster && !contact.IsSeed)
             return false;
         if (members.IsLive(contact.AdvertisedAddress))
         {

@@ -17,10 +17,10 @@ internal sealed class Admission(MembershipOptions options)
         }
     }
 
-    public bool Admits(NodeId node) => !options.PeersAreGiven || (_uids.TryGetValue(node.Address, out var uid) && uid == UidOf(node));
+    public bool Admits(NodeId node) => !options.UsesAkkaCluster || (_uids.TryGetValue(node.Address, out var uid) && uid == UidOf(node));
 
     /// <summary>Whether there may be a peer at the address.</summary>
-    public bool Admits(string address) => !options.PeersAreGiven || _uids.ContainsKey(address);
+    public bool Admits(string address) => !options.UsesAkkaCluster || _uids.ContainsKey(address);
 
     public static uint UidOf(NodeId node) => (uint)node.Incarnation.ProcessId;
 }

@@ -129,7 +129,7 @@ internal sealed class PeerContacts(MembershipState state)
         if (state.Self.IsConfirmed)
             return;
         state.Self.Confirm();
-        step.Emit(new MembershipEffect.Announceable(state.Self.Node));
+        step.Emit(new MembershipEffect.IdentityConfirmed(state.Self.Node));
     }
 
     private void SendHelloMessage(Contact contact, MembershipStep step)

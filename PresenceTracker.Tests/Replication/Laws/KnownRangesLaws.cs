@@ -20,27 +20,27 @@ public sealed class KnownRangesLaws(ITestOutputHelper output)
             output,
             nameof(KnownRangesLaws),
             Messages,
-            LawClass.Chunk | LawClass.Split | LawClass.Disorder | LawClass.Repetition,
+            LawCoverage.Chunk | LawCoverage.Split | LawCoverage.Reordering | LawCoverage.Duplication,
             messages =>
             {
                 var ranges = new KnownRanges();
                 var model = new ulong[DotsMax + 1];
-                var seen = LawClass.None;
+                var seen = LawCoverage.None;
                 foreach (var (from, to, asOf, isDelta) in messages)
                 {
                     var older = Dots(from, to).Where(dot => model[dot] < asOf).ToList();
                     Assert.Equal(older, ranges.OlderThan(from, to, asOf).SelectMany(range => Dots(range.From, range.To)));
-                    seen |= older.Count == 0 ? LawClass.Repetition : LawClass.None;
-                    seen |= from > ContiguousTo(model) ? LawClass.Disorder : LawClass.None;
-                    seen |= older.Count > 0 && older.Count < (int)(to - from) ? LawClass.Split : LawClass.None;
-                    seen |= isDelta ? LawClass.None : LawClass.Chunk;
+                    seen |= older.Count == 0 ? LawCoverage.Duplication : LawCoverage.None;
+                    seen |= from > ContiguousTo(model) ? LawCoverage.Reordering : LawCoverage.None;
+                    seen |= older.Count > 0 && older.Count < (int)(to - from) ? LawCoverage.Split : LawCoverage.None;
+                    seen |= isDelta ? LawCoverage.None : LawCoverage.Chunk;
 
                     ranges.Cover(from, to, asOf, isDelta);
                     foreach (var dot in Dots(0, DotsMax))
                     {
                         // A version of zero means that the dot is unknown.
-                        var isLifted = isDelta && model[dot] > 0 && model[dot] >= from;
-                        if (isLifted || (dot > from && dot <= to))
+                        var isAdvanced = isDelta && model[dot] > 0 && model[dot] >= from;
+                        if (isAdvanced || (dot > from && dot <= to))
                         {
                             model[dot] = Math.Max(model[dot], asOf);
                         }

@@ -7,11 +7,11 @@ namespace PresenceTracker.Tests.Replication.Laws;
 
 /// <summary>
 /// Runs a property-based test (a law) on random cases. On failure, it prints the command that replays the shrunk case. On success, it
-/// prints how often each required <see cref="LawClass"/> occurred, and still fails if one was too rare.
+/// prints how often each required <see cref="LawCoverage"/> occurred, and still fails if one was too rare.
 /// </summary>
 internal static class Law
 {
-    private const double RarestShare = 0.05;
+    private const double ShareMin = 0.05;
 
     private static readonly int CasesDefault = Suite.SampleSize(3_000);
 
@@ -19,14 +19,14 @@ internal static class Law
         ITestOutputHelper output,
         string suite,
         Gen<T> cases,
-        LawClass needed,
-        Func<T, LawClass> run,
+        LawCoverage required,
+        Func<T, LawCoverage> run,
         [CallerMemberName] string law = ""
     )
     {
         var seed = Environment.GetEnvironmentVariable("PRESENCE_LAW_SEED");
         var count = seed is not null ? 1 : CasesOf(Environment.GetEnvironmentVariable("PRESENCE_LAW_CASES"));
-        var classes = Enum.GetValues<LawClass>().Where(one => needed.HasFlag(one) && int.PopCount((int)one) == 1).ToArray();
+        var classes = Enum.GetValues<LawCoverage>().Where(item => required.HasFlag(item) && int.PopCount((int)item) == 1).ToArray();
         var seen = new int[classes.Length];
         var watch = Stopwatch.StartNew();
         try
@@ -46,24 +46,24 @@ internal static class Law
         }
 
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{law}: {count:N0} cases in {watch.Elapsed.TotalSeconds:F1} s"));
-        var shares = classes.Zip(seen, (one, times) => (Class: one, Share: (double)times / count)).ToList();
-        foreach (var (one, share) in shares)
+        var shares = classes.Zip(seen, (item, times) => (Class: item, Share: (double)times / count)).ToList();
+        foreach (var (item, share) in shares)
         {
-            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {one, -14} {share, 6:P1} of cases"));
+            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {item, -14} {share, 6:P1} of cases"));
         }
 
         // A replay is a single case, which has no distribution to check.
         if (seed is null)
         {
-            Assert.DoesNotContain(shares, share => share.Share < RarestShare);
+            Assert.DoesNotContain(shares, share => share.Share < ShareMin);
         }
 
-        void Run(T one)
+        void Run(T item)
         {
-            var met = run(one);
+            var covered = run(item);
             for (var i = 0; i < classes.Length; i++)
             {
-                if (met.HasFlag(classes[i]))
+                if (covered.HasFlag(classes[i]))
                     Interlocked.Increment(ref seen[i]);
             }
         }

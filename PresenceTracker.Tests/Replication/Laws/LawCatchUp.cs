@@ -10,14 +10,14 @@ internal sealed class LawCatchUp
     private readonly LawWorld _world;
     private readonly LawState _relay;
     private readonly LawState _receiver;
-    private LawClass _seen;
+    private LawCoverage _seen;
     private int _tracked;
 
-    public LawCatchUp(LawCatchUpCase one)
+    public LawCatchUp(LawCatchUpCase testCase)
     {
-        _case = one;
-        _prng = new Prng(one.Seed);
-        _world = new LawWorld(new LawScenario(Nodes: 1, one.LogRemovals, one.MessageBytes, WalkEntries: 1_000, Steps: []));
+        _case = testCase;
+        _prng = new Prng(testCase.Seed);
+        _world = new LawWorld(new LawScenario(Nodes: 1, testCase.LogRemovals, testCase.MessageBytes, WalkEntries: 1_000, Steps: []));
         _relay = new LawState([History], _world.Options, _ => { });
         _receiver = new LawState([History], _world.Options, seen => _seen |= seen);
     }
@@ -26,7 +26,7 @@ internal sealed class LawCatchUp
 
     private ReplicaHistory History => Origin.History;
 
-    public LawClass Run()
+    public LawCoverage Run()
     {
         for (var i = 0; i < _case.Presences; i++)
         {
@@ -59,7 +59,7 @@ internal sealed class LawCatchUp
             _receiver.Listed.Select(LawReader.TextOf).Order(StringComparer.Ordinal)
         );
         if (History.RemovalsIn(began, History.Version).Count() > _case.LogRemovals)
-            _seen |= LawClass.LogOutrun;
+            _seen |= LawCoverage.LogOverflow;
         return _seen | _world.Seen;
     }
 
@@ -69,7 +69,7 @@ internal sealed class LawCatchUp
         if (_case.IsRelayed)
         {
             _relay.Merge(Origin.Set);
-            _seen |= LawClass.Relay;
+            _seen |= LawCoverage.Relay;
         }
 
         // The smallest limit that guarantees progress: one message per new operation, plus one for the next chunk.

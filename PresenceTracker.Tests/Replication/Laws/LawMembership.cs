@@ -15,21 +15,21 @@ internal sealed class LawMembership(LawWorld world)
             return;
         }
 
-        node.CompleteTurn();
-        NoteWalk(node.Reader.ListedOf(record.Node).Count());
+        node.CompleteBatch();
+        RecordWalkCoverage(node.Reader.ListedOf(record.Node).Count());
         if (isRemoval)
         {
             node.Set.NodeRemoved(record.Node, (choice & 1) == 0 ? LeaveReason.NodeDown : LeaveReason.NodeLeft, world.Now);
             peer.State = LawPeerState.Removed;
-            world.Saw(LawClass.Purge);
+            world.RecordCoverage(LawCoverage.Purge);
         }
         else
         {
             if (node.Set.HasWalks)
-                world.Saw(LawClass.Reversal);
+                world.RecordCoverage(LawCoverage.ReversedWalk);
             node.Set.NodeDown(record.Node, world.Now);
             peer.State = LawPeerState.Down;
-            world.Saw(LawClass.Hide);
+            world.RecordCoverage(LawCoverage.Hide);
         }
     }
 
@@ -37,16 +37,16 @@ internal sealed class LawMembership(LawWorld world)
     /// Delivers the next membership record of <paramref name="other"/> to <paramref name="node"/>, or the latest one if
     /// <paramref name="isLast"/> is set.
     /// </summary>
-    public void Learn(LawNode node, LawNode other, bool isLast, int choice)
+    public void DeliverRecord(LawNode node, LawNode other, bool isLast, int choice)
     {
         var peer = node.Peers[other.Address];
         var known = other.Records[peer.RecordIndex];
         peer.RecordIndex = isLast ? other.Records.Count - 1 : Math.Min(peer.RecordIndex + 1, other.Records.Count - 1);
-        var heard = other.Records[peer.RecordIndex];
+        var received = other.Records[peer.RecordIndex];
         if (node.Set.HasWalks && peer.State is LawPeerState.Down or LawPeerState.Removed)
-            world.Saw(LawClass.Reversal);
-        node.CompleteTurn();
-        if (known.Node != heard.Node && known.Node.Incarnation.ProcessId != heard.Node.Incarnation.ProcessId)
+            world.RecordCoverage(LawCoverage.ReversedWalk);
+        node.CompleteBatch();
+        if (known.Node != received.Node && known.Node.Incarnation.ProcessId != received.Node.Incarnation.ProcessId)
         {
             foreach (var replica in node.Set.Replicas.Where(replica => replica.Node == known.Node))
             {
@@ -54,23 +54,23 @@ internal sealed class LawMembership(LawWorld world)
             }
 
             node.Set.NodeRemoved(known.Node, LeaveReason.NodeDown, world.Now);
-            node.Set.NodeUp(heard);
+            node.Set.NodeUp(received);
             peer.State = LawPeerState.Up;
-            world.Saw(LawClass.Supersession);
+            world.RecordCoverage(LawCoverage.Restart);
             return;
         }
 
         switch (peer.State)
         {
             case LawPeerState.Removed:
-                node.Set.NodeUp(heard);
-                node.NoteEnded(RemovalCause.Replaced);
+                node.Set.NodeUp(received);
+                node.RecordAutomaticRemovals(RemovalCause.Replaced);
                 peer.State = LawPeerState.Up;
                 return;
             case LawPeerState.Down:
-                TellNews(node, known, heard);
-                node.Set.NodeReturned(heard);
-                node.NoteEnded(RemovalCause.Replaced);
+                ApplyRecordChange(node, known, received);
+                node.Set.NodeReturned(received);
+                node.RecordAutomaticRemovals(RemovalCause.Replaced);
                 peer.State = LawPeerState.Returning;
                 if (choice % 3 == 0)
                 {
@@ -79,7 +79,7 @@ internal sealed class LawMembership(LawWorld world)
 
                 return;
             default:
-                TellNews(node, known, heard);
+                ApplyRecordChange(node, known, received);
                 return;
         }
     }
@@ -99,46 +99,46 @@ internal sealed class LawMembership(LawWorld world)
             node.Set.ShowReturned(record.Node);
         }
 
-        node.NoteEnded(RemovalCause.Replaced);
+        node.RecordAutomaticRemovals(RemovalCause.Replaced);
         if (peer.State == LawPeerState.Returning)
         {
             peer.State = LawPeerState.Up;
-            NoteWalk(node.Set.Serve(replica, new PullPosition(0, 0, 0), int.MaxValue).Sum(part => part.Entries.Length));
-            world.Saw(LawClass.Show);
+            RecordWalkCoverage(node.Set.Serve(replica, new PullPosition(0, 0, 0), int.MaxValue).Sum(part => part.Entries.Length));
+            world.RecordCoverage(LawCoverage.Show);
         }
     }
 
     public void RunWalks(LawNode node)
     {
         node.Set.RunWalks(world.Now);
-        node.NoteEnded(RemovalCause.Replaced);
-        node.CompleteTurn();
+        node.RecordAutomaticRemovals(RemovalCause.Replaced);
+        node.CompleteBatch();
     }
 
-    private void TellNews(LawNode node, Protocol.Membership.NodeRecord known, Protocol.Membership.NodeRecord heard)
+    private void ApplyRecordChange(LawNode node, Protocol.Membership.NodeRecord known, Protocol.Membership.NodeRecord received)
     {
-        if (known.Node != heard.Node)
+        if (known.Node != received.Node)
         {
-            node.Set.NodeRenamed(known.Node, heard);
-            world.Saw(LawClass.Rename);
+            node.Set.NodeRenamed(known.Node, received);
+            world.RecordCoverage(LawCoverage.RaisedIncarnation);
         }
-        else if (known != heard)
+        else if (known != received)
         {
-            node.Set.EpochRaised(heard.Node, heard.Epochs[0]);
-            world.Saw(LawClass.Epoch);
+            node.Set.EpochRaised(received.Node, received.Epochs[0]);
+            world.RecordCoverage(LawCoverage.Epoch);
         }
 
-        node.NoteEnded(RemovalCause.Replaced);
+        node.RecordAutomaticRemovals(RemovalCause.Replaced);
     }
 
-    private void NoteWalk(int entries) =>
-        world.Saw(
+    private void RecordWalkCoverage(int entries) =>
+        world.RecordCoverage(
             (entries - world.Options.WalkEntriesMax) switch
             {
-                -1 => LawClass.WalkUnder,
-                0 => LawClass.WalkAt,
-                1 => LawClass.WalkOver,
-                _ => LawClass.None,
+                -1 => LawCoverage.WalkUnder,
+                0 => LawCoverage.WalkAt,
+                1 => LawCoverage.WalkOver,
+                _ => LawCoverage.None,
             }
         );
 }

@@ -14,7 +14,7 @@ internal sealed class LawNetwork(LawWorld world)
     {
         var parts = node.Set.OwnOperationsAfter(node.PushedTo);
         Check(node, parts);
-        world.Saw(LawSizes.Of(parts, node.PushedTo, node.Set.Context, node.History, world.Options));
+        world.RecordCoverage(LawSizes.Of(parts, node.PushedTo, node.Set.Context, node.History, world.Options));
         node.PushedTo = node.Set.Context;
         foreach (var other in world.Nodes.Where(other => other != node))
         {
@@ -35,7 +35,7 @@ internal sealed class LawNetwork(LawWorld world)
     }
 
     /// <summary>Pulls from an arbitrary position, to produce overlapping ranges of all kinds.</summary>
-    public void PullAnything(LawNode node, LawNode from, int choice)
+    public void PullFromRandomPosition(LawNode node, LawNode from, int choice)
     {
         var replica = AnyReplica(node, choice);
         var version = world.HistoryOf(replica).Version;
@@ -65,34 +65,34 @@ internal sealed class LawNetwork(LawWorld world)
         }
     }
 
-    public void Transfer(LawAction action, int which, int again)
+    public void Transfer(LawAction action, int messageChoice, int duplicateChoice)
     {
         if (_inFlight.Count == 0)
         {
             return;
         }
 
-        var index = which % Math.Min(_inFlight.Count, 12);
+        var index = messageChoice % Math.Min(_inFlight.Count, 12);
         var (to, dots) = _inFlight[index];
-        if (action != LawAction.Repeat)
+        if (action != LawAction.Duplicate)
         {
             _inFlight.RemoveAt(index);
         }
 
-        world.Saw(
+        world.RecordCoverage(
             action switch
             {
-                LawAction.Lose => LawClass.Loss,
-                LawAction.Repeat => LawClass.Repetition,
+                LawAction.Lose => LawCoverage.Loss,
+                LawAction.Duplicate => LawCoverage.Duplication,
                 _ => _inFlight.Take(index).Any(earlier => earlier.To == to && earlier.Dots.Replica == dots.Replica)
-                    ? LawClass.Disorder
-                    : LawClass.None,
+                    ? LawCoverage.Reordering
+                    : LawCoverage.None,
             }
         );
         if (action != LawAction.Lose)
         {
             Apply(to, dots);
-            if (again % 4 == 0)
+            if (duplicateChoice % 4 == 0)
             {
                 ApplyAgain(to, dots);
             }
@@ -124,7 +124,7 @@ internal sealed class LawNetwork(LawWorld world)
     private void Apply(LawNode to, Dots dots)
     {
         var verdict = to.Set.Apply(dots, world.Now);
-        to.NoteEnded(RemovalCause.Replaced);
+        to.RecordAutomaticRemovals(RemovalCause.Replaced);
         Assert.DoesNotContain(verdict, new[] { ApplyVerdict.Malformed, ApplyVerdict.TooScattered, ApplyVerdict.OwnReplica });
         if (verdict == ApplyVerdict.Applied)
         {
@@ -134,11 +134,11 @@ internal sealed class LawNetwork(LawWorld world)
 
     private static void ApplyAgain(LawNode to, Dots dots)
     {
-        to.CompleteTurn();
+        to.CompleteBatch();
         var events = to.Reader.EventCount;
         var position = to.Set.PositionOf(dots.Replica);
         to.Set.Apply(dots);
-        to.CompleteTurn();
+        to.CompleteBatch();
         Assert.Equal(events, to.Reader.EventCount);
         Assert.Equal(position, to.Set.PositionOf(dots.Replica));
     }
@@ -149,7 +149,7 @@ internal sealed class LawNetwork(LawWorld world)
         Check(from, parts);
         if (from.Set.PositionOf(replica) is { } own && own.Context > position.Context)
         {
-            world.Saw(LawSizes.Of(parts, position.Context, own.Context, world.HistoryOf(replica), world.Options));
+            world.RecordCoverage(LawSizes.Of(parts, position.Context, own.Context, world.HistoryOf(replica), world.Options));
         }
 
         return parts;
@@ -163,18 +163,18 @@ internal sealed class LawNetwork(LawWorld world)
             Assert.True(part.IsWellFormed(shardCount: null), "A message is malformed.");
             Assert.True(part.Horizon <= history.Version, "A message's horizon exceeds the replica's version.");
             Assert.True(LawSizes.BytesOf(part) <= world.Options.MessageBytesMax, "A message exceeds the size limit.");
-            var isWhole = history.LiveThrough(part.AsOf, part.Horizon).Where(IsIn).All(part.Entries.Contains);
-            Assert.True(isWhole, "A message omits an entry that was live from its version to its horizon.");
+            var isComplete = history.LiveThrough(part.AsOf, part.Horizon).Where(IsInRange).All(part.Entries.Contains);
+            Assert.True(isComplete, "A message omits an entry that was live from its version to its horizon.");
             Assert.True(part.Entries.All(history.LiveAt(part.AsOf).ToList().Contains), "A message contains a dead entry.");
             if (part.IsDelta)
             {
                 Assert.True(history.RemovalsIn(part.From, part.To).SequenceEqual(part.Removals), "A delta has the wrong removals.");
             }
 
-            bool IsIn(Presence presence) => presence.Dot > part.From && presence.Dot <= part.To;
+            bool IsInRange(Presence presence) => presence.Dot > part.From && presence.Dot <= part.To;
         }
 
         if (parts.Any(part => part.Replica != from.Set.Self))
-            world.Saw(LawClass.Relay);
+            world.RecordCoverage(LawCoverage.Relay);
     }
 }

@@ -48,7 +48,7 @@ internal sealed class LawNode
 
         Assert.Equal(TrackStatus.Tracked, result.Status);
         History.Write(Set.GetLocal(id)!);
-        NoteEnded(RemovalCause.Replaced);
+        RecordAutomaticRemovals(RemovalCause.Replaced);
     }
 
     public void Update(PresenceId id, Meta meta)
@@ -66,7 +66,7 @@ internal sealed class LawNode
         {
             History.Replace(existing, Set.GetLocal(id)!);
             _held = _held == existing ? Set.GetLocal(id) : _held;
-            _world.Saw(LawClass.Update);
+            _world.RecordCoverage(LawCoverage.Update);
         }
     }
 
@@ -89,28 +89,28 @@ internal sealed class LawNode
         {
             Assert.Equal(TrackStatus.Tracked, Set.Disconnect(id, _world.Now).Status);
             _held = existing;
-            _world.Saw(LawClass.Hold);
+            _world.RecordCoverage(LawCoverage.LeaveGrace);
         }
     }
 
     public void ExpireHolds()
     {
         Set.ExpireHolds(_world.Now);
-        NoteEnded(RemovalCause.ConnectionLost);
+        RecordAutomaticRemovals(RemovalCause.ConnectionLost);
     }
 
     /// <summary>
     /// Adds the removals that the set made on its own to the history. Call this after anything that may end a leave grace or a lease.
     /// </summary>
-    public void NoteEnded(RemovalCause cause)
+    public void RecordAutomaticRemovals(RemovalCause cause)
     {
         if (Set.Context == History.Version)
         {
             return;
         }
 
-        var turn = Set.CompleteTurn();
-        foreach (var id in turn.OwnEnded)
+        var batch = Set.CompleteBatch();
+        foreach (var id in batch.OwnEnded)
         {
             var ended = History.LiveAt(History.Version).Single(presence => presence.Id == id);
             Assert.Null(Set.GetLocal(id));
@@ -123,11 +123,11 @@ internal sealed class LawNode
 
             Assert.True(ended.Term > 0, "The set ended a presence that is neither held nor a lease.");
             History.Remove(ended, RemovalCause.Replaced);
-            _world.Saw(LawClass.Yield);
+            _world.RecordCoverage(LawCoverage.LeaseTakeover);
         }
 
         Assert.Equal(History.Version, Set.Context);
-        Read(turn);
+        Read(batch);
     }
 
     /// <summary>
@@ -135,11 +135,11 @@ internal sealed class LawNode
     /// </summary>
     public void StartEpoch(NodeId node)
     {
-        CompleteTurn();
+        CompleteBatch();
         var live = History.LiveAt(History.Version).ToList();
         var epoch = Set.Self.Epoch + 1;
         Records.Add(new NodeRecord(node, 1, [new ShardEpoch(LawWorld.Shard, epoch, (ulong)live.Count)]));
-        (Set, History, Reader) = Begin(Set.CompleteTurn().Version);
+        (Set, History, Reader) = Begin(Set.CompleteBatch().Version);
         PushedTo = 0;
         _held = null;
         foreach (var presence in live)
@@ -164,7 +164,7 @@ internal sealed class LawNode
             }
         }
 
-        CompleteTurn();
+        CompleteBatch();
     }
 
     /// <summary>Simulates a new process with empty state at the same address.</summary>
@@ -177,21 +177,21 @@ internal sealed class LawNode
         Peers.Clear();
         foreach (var other in _world.Nodes.Where(other => other != this))
         {
-            Meet(other);
+            AddPeer(other);
         }
     }
 
-    public void Meet(LawNode other)
+    public void AddPeer(LawNode other)
     {
         Peers[other.Address] = new LawPeer { RecordIndex = other.Records.Count - 1 };
         Set.NodeUp(other.Record);
     }
 
-    public void CompleteTurn() => Read(Set.CompleteTurn());
+    public void CompleteBatch() => Read(Set.CompleteBatch());
 
-    private void Read(Turn turn)
+    private void Read(ChangeBatch batch)
     {
-        Reader.Read(turn);
+        Reader.Read(batch);
         if (Set.TakeChangedReplicas().Count == 0)
         {
             return;

@@ -41,33 +41,33 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         }
     }
 
-    public void Read(Turn turn)
+    public void Read(ChangeBatch batch)
     {
         Assert.True(
-            _version == ulong.MaxValue || turn.Version == _version + (turn.IsEmpty ? 0UL : 1UL),
+            _version == ulong.MaxValue || batch.Version == _version + (batch.IsEmpty ? 0UL : 1UL),
             "The version must increase by one for each non-empty batch."
         );
-        _version = turn.Version;
-        foreach (var diff in turn.Diffs)
+        _version = batch.Version;
+        foreach (var diff in batch.Diffs)
         {
             Fold(diff);
         }
 
-        CheckKeys(turn);
+        CheckKeys(batch);
     }
 
-    private void CheckKeys(Turn turn)
+    private void CheckKeys(ChangeBatch batch)
     {
         var before = _keys.Where(IsPresent).ToList();
-        var changed = _published.Publish(turn);
-        _keys.UnionWith(turn.Diffs.SelectMany(diff => diff.After.Keys));
+        var changed = _published.Publish(batch);
+        _keys.UnionWith(batch.Diffs.SelectMany(diff => diff.After.Keys));
         foreach (var key in _keys)
         {
-            var isTrue = _views
+            var isCorrect = _views
                 .Values.Where(view => view.Contains(key))
                 .Select(view => view.Topic)
                 .SequenceEqual(_published.TopicsOf(key, TopicsByKey.HashOf(key)));
-            Assert.True(isTrue, "The index of topics by key differs from the topic views.");
+            Assert.True(isCorrect, "The index of topics by key differs from the topic views.");
         }
 
         var now = _keys.Where(IsPresent).ToList();

@@ -30,11 +30,11 @@ internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes,
     [
         (9, LawAction.Push),
         (16, LawAction.Deliver),
-        (4, LawAction.Repeat),
+        (4, LawAction.Duplicate),
         (3, LawAction.Lose),
         (8, LawAction.Pull),
-        (8, LawAction.PullAnything),
-        (10, LawAction.Exchange),
+        (8, LawAction.PullFromRandomPosition),
+        (10, LawAction.PullAllReplicas),
     ];
 
     private static readonly (int Weight, LawAction Action)[] Membership =
@@ -43,12 +43,12 @@ internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes,
         (3, LawAction.Expire),
         (3, LawAction.Down),
         (2, LawAction.Remove),
-        (7, LawAction.Learn),
+        (7, LawAction.DeliverRecord),
         (5, LawAction.Show),
-        (8, LawAction.Walk),
+        (8, LawAction.RunVisibilityWalk),
         (1, LawAction.Crash),
         (1, LawAction.Restart),
-        (1, LawAction.Rename),
+        (1, LawAction.RaiseIncarnation),
     ];
 
     /// <summary>Scenarios with writes, messages and membership changes.</summary>

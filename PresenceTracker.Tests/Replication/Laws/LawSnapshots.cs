@@ -8,7 +8,7 @@ internal sealed class LawSnapshots
     private readonly LawWorld _world;
     private readonly SortedDictionary<ReplicaId, List<ImmutableArray<Dots>>> _snapshots = [];
     private readonly List<Dots> _messages = [];
-    private LawClass _seen;
+    private LawCoverage _seen;
 
     public LawSnapshots(LawScenario scenario)
     {
@@ -21,7 +21,7 @@ internal sealed class LawSnapshots
             ];
         }
 
-        _world.Run(Take);
+        _world.Run(TakeSnapshot);
     }
 
     /// <summary>The messages of all snapshots, plus deltas and chunks from random positions.</summary>
@@ -31,7 +31,7 @@ internal sealed class LawSnapshots
     /// Returns at most <paramref name="countMax"/> shuffled messages that together contain the final state of a random replica. Returns
     /// none if that state needs more messages.
     /// </summary>
-    public IReadOnlyList<Dots> Few(int countMax, Prng prng)
+    public IReadOnlyList<Dots> SampleMessages(int countMax, Prng prng)
     {
         var (replica, taken) = _snapshots.ElementAt(prng.Next(_snapshots.Count));
         var whole = taken[^1];
@@ -42,7 +42,7 @@ internal sealed class LawSnapshots
         return [.. whole.Concat(others.Take(countMax - whole.Length)).OrderBy(_ => prng.NextUInt64())];
     }
 
-    public LawClass Seen => _seen | _world.Seen;
+    public LawCoverage Seen => _seen | _world.Seen;
 
     private List<ReplicaHistory> Histories => [.. _world.Nodes.Select(node => node.History)];
 
@@ -63,7 +63,7 @@ internal sealed class LawSnapshots
         return state;
     }
 
-    private void Take(LawNode node, LawStep step)
+    private void TakeSnapshot(LawNode node, LawStep step)
     {
         var whole = Serve(node, new PullPosition(0, 0, 0));
         _snapshots[node.Set.Self].Add(whole);

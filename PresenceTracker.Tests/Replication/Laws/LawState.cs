@@ -5,12 +5,12 @@ internal sealed class LawState
 {
     private readonly LawReader _reader;
     private readonly PresenceSetOptions _options;
-    private readonly Action<LawClass> _saw;
+    private readonly Action<LawCoverage> _recordCoverage;
 
-    public LawState(IReadOnlyCollection<ReplicaHistory> histories, PresenceSetOptions options, Action<LawClass> saw)
+    public LawState(IReadOnlyCollection<ReplicaHistory> histories, PresenceSetOptions options, Action<LawCoverage> recordCoverage)
     {
         _options = options;
-        _saw = saw;
+        _recordCoverage = recordCoverage;
         Histories = histories;
         Set = new PresenceSet(new ReplicaId(new NodeId("receiver", new Incarnation(1, 1)), LawWorld.Shard, 0), options);
         foreach (var history in histories)
@@ -43,7 +43,7 @@ internal sealed class LawState
     public ApplyVerdict Apply(Dots dots)
     {
         var verdict = Set.Apply(dots);
-        _reader.Read(Set.CompleteTurn());
+        _reader.Read(Set.CompleteBatch());
         return verdict;
     }
 
@@ -54,13 +54,13 @@ internal sealed class LawState
     public LawState ApplyAll(IEnumerable<Dots> messages, Prng prng)
     {
         var all = messages.ToList();
-        return ApplyUntilNew(all, () => [.. all.Concat(all.Where(_ => prng.Next(4) == 0)).OrderBy(_ => prng.NextUInt64())]);
+        return ApplyUntilCaughtUp(all, () => [.. all.Concat(all.Where(_ => prng.Next(4) == 0)).OrderBy(_ => prng.NextUInt64())]);
     }
 
     /// <summary>Like <see cref="ApplyAll"/>, but in the given order.</summary>
-    public LawState ApplyInOrder(IReadOnlyList<Dots> messages) => ApplyUntilNew(messages, () => messages);
+    public LawState ApplyInOrder(IReadOnlyList<Dots> messages) => ApplyUntilCaughtUp(messages, () => messages);
 
-    private LawState ApplyUntilNew(IReadOnlyList<Dots> all, Func<IReadOnlyList<Dots>> pass)
+    private LawState ApplyUntilCaughtUp(IReadOnlyList<Dots> all, Func<IReadOnlyList<Dots>> pass)
     {
         for (var passes = 0; all.Any(message => Set.PositionOf(message.Replica)!.Value.Context < message.AsOf); passes++)
         {
@@ -97,7 +97,7 @@ internal sealed class LawState
     {
         var position = Set.PositionOf(history.Replica)!.Value;
         var parts = from.Serve(history.Replica, position, partsMax);
-        _saw(LawSizes.Of(parts, position.Context, from.PositionOf(history.Replica)!.Value.Context, history, _options));
+        _recordCoverage(LawSizes.Of(parts, position.Context, from.PositionOf(history.Replica)!.Value.Context, history, _options));
         return parts;
     }
 

@@ -10,13 +10,13 @@ internal sealed class LawWorld
     public const int EntryBytes = 65;
     public const int RemovalBytes = 26;
 
-    private const string Graceful = "g1";
+    private const string OwnerWithGrace = "g1";
     private const string Lease = "l1";
 
     public static readonly Meta[] Metas = [.. Enumerable.Range(0, 10).Select(i => Meta.TryParse($$"""{"v":{{i}}}""", out _)!)];
 
     // An owner with a leave grace, a plain owner, and a lease.
-    private static readonly string[] Owners = [Graceful, "p1", Lease];
+    private static readonly string[] Owners = [OwnerWithGrace, "p1", Lease];
 
     private readonly SortedDictionary<ReplicaId, ReplicaHistory> _histories = [];
     private readonly LawNetwork _network;
@@ -46,7 +46,7 @@ internal sealed class LawWorld
         {
             foreach (var other in Nodes.Where(other => other != node))
             {
-                node.Meet(other);
+                node.AddPeer(other);
             }
         }
     }
@@ -57,13 +57,13 @@ internal sealed class LawWorld
 
     public MonotonicTime Now { get; private set; }
 
-    public LawClass Seen { get; private set; }
+    public LawCoverage Seen { get; private set; }
 
-    public static TimeSpan GraceOf(PresenceId id) => id.Owner == Graceful ? TimeSpan.FromSeconds(3) : TimeSpan.Zero;
+    public static TimeSpan GraceOf(PresenceId id) => id.Owner == OwnerWithGrace ? TimeSpan.FromSeconds(3) : TimeSpan.Zero;
 
     public static bool IsLease(PresenceId id) => id.Owner == Lease;
 
-    public void Saw(LawClass seen) => Seen |= _isQuiet ? LawClass.None : seen;
+    public void RecordCoverage(LawCoverage seen) => Seen |= _isQuiet ? LawCoverage.None : seen;
 
     public string NextRef() => $"r{_refs++:d3}";
 
@@ -73,16 +73,16 @@ internal sealed class LawWorld
 
     public ReplicaHistory BeginHistory(ReplicaId replica) => _histories[replica] = new ReplicaHistory(replica);
 
-    /// <param name="afterTurn">Called after a node has completed a batch.</param>
-    public void Run(Action<LawNode, LawStep>? afterTurn = null)
+    /// <param name="afterBatch">Called after a node has completed a batch.</param>
+    public void Run(Action<LawNode, LawStep>? afterBatch = null)
     {
         foreach (var step in _scenario.Steps)
         {
-            Run(step, afterTurn);
+            Run(step, afterBatch);
         }
 
         if (_histories.Values.Count(history => history.Version > 0) >= 3)
-            Saw(LawClass.ThreeReplicas);
+            RecordCoverage(LawCoverage.ThreeReplicas);
     }
 
     /// <summary>
@@ -96,7 +96,7 @@ internal sealed class LawWorld
         {
             while (node.Peers[other.Address] is var peer && (peer.RecordIndex < other.Records.Count - 1 || peer.State >= LawPeerState.Down))
             {
-                _membership.Learn(node, other, isLast: false, choice: 1);
+                _membership.DeliverRecord(node, other, isLast: false, choice: 1);
             }
         }
 
@@ -128,17 +128,17 @@ internal sealed class LawWorld
         var leases = live.Where(presence => IsLease(presence.Id)).ToList();
         Assert.Equal(leases.DistinctBy(presence => presence.Id), leases);
         Assert.All(leases, presence => Assert.True(presence.Term > 0, "A lease has lost its term."));
-        var truth = string.Join(", ", live.Select(LawReader.TextOf).Order(StringComparer.Ordinal));
+        var expected = string.Join(", ", live.Select(LawReader.TextOf).Order(StringComparer.Ordinal));
         var replicas = Nodes.Select(node => node.Set.Self).Order().ToList();
         foreach (var node in Nodes)
         {
-            Assert.Equal(truth, node.Reader.Text);
+            Assert.Equal(expected, node.Reader.Text);
             Assert.Equal(replicas, node.Set.Replicas);
             Assert.All(replicas, replica => _network.CheckContents(node, replica));
         }
     }
 
-    private void Run(LawStep step, Action<LawNode, LawStep>? afterTurn)
+    private void Run(LawStep step, Action<LawNode, LawStep>? afterBatch)
     {
         Now += TimeSpan.FromMilliseconds(1);
         var node = Nodes[step.Node % Nodes.Count];
@@ -160,7 +160,7 @@ internal sealed class LawWorld
                 Burst(node, step.Choice, id);
                 break;
             case LawAction.Disconnect:
-                node.Disconnect(id with { Owner = Graceful });
+                node.Disconnect(id with { Owner = OwnerWithGrace });
                 break;
             case LawAction.Expire:
                 Expire(node);
@@ -168,45 +168,45 @@ internal sealed class LawWorld
             case LawAction.Push:
                 _network.Push(node);
                 break;
-            case LawAction.Deliver or LawAction.Repeat or LawAction.Lose:
+            case LawAction.Deliver or LawAction.Duplicate or LawAction.Lose:
                 _network.Transfer(step.Action, step.Choice, step.Peer);
                 break;
             case LawAction.Pull:
                 _network.Pull(node, peer, step.Choice);
                 break;
-            case LawAction.PullAnything:
-                _network.PullAnything(node, peer, step.Choice);
+            case LawAction.PullFromRandomPosition:
+                _network.PullFromRandomPosition(node, peer, step.Choice);
                 break;
-            case LawAction.Exchange:
+            case LawAction.PullAllReplicas:
                 _network.Exchange(node, peer);
                 break;
             case LawAction.Down or LawAction.Remove:
                 _membership.Hide(node, peer, step.Action == LawAction.Remove, step.Choice);
                 break;
-            case LawAction.Learn:
-                _membership.Learn(node, peer, isLast: (step.Choice & 1) == 0, step.Choice);
+            case LawAction.DeliverRecord:
+                _membership.DeliverRecord(node, peer, isLast: (step.Choice & 1) == 0, step.Choice);
                 break;
             case LawAction.Show:
                 _membership.Show(node, peer, step.Choice);
                 break;
-            case LawAction.Walk:
+            case LawAction.RunVisibilityWalk:
                 _membership.RunWalks(node);
                 break;
             case LawAction.Crash:
                 node.StartEpoch(node.Record.Node);
                 break;
-            case LawAction.Rename:
-                node.StartEpoch(NextLife(node, node.Record.Node.Incarnation.ProcessId));
+            case LawAction.RaiseIncarnation:
+                node.StartEpoch(NextIncarnation(node, node.Record.Node.Incarnation.ProcessId));
                 break;
             default:
-                node.Restart(NextLife(node, _counter + 1));
+                node.Restart(NextIncarnation(node, _counter + 1));
                 break;
         }
 
         if (step.Node < 192)
         {
-            node.CompleteTurn();
-            afterTurn?.Invoke(node, step);
+            node.CompleteBatch();
+            afterBatch?.Invoke(node, step);
         }
     }
 
@@ -218,7 +218,7 @@ internal sealed class LawWorld
             var peer = node.Peers[other.Address];
             return step.Action switch
             {
-                LawAction.Learn => peer.State >= LawPeerState.Down || peer.RecordIndex < other.Records.Count - 1,
+                LawAction.DeliverRecord => peer.State >= LawPeerState.Down || peer.RecordIndex < other.Records.Count - 1,
                 LawAction.Show => peer.State == LawPeerState.Returning,
                 LawAction.Down or LawAction.Remove => node.Reader.ListedOf(other.Record.Node).Any(),
                 _ => true,
@@ -279,7 +279,7 @@ internal sealed class LawWorld
                 _network.Exchange(node, round % 2 == 0 ? other : Nodes[round / 2 % Nodes.Count], other.Set.Self);
             }
 
-            Nodes.ForEach(node => node.CompleteTurn());
+            Nodes.ForEach(node => node.CompleteBatch());
         }
     }
 
@@ -289,11 +289,11 @@ internal sealed class LawWorld
         foreach (var node in Nodes)
         {
             node.ExpireHolds();
-            node.CompleteTurn();
+            node.CompleteBatch();
         }
     }
 
-    private NodeId NextLife(LawNode node, ulong process) => new(node.Address, new Incarnation(++_counter, process));
+    private NodeId NextIncarnation(LawNode node, ulong process) => new(node.Address, new Incarnation(++_counter, process));
 
     private IEnumerable<(LawNode Node, LawNode Other)> Pairs() =>
         from node in Nodes

@@ -10,14 +10,20 @@ namespace PresenceTracker.Tests.Replication.Laws;
 [Trait(Suite.Name, Suite.Both)]
 public sealed class PresenceSetLaws(ITestOutputHelper output)
 {
-    private const LawClass Cuts = LawClass.ThreeReplicas | LawClass.Update | LawClass.Chunk | LawClass.Split | Sizes;
+    private const LawCoverage MergeCases =
+        LawCoverage.ThreeReplicas | LawCoverage.Update | LawCoverage.Chunk | LawCoverage.Split | BoundaryCases;
 
-    private const LawClass Sizes =
-        LawClass.LogUnder | LawClass.LogAt | LawClass.LogOver | LawClass.MessageUnder | LawClass.MessageAt | LawClass.MessageOver;
+    private const LawCoverage BoundaryCases =
+        LawCoverage.LogUnder
+        | LawCoverage.LogAt
+        | LawCoverage.LogOver
+        | LawCoverage.MessageUnder
+        | LawCoverage.MessageAt
+        | LawCoverage.MessageOver;
 
     [Fact]
     public void Nodes_converge_and_diffs_match_the_list_despite_split_reordered_lost_duplicated_and_relayed_messages() =>
-        Check(LawScenario.Any, LawClass.All, scenario =>
+        Check(LawScenario.Any, LawCoverage.All, scenario =>
         {
             // LawReader checks each diff.
             var world = new LawWorld(scenario);
@@ -29,7 +35,7 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
 
     [Fact]
     public void Update_never_appears_as_a_leave_and_a_join_however_messages_are_split() =>
-        Check(LawScenario.OnlyMessages, LawClass.Messages | Sizes, scenario =>
+        Check(LawScenario.OnlyMessages, LawCoverage.Messages | BoundaryCases, scenario =>
         {
             // The assertions are in LawReader, which checks each leave and join against the history.
             var world = new LawWorld(scenario);
@@ -39,9 +45,9 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
 
     [Fact]
     public void Merging_is_commutative_associative_and_idempotent() =>
-        Check(Gen.Select(LawScenario.OnlyOperations, Gen.Int[0, 255].Array[9]), Cuts, one =>
+        Check(Gen.Select(LawScenario.OnlyOperations, Gen.Int[0, 255].Array[9]), MergeCases, testCase =>
         {
-            var (scenario, versions) = one;
+            var (scenario, versions) = testCase;
             var history = new LawSnapshots(scenario);
             LawState A() => history.StateAt(versions[..3]);
             LawState B() => history.StateAt(versions[3..6]);
@@ -59,9 +65,9 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
 
     [Fact]
     public void Reordered_and_duplicated_messages_produce_the_same_state() =>
-        Check(Gen.Select(LawScenario.OnlyOperations, Gen.ULong, Gen.ULong), Cuts, one =>
+        Check(Gen.Select(LawScenario.OnlyOperations, Gen.ULong, Gen.ULong), MergeCases, testCase =>
         {
-            var (scenario, first, second) = one;
+            var (scenario, first, second) = testCase;
             var history = new LawSnapshots(scenario);
             Assert.Equal(
                 history.NewState().ApplyAll(history.Messages, new Prng(first)).CheckContents().Text,
@@ -75,34 +81,36 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
     public void Every_permutation_of_up_to_five_messages_produces_the_same_state() =>
         Check(
             Gen.Select(LawScenario.FewOperations, Gen.Frequency((8, Gen.Const(3)), (4, Gen.Const(4)), (1, Gen.Const(5))), Gen.ULong),
-            LawClass.Chunk | LawClass.Split,
-            one =>
+            LawCoverage.Chunk | LawCoverage.Split,
+            testCase =>
             {
-                var (scenario, countMax, seed) = one;
+                var (scenario, countMax, seed) = testCase;
                 var history = new LawSnapshots(scenario);
-                var messages = history.Few(countMax, new Prng(seed));
-                Assert.Single(Orders(messages).Select(order => history.NewState().ApplyInOrder(order).Text).Distinct());
+                var messages = history.SampleMessages(countMax, new Prng(seed));
+                Assert.Single(Permutations(messages).Select(order => history.NewState().ApplyInOrder(order).Text).Distinct());
                 return messages.Count < countMax ? default : history.Seen;
             }
         );
 
     [Fact]
     public void Catch_up_completes_even_if_concurrent_writes_overflow_the_log() =>
-        Check(LawCatchUpCase.Any, LawClass.Update | LawClass.Chunk | LawClass.Split | LawClass.Relay | LawClass.LogOutrun, one =>
-            new LawCatchUp(one).Run()
+        Check(
+            LawCatchUpCase.Any,
+            LawCoverage.Update | LawCoverage.Chunk | LawCoverage.Split | LawCoverage.Relay | LawCoverage.LogOverflow,
+            testCase => new LawCatchUp(testCase).Run()
         );
 
-    private static IEnumerable<IReadOnlyList<Dots>> Orders(IReadOnlyList<Dots> messages) =>
+    private static IEnumerable<IReadOnlyList<Dots>> Permutations(IReadOnlyList<Dots> messages) =>
         messages.Count == 0
             ?
             [
                 [],
             ]
             : messages.SelectMany(
-                (first, place) =>
-                    Orders([.. messages.Where((_, other) => other != place)]).Select(rest => (IReadOnlyList<Dots>)[first, .. rest])
+                (first, index) =>
+                    Permutations([.. messages.Where((_, other) => other != index)]).Select(rest => (IReadOnlyList<Dots>)[first, .. rest])
             );
 
-    private void Check<T>(Gen<T> cases, LawClass needed, Func<T, LawClass> run, [CallerMemberName] string law = "") =>
-        Law.Check(output, nameof(PresenceSetLaws), cases, needed, run, law);
+    private void Check<T>(Gen<T> cases, LawCoverage required, Func<T, LawCoverage> run, [CallerMemberName] string law = "") =>
+        Law.Check(output, nameof(PresenceSetLaws), cases, required, run, law);
 }

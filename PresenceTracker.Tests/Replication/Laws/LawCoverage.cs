@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Replication.Laws;
 /// and Over flags mean one below, exactly at and one above the limit of the log, of a message, or of a visibility slice.
 /// </summary>
 [Flags]
-internal enum LawClass
+internal enum LawCoverage
 {
     None = 0,
     ThreeReplicas = 1 << 0,
@@ -14,16 +14,16 @@ internal enum LawClass
     Chunk = 1 << 3,
     Relay = 1 << 4,
     Loss = 1 << 5,
-    Repetition = 1 << 6,
-    Disorder = 1 << 7,
-    Supersession = 1 << 8,
+    Duplication = 1 << 6,
+    Reordering = 1 << 7,
+    Restart = 1 << 8,
     Epoch = 1 << 9,
-    Rename = 1 << 10,
+    RaisedIncarnation = 1 << 10,
     Hide = 1 << 11,
     Show = 1 << 12,
     Purge = 1 << 13,
-    Reversal = 1 << 14,
-    Hold = 1 << 15,
+    ReversedWalk = 1 << 14,
+    LeaveGrace = 1 << 15,
     LogUnder = 1 << 16,
     LogAt = 1 << 17,
     LogOver = 1 << 18,
@@ -35,15 +35,15 @@ internal enum LawClass
     WalkOver = 1 << 24,
 
     /// <summary>More operations occurred during a catch-up than the log holds.</summary>
-    LogOutrun = 1 << 25,
+    LogOverflow = 1 << 25,
 
     /// <summary>A node ended its presence of a lease, because another node took the lease over.</summary>
-    Yield = 1 << 26,
+    LeaseTakeover = 1 << 26,
 
-    Messages = ThreeReplicas | Update | Split | Chunk | Relay | Loss | Repetition | Disorder,
-    Membership = Supersession | Epoch | Rename | Hide | Show | Purge | Reversal | Hold,
+    Messages = ThreeReplicas | Update | Split | Chunk | Relay | Loss | Duplication | Reordering,
+    Membership = Restart | Epoch | RaisedIncarnation | Hide | Show | Purge | ReversedWalk | LeaveGrace,
     Thresholds = LogUnder | LogAt | LogOver | MessageUnder | MessageAt | MessageOver | WalkUnder | WalkAt | WalkOver,
-    All = Messages | Membership | Thresholds | Yield,
+    All = Messages | Membership | Thresholds | LeaseTakeover,
 }
 
 /// <summary>Determines which boundary cases of the log and message size limits a pull response covers.</summary>
@@ -54,23 +54,23 @@ internal static class LawSizes
 
     /// <param name="parts">The response to a pull from <paramref name="from"/>.</param>
     /// <param name="version">The sender's version of the replica.</param>
-    public static LawClass Of(ImmutableArray<Dots> parts, ulong from, ulong version, ReplicaHistory history, PresenceSetOptions options)
+    public static LawCoverage Of(ImmutableArray<Dots> parts, ulong from, ulong version, ReplicaHistory history, PresenceSetOptions options)
     {
         if (parts.IsEmpty)
         {
-            return LawClass.None;
+            return LawCoverage.None;
         }
 
         var log = options.OperationLogBytesMax / OperationLog.BytesPerRemoval;
         var seen = (history.RemovalsIn(from, version).Count() - log) switch
         {
-            -1 => LawClass.LogUnder,
-            0 => LawClass.LogAt,
-            1 => LawClass.LogOver,
-            _ => LawClass.None,
+            -1 => LawCoverage.LogUnder,
+            0 => LawCoverage.LogAt,
+            1 => LawCoverage.LogOver,
+            _ => LawCoverage.None,
         };
-        seen |= parts.Length > 1 ? LawClass.Split : LawClass.None;
-        seen |= parts.Any(part => !part.IsDelta) ? LawClass.Chunk : LawClass.None;
+        seen |= parts.Length > 1 ? LawCoverage.Split : LawCoverage.None;
+        seen |= parts.Any(part => !part.IsDelta) ? LawCoverage.Chunk : LawCoverage.None;
         if (parts[^1].To < version)
         {
             return seen;
@@ -79,10 +79,10 @@ internal static class LawSizes
         return seen
             | (parts.Sum(BytesOf) - options.MessageBytesMax) switch
             {
-                -1 => LawClass.MessageUnder,
-                0 => LawClass.MessageAt,
-                1 => LawClass.MessageOver,
-                _ => LawClass.None,
+                -1 => LawCoverage.MessageUnder,
+                0 => LawCoverage.MessageAt,
+                1 => LawCoverage.MessageOver,
+                _ => LawCoverage.None,
             };
     }
 }

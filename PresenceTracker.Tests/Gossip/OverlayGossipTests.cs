@@ -3,7 +3,7 @@ using static PresenceTracker.Tests.Gossip.CoreDriver;
 namespace PresenceTracker.Tests.Gossip;
 
 /// <summary>Tests gossip in a large cluster, where digests go to overlay neighbors and changes are broadcast.</summary>
-public sealed class LinkTests
+public sealed class OverlayGossipTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
@@ -11,12 +11,12 @@ public sealed class LinkTests
     public void Changes_are_broadcast_in_the_overlay_and_pushed_in_a_full_mesh()
     {
         var core = Synced(null, B, C);
-        core.Give(new GossipInput.NeighborsChanged([B]));
+        core.Feed(new GossipInput.NeighborsChanged([B]));
         var change = Delta(Replica(Self), 0, 1);
 
         Assert.Equal([new GossipEffect.Publish(change)], core.Push(change));
 
-        core.Give(new GossipInput.NeighborsChanged(null));
+        core.Feed(new GossipInput.NeighborsChanged(null));
         Assert.Equal([B, C], core.Push(Delta(Replica(Self), 1, 2)).Receivers<GossipMessage.Push>().Order());
     }
 
@@ -25,11 +25,11 @@ public sealed class LinkTests
     {
         var peers = Enumerable.Range(0, 20).Select(i => Node($"peer{i:00}", counter: 1_000)).ToArray();
         var core = Synced(null, peers);
-        core.Give(new GossipInput.NeighborsChanged([peers[3], peers[7]]));
-        core.Hold(Replica(peers[0]), 0);
+        core.Feed(new GossipInput.NeighborsChanged([peers[3], peers[7]]));
+        core.AddReplica(Replica(peers[0]), 0);
         core.Advance(10 * Second);
         var before = core.Rounds;
-        var roots = core.RootsWhileMoving(Replica(peers[0]), 1, 400);
+        var roots = core.RootRecipientsDuringChanges(Replica(peers[0]), 1, 400);
 
         // Rounds are five times slower than in a full mesh.
         var rounds = core.Rounds - before;
@@ -42,12 +42,12 @@ public sealed class LinkTests
     public void Change_causes_as_many_rounds_in_the_overlay_as_in_a_full_mesh()
     {
         var core = Synced(null, B, C);
-        core.Give(new GossipInput.NeighborsChanged([B]));
-        core.Hold(Replica(B), 0);
+        core.Feed(new GossipInput.NeighborsChanged([B]));
+        core.AddReplica(Replica(B), 0);
         core.Advance(20 * Second);
         var before = core.Rounds;
 
-        core.Give(new GossipInput.ContextMoved(Replica(B), At(1)));
+        core.Feed(new GossipInput.ContextMoved(Replica(B), At(1)));
         core.Advance(20 * Second);
 
         Assert.InRange(core.Rounds - before, 9, 13);
@@ -56,27 +56,27 @@ public sealed class LinkTests
     [Fact]
     public void Broadcast_is_delivered_to_its_shard_and_a_gap_is_pulled_from_the_forwarding_neighbor()
     {
-        var core = Holding(Replica(D), 1, B, C);
+        var core = WithReplica(Replica(D), 1, B, C);
         var change = Delta(Replica(D), 4, 5);
 
         Assert.Equal(
             [new GossipEffect.DeliverDots(change, B, PushNumber: 0, IsBroadcast: true)],
-            core.Give(new GossipInput.BroadcastReceived(B, change))
+            core.Feed(new GossipInput.BroadcastReceived(B, change))
         );
 
-        var pull = Assert.Single(core.Give(new GossipInput.GapFound(Replica(D), B)).Sent<GossipMessage.Pull>(B));
+        var pull = Assert.Single(core.Feed(new GossipInput.GapFound(Replica(D), B)).Sent<GossipMessage.Pull>(B));
         Assert.Equal(Replica(D), pull.Replica);
     }
 
     [Fact]
     public void Broadcast_is_dropped_for_an_unknown_replica_and_is_a_violation_for_a_local_replica()
     {
-        var core = Holding(Replica(Self), 3, B);
+        var core = WithReplica(Replica(Self), 3, B);
 
-        Assert.Empty(core.Give(new GossipInput.BroadcastReceived(B, Delta(Replica(D), 0, 1))));
+        Assert.Empty(core.Feed(new GossipInput.BroadcastReceived(B, Delta(Replica(D), 0, 1))));
         Assert.Equal(
             [new GossipEffect.ReportViolation(GossipViolation.OwnReplica, B)],
-            core.Give(new GossipInput.BroadcastReceived(B, Delta(Replica(Self), 3, 4)))
+            core.Feed(new GossipInput.BroadcastReceived(B, Delta(Replica(Self), 3, 4)))
         );
     }
 }
