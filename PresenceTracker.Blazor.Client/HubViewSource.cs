@@ -1,58 +1,76 @@
-using System.Text.Json;
 using Microsoft.AspNetCore.Components.Rendering;
 using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Blazor.Client;
 
 /// <summary>Implements a <see cref="PresenceView"/> in the browser, through the presence hub.</summary>
-internal sealed class HubViewSource(SharedRooms rooms) : PresenceViewSource, IDisposable
+internal sealed class HubViewSource(PageConnection connection) : PresenceViewSource, IDisposable
 {
-    private SharedRoom? _room;
-    private RoomRequest? _request;
+    private PresenceRoom? _room;
 
-    public void Dispose() => Release();
+    // Null until the list has arrived, and while the user may not see it.
+    private ListedKeys? _users;
+
+    public void Dispose() => CloseRoom();
 
     protected override void OnParametersSet()
     {
         if (!RendererInfo.IsInteractive)
             return;
 
-        var meta = View.Meta is null ? null : JsonSerializer.Serialize(View.Meta, ClientJson.Options);
-        var request = new RoomRequest(this, View.Topic, string.IsNullOrEmpty(View.Key) ? null : View.Key, meta, View.WatchOnly);
-        if (request == _request)
-            return;
+        if (_room is null || _room.Topic != View.Topic)
+        {
+            CloseRoom();
+            _room = OpenRoom();
+        }
 
-        Release();
-        _request = request;
-        _room = rooms.Add(request);
-        _room.Changed += OnChanged;
+        _room.Declare(string.IsNullOrEmpty(View.Key) ? null : View.Key, View.Meta, View.WatchOnly);
+        ReadUsers();
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        if (_room?.Problem is { } problem)
+        if (_room?.Error is { } error)
         {
             builder.OpenElement(0, "p");
             builder.AddAttribute(1, "class", "presence-removed");
             builder.AddAttribute(2, "role", "alert");
-            builder.AddContent(3, problem);
+            builder.AddContent(3, error.Message);
             builder.CloseElement();
         }
 
-        if (_room?.Users is { } users)
-            builder.AddContent(4, View.Render(users));
+        if (_users is not null)
+            builder.AddContent(4, View.Render(_users));
     }
 
-    private void OnChanged() => _ = InvokeAsync(StateHasChanged);
-
-    private void Release()
+    private PresenceRoom OpenRoom()
     {
-        _room?.Changed -= OnChanged;
-        if (_request is not null)
-            rooms.Remove(_request);
+        var room = connection.OpenRoom(View.Topic);
+        room.Changed += _ => Refresh();
+        room.StatusChanged += _ => Refresh();
+        return room;
+    }
+
+    private void Refresh() =>
+        _ = InvokeAsync(() =>
+        {
+            ReadUsers();
+            StateHasChanged();
+        });
+
+    // During a reconnect or a change of the key, the previous list stays on the screen.
+    private void ReadUsers()
+    {
+        if (_room?.CurrentKeys is { } keys)
+            _users = new ListedKeys(keys.Count, keys.Values);
+        else if (_room?.Error is not null)
+            _users = null;
+    }
+
+    private void CloseRoom()
+    {
+        if (_room is not null)
+            _ = connection.CloseRoomAsync(_room);
+        (_room, _users) = (null, null);
     }
 }
-
-/// <summary>What one component needs from a topic.</summary>
-/// <param name="Owner">Keeps the equal requests of two components apart.</param>
-internal sealed record RoomRequest(object Owner, string Topic, string? Key, string? MetaJson, bool WatchOnly);

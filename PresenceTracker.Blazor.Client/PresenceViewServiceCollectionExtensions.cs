@@ -3,8 +3,10 @@ using Microsoft.AspNetCore.Http.Connections;
 using Microsoft.AspNetCore.Http.Connections.Client;
 using Microsoft.AspNetCore.SignalR.Client;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
 using PresenceTracker;
 using PresenceTracker.Blazor.Client;
+using PresenceTracker.SignalR.Client;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -27,14 +29,20 @@ public static class PresenceViewServiceCollectionExtensions
 
         // If shared code calls this on the server too, the server's own source wins in either order.
         services.TryAddSingleton(new PresenceViewSource.Registration(typeof(HubViewSource)));
-        services.TryAddScoped(provider => new SharedRooms(() =>
-            new HubConnectionBuilder()
-                .WithUrl(provider.GetRequiredService<NavigationManager>().ToAbsoluteUri(hubUrl), HttpTransportType.WebSockets, options =>
-                {
-                    options.SkipNegotiation = true;
-                    configure?.Invoke(provider, options);
-                })
-                .Build()
+        services.TryAddScoped(provider => new PageConnection(
+            () =>
+                new HubConnectionBuilder()
+                    .WithUrl(
+                        provider.GetRequiredService<NavigationManager>().ToAbsoluteUri(hubUrl),
+                        HttpTransportType.WebSockets,
+                        options =>
+                        {
+                            options.SkipNegotiation = true;
+                            configure?.Invoke(provider, options);
+                        }
+                    )
+                    .Build(),
+            provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value
         ));
         return services;
     }

@@ -2,26 +2,111 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client;
 
-/// <summary>How this client writes and reads an application's types.</summary>
-internal static class ClientJson
+/// <summary>Serializes the application's metas and payloads. It uses reflection only if the application has not turned that off.</summary>
+internal sealed class ClientJson
 {
-    private static readonly ConcurrentDictionary<Type, bool> HaveFields = new();
+    // The server rejects deeper metas.
+    private const int MetaDepthMax = 32;
 
-    public static JsonSerializerOptions Options => ApplicationJson.Options;
+    private static readonly JsonElement EmptyObject = JsonElement.Parse("{}");
+    private static readonly ConcurrentDictionary<Type, bool> TypesWithFields = new();
 
-    /// <summary>What SignalR is to write, which has options of its own.</summary>
-    public static object? Written(object? value) =>
-        value is not null && HaveFields.GetOrAdd(value.GetType(), type => HasFields(type, []))
-            ? JsonSerializer.SerializeToElement(value, Options)
-            : value;
+    private readonly JsonSerializerOptions _metaOptions;
+    private readonly JsonSerializerOptions? _protocolPayloadOptions;
 
-    /// <summary>Whether it, or anything in it, is written otherwise than SignalR would: with its fields.</summary>
+    /// <param name="configured">The options that the application set on the client.</param>
+    /// <param name="protocol">The options of the connection's JSON protocol.</param>
+    public ClientJson(JsonSerializerOptions? configured, JsonSerializerOptions? protocol)
+    {
+        var chosen = configured ?? (JsonSerializer.IsReflectionEnabledByDefault ? null : protocol);
+        Options = chosen is null ? DefaultOptions : WithResolver(chosen);
+        _metaOptions = new JsonSerializerOptions(Options) { MaxDepth = MetaDepthMax };
+        _metaOptions.MakeReadOnly();
+
+        // Programs that set no options on the client rely on the connection's converters for their payloads.
+        if (chosen is null && protocol is not null)
+            _protocolPayloadOptions = WithResolver(protocol);
+    }
+
+    public static JsonSerializerOptions DefaultOptions { get; } = WithResolver(new JsonSerializerOptions(JsonSerializerDefaults.Web));
+
+    public JsonSerializerOptions Options { get; }
+
+    public static bool IsEmptyObject(JsonElement json) => json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 0;
+
+    public static T? Read<T>(JsonElement json, JsonSerializerOptions options) => json.Deserialize(TypeInfoOf<T>(options));
+
+    public static bool TryRead<T>(JsonElement json, JsonSerializerOptions options, out T? value)
+    {
+        // Outside the try block: a type that is missing from the application's context is a bug, and not bad input.
+        var type = TypeInfoOf<T>(options);
+        try
+        {
+            value = json.Deserialize(type);
+            return value is not null;
+        }
+        catch (Exception)
+        {
+            // Constructors, setters and converters can reject another client's JSON with any exception.
+            value = default;
+            return false;
+        }
+    }
+
+    public static HubException NotSerializable(Exception error) =>
+        new HubException($"The arguments cannot be serialized: {error.Message}", error).WithCode(PresenceErrorCodes.InvalidRequest);
+
+    public JsonElement WriteMeta(object? meta) => meta is null ? EmptyObject : Write(meta, _metaOptions);
+
+    public JsonElement WritePayload(object? payload)
+    {
+        if (payload is null)
+            return WireValues.ToJson(null);
+
+        try
+        {
+            var usesProtocolOptions =
+                JsonSerializer.IsReflectionEnabledByDefault
+                && _protocolPayloadOptions is not null
+                && !TypesWithFields.GetOrAdd(payload.GetType(), type => HasFields(type, []));
+            return Write(payload, usesProtocolOptions ? _protocolPayloadOptions! : Options);
+        }
+        catch (Exception error) when (error is NotSupportedException or JsonException)
+        {
+            throw NotSerializable(error);
+        }
+    }
+
+    private static JsonTypeInfo<T> TypeInfoOf<T>(JsonSerializerOptions options) => (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+
+    // Serializing as object writes the type discriminator of a polymorphic base type.
+    private static JsonElement Write(object value, JsonSerializerOptions options) =>
+        JsonSerializer.SerializeToElement(value, TypeInfoOf<object>(options));
+
+    private static JsonSerializerOptions WithResolver(JsonSerializerOptions options)
+    {
+        // The trimmer treats IsReflectionEnabledByDefault as a constant, and removes the branch that needs reflection.
+        var resolver = options.TypeInfoResolver;
+        if (JsonSerializer.IsReflectionEnabledByDefault)
+            resolver ??= ApplicationJson.Options.TypeInfoResolver;
+
+        var copy = new JsonSerializerOptions(options)
+        {
+            TypeInfoResolver = JsonTypeInfoResolver.Combine(resolver, WireJsonContext.Default),
+        };
+        copy.MakeReadOnly();
+        return copy;
+    }
+
+    /// <summary>Whether the type, or a type within it, needs the rules of <see cref="ApplicationJson"/>, which SignalR lacks.</summary>
     private static bool HasFields(Type type, HashSet<Type> seen)
     {
-        if (!seen.Add(type))
+        if (!JsonSerializer.IsReflectionEnabledByDefault || !seen.Add(type))
             return false;
         if (type.HasElementType)
             return HasFields(type.GetElementType()!, seen);
@@ -30,16 +115,16 @@ internal static class ClientJson
 
         try
         {
-            return Options.GetTypeInfo(type) is { Kind: JsonTypeInfoKind.Object } known
-                && known.Properties.Any(property =>
+            return DefaultOptions.GetTypeInfo(type) is { Kind: JsonTypeInfoKind.Object } info
+                && info.Properties.Any(property =>
                     property.AttributeProvider is FieldInfo
-                    || ApplicationJson.IsEndless(known, property)
+                    || ApplicationJson.IsEndless(info, property)
                     || HasFields(property.PropertyType, seen)
                 );
         }
-        catch (Exception unknown) when (unknown is NotSupportedException or InvalidOperationException or ArgumentException)
+        catch (Exception error) when (error is NotSupportedException or InvalidOperationException or ArgumentException)
         {
-            // SignalR says what it cannot write.
+            // One of the connection's converters may support the type.
             return false;
         }
     }

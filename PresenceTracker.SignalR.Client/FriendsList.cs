@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
-using System.Text.RegularExpressions;
+using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
+using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.SignalR.Client;
 
@@ -11,51 +13,52 @@ namespace PresenceTracker.SignalR.Client;
 /// </summary>
 public sealed class FriendsList
 {
-    // As on the server, where a setting may lower it.
+    // The server's default limit, which a setting can lower.
     private const int KeyBytesMax = 256;
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-    private static readonly ImmutableSortedSet<string> None = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
-    private readonly PresenceHubClient _client;
-    private readonly Lock _gate = new();
-    private readonly SignIns _signIns = new();
+    private readonly Reconciler _reconciler;
+    private readonly ObservableStatus<PresenceSubscriptionStatus, HubException> _status;
+    private volatile ImmutableSortedSet<string> _online = KeysSubscription.NoKeys;
 
-    // The keys that were refused by name; whichever was asked for last comes last.
-    private readonly List<string> _refused = [];
-    private CancellationToken _refusedOn;
-    private ImmutableSortedSet<string> _keys = None;
-    private ImmutableSortedSet<string> _online = None;
-
-    // What the server was told last, and on which connection; no keys if it refused them.
-    private (ImmutableSortedSet<string>? Keys, CancellationToken Life) _told;
-    private bool _isRunning;
-    private int _refusals;
-
-    // The connection on which the server last took any keys.
-    private CancellationToken? _acceptedOn;
-
-    internal FriendsList(PresenceHubClient client) => _client = client;
+    internal FriendsList(Reconciler reconciler)
+    {
+        _reconciler = reconciler;
+        _status = new(Events);
+    }
 
     /// <summary>Raised when a key comes online (true) or goes offline (false). <see cref="Online"/> is already up to date.</summary>
     public event Action<string, bool>? Changed;
 
     /// <summary>
-    /// Raised when the server rejects the request to watch the keys of this friends list, or ends the subscription. The client retries with
-    /// backoff. If the error names a rejected key, the client subscribes to the remaining keys, and retries the rejected keys one at a
-    /// time.
+    /// Raised when the server rejects some or all keys, or ends the subscription. Rejected keys appear offline, and the others stay up to
+    /// date. <see cref="Status"/> shows whether the client retries.
     /// </summary>
     public event Action<HubException>? Refused;
 
-    /// <summary>An immutable snapshot of the keys that are online. It keeps its last value while the client is disconnected.</summary>
-    public ImmutableSortedSet<string> Online
+    /// <summary>Raised when <see cref="Status"/> or <see cref="Error"/> changes.</summary>
+    public event Action<PresenceSubscriptionStatus>? StatusChanged
     {
-        get
-        {
-            lock (_gate)
-                return _online;
-        }
+        add => _status.Changed += value;
+        remove => _status.Changed -= value;
     }
+
+    /// <summary>An immutable snapshot of the keys that are online. It keeps its last value while the client is disconnected.</summary>
+    public ImmutableSortedSet<string> Online => _online;
+
+    /// <summary>An immutable snapshot of the keys that the server rejected individually. They appear offline.</summary>
+    public ImmutableSortedSet<string> Rejected => Loop.Read(() => _reconciler.Keys.Rejected);
+
+    /// <summary>Whether the list is up to date, waiting or rejected.</summary>
+    public PresenceSubscriptionStatus Status => Loop.Read(() => _status.Status);
+
+    /// <summary>The server's error while <see cref="Status"/> is <c>Retrying</c> or <c>Failed</c>; otherwise null.</summary>
+    public HubException? Error => Loop.Read(() => _status.Error);
+
+    private ClientLoop Loop => _reconciler.Loop;
+
+    private EventQueue Events => Loop.Events;
 
     /// <summary>
     /// Adds keys to the friends list, without waiting for the server. <see cref="Changed"/> reports those that are online.
@@ -67,11 +70,22 @@ public sealed class FriendsList
     {
         var added = keys.ToList();
         added.ForEach(Check);
-        Keep(known => known.Union(added));
+        Loop.Post(() => _reconciler.Keys.Change(current => current.Union(added)));
     }
 
+    // The array overloads are for C# 12 and earlier, where only an array can be a params parameter.
+    /// <inheritdoc cref="Add(IEnumerable{string})"/>
+    public void Add(params string[] keys) => Add(keys.AsEnumerable());
+
     /// <summary>Removes keys from the friends list and from <see cref="Online"/>, without raising <see cref="Changed"/>.</summary>
-    public void Remove(params IEnumerable<string> keys) => Keep(known => known.Except(keys));
+    public void Remove(params IEnumerable<string> keys)
+    {
+        var removed = keys.ToList();
+        Loop.Post(() => _reconciler.Keys.Change(current => current.Except(removed)));
+    }
+
+    /// <inheritdoc cref="Remove(IEnumerable{string})"/>
+    public void Remove(params string[] keys) => Remove(keys.AsEnumerable());
 
     /// <summary>
     /// Returns the time at which each key was last present in any topic, by this computer's clock. The value is the current time if the key
@@ -83,69 +97,42 @@ public sealed class FriendsList
     /// <exception cref="InvalidOperationException">The client is not connected, or the connection was lost during the call.</exception>
     public async Task<IReadOnlyDictionary<string, DateTimeOffset?>> LastSeenAsync(params IEnumerable<string> keys)
     {
-        var seconds = await _client.AskAsync<Dictionary<string, long?>>("SecondsSinceSeen", keys.ToList()).ConfigureAwait(false);
-        var now = DateTimeOffset.Now;
-        return seconds.ToDictionary(
-            ago => ago.Key,
-            ago => ago.Value is { } gone ? now.AddSeconds(-gone) : (DateTimeOffset?)null,
-            StringComparer.Ordinal
-        );
-    }
-
-    internal void TakeState(IEnumerable<string> online) => Take(_ => None.Union(online));
-
-    internal void TakeDiff(IEnumerable<string> online, IEnumerable<string> offline) => Take(known => known.Union(online).Except(offline));
-
-    /// <summary>The server has ended the subscription.</summary>
-    internal void TakeEnded(HubException ended)
-    {
-        (ImmutableSortedSet<string>? Keys, CancellationToken Life) told;
-        lock (_gate)
-            told = _told;
-
-        _signIns.GiveUp();
-        _client.Raise(() => _client.Call(Refused, handler => handler(ended)));
-        if (told.Keys is { } keys)
-            PresenceHubClient.Watch(AskAgainAsync(keys, told.Life, RetryDelay.Of(0, Random.Shared.NextDouble())));
-    }
-
-    /// <summary>Tells the server what it does not know yet, if there is a connection.</summary>
-    internal void Run()
-    {
-        lock (_gate)
+        string[] all = [.. keys];
+        var lastSeen = new Dictionary<string, DateTimeOffset?>(StringComparer.Ordinal);
+        for (var offset = 0; offset < all.Length; )
         {
-            if (_isRunning)
-                return;
-            _isRunning = true;
+            var batch = WireValues.KeyBatch(all, offset);
+            offset += batch.Length;
+            var reply = await Loop.Run(() => RequestSecondsSinceSeen(batch)).ConfigureAwait(false);
+            var now = DateTimeOffset.Now;
+            foreach (var seconds in reply.EnumerateObject())
+                lastSeen[seconds.Name] = seconds.Value.ValueKind == JsonValueKind.Null ? null : now.AddSeconds(-seconds.Value.GetInt64());
         }
 
-        PresenceHubClient.Watch(RunAsync());
+        return lastSeen;
     }
 
-    private void Keep(Func<ImmutableSortedSet<string>, ImmutableSortedSet<string>> change)
-    {
-        lock (_gate)
-        {
-            _keys = change(_keys);
-            _online = _online.Intersect(_keys);
-        }
+    /// <inheritdoc cref="LastSeenAsync(IEnumerable{string})"/>
+    public Task<IReadOnlyDictionary<string, DateTimeOffset?>> LastSeenAsync(params string[] keys) => LastSeenAsync(keys.AsEnumerable());
 
-        Run();
-    }
+    internal void SetStatus(PresenceSubscriptionStatus status, HubException? error) => _status.Set(status, error);
 
-    private void Take(Func<ImmutableSortedSet<string>, ImmutableSortedSet<string>> fold)
+    /// <summary>Removes all other keys from <see cref="Online"/>, without raising events.</summary>
+    internal void KeepOnly(ImmutableSortedSet<string> keys) => _online = keys.Intersect(_online);
+
+    internal void SetOnline(ImmutableSortedSet<string> online)
     {
-        lock (_gate)
+        var before = _online;
+        _online = online;
+        foreach (var key in online.Except(before).Concat(before.Except(online)))
         {
-            // What is still said of a key that was removed is not of interest.
-            var before = _online;
-            var now = _online = fold(before).Intersect(_keys);
-            foreach (var key in now.Except(before))
-                _client.Raise(() => _client.Call(Changed, told => told(key, true)));
-            foreach (var key in before.Except(now))
-                _client.Raise(() => _client.Call(Changed, told => told(key, false)));
+            var isOnline = online.Contains(key);
+            Events.Enqueue(() => Events.Invoke(Changed, handler => handler(key, isOnline)), mergeKey: (this, key));
         }
     }
+
+    internal void RaiseRefused(HubException error) =>
+        Events.Enqueue(() => Events.Invoke(Refused, handler => handler(error)), mergeKey: this);
 
     private static void Check(string key)
     {
@@ -161,107 +148,10 @@ public sealed class FriendsList
             throw new ArgumentException($"The key '{key}' is reserved.", nameof(key));
     }
 
-    /// <summary>One call at a time, so that the server hears them in their order.</summary>
-    private async Task RunAsync()
+    private Task<JsonElement> RequestSecondsSinceSeen(string[] keys)
     {
-        while (Next() is var (keys, life))
-        {
-            try
-            {
-                await TellAsync(keys, life).ConfigureAwait(false);
-            }
-            catch (ConnectionLostException)
-            {
-                // The next connection is told.
-            }
-        }
-    }
-
-    private async Task TellAsync(ImmutableSortedSet<string> keys, CancellationToken life)
-    {
-        if (_refusedOn != life)
-        {
-            // A new connection may have a new token. Keys that are left out would be told as offline.
-            _refused.Clear();
-            (_refusedOn, _refusals) = (life, 0);
-        }
-
-        // Each refusal costs a call, of which a connection has so many.
-        _refused.RemoveAll(key => !keys.Contains(key));
-        var again = _refused.FirstOrDefault();
-        for (var told = keys.Except(_refused.Skip(1)); ; )
-        {
-            try
-            {
-                await _client.InvokeAsync(life, "SubscribeKeys", told).ConfigureAwait(false);
-                _signIns.Reset();
-                if (!told.IsEmpty)
-                    _acceptedOn = life;
-                if (again is null || told.Contains(again))
-                    _refusals = 0;
-                _refused.RemoveAll(told.Contains);
-                if (_refused.Count == 0)
-                    return;
-                break;
-            }
-            catch (HubException refused)
-            {
-                _client.Raise(() => _client.Call(Refused, handler => handler(refused)));
-
-                // The others are not to wait for the one that the server names. One at a time, for a word of the reason may be a key too.
-                var canName = refused.IsAboutAccess() || refused.GetErrorCode() == PresenceErrorCodes.ReservedName;
-                var named = told.Where(key => canName && IsNamedIn(refused.Message, key)).MaxBy(key => key.Length);
-                if (named is not null)
-                {
-                    _refused.Remove(named);
-                    _refused.Add(named);
-                }
-
-                if (named is null || told.Count == 1)
-                {
-                    if (_acceptedOn is { } earlier && earlier != life && _signIns.MayHelp(refused, life))
-                        _client.TrySignIn(life);
-                    break;
-                }
-
-                told = told.Remove(named);
-            }
-        }
-
-        PresenceHubClient.Watch(AskAgainAsync(keys, life, RetryDelay.Of(_refusals++, Random.Shared.NextDouble())));
-    }
-
-    private static bool IsNamedIn(string reason, string key) =>
-        reason.Contains(key, StringComparison.Ordinal)
-        && Regex.IsMatch(reason, $@"(?<!\w){Regex.Escape(key)}(?!\w)", RegexOptions.CultureInvariant);
-
-    /// <summary>Unless the server has been told of other keys meanwhile, which are not kept waiting.</summary>
-    private async Task AskAgainAsync(ImmutableSortedSet<string> keys, CancellationToken life, TimeSpan delay)
-    {
-        await Task.Delay(delay, life).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        lock (_gate)
-        {
-            if (_told != (keys, life))
-                return;
-            _told.Keys = null;
-        }
-
-        Run();
-    }
-
-    /// <returns>Null if there is nothing to send to the server, or no connection.</returns>
-    private (ImmutableSortedSet<string> Keys, CancellationToken Life)? Next()
-    {
-        lock (_gate)
-        {
-            if (_client.Life is { } life && (_told.Life == life ? _told.Keys != _keys : !_keys.IsEmpty))
-            {
-                _told = (_keys, life);
-                return (_keys, life);
-            }
-
-            _isRunning = false;
-            return null;
-        }
+        var result = new TaskCompletionSource<JsonElement>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _reconciler.RequireSession().Invoke("SecondsSinceSeen", [keys], result);
+        return result.Task;
     }
 }

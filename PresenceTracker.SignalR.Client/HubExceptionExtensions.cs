@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.SignalR;
 
@@ -19,7 +20,7 @@ public static class HubExceptionExtensions
     /// <param name="exception">Thrown or reported by this client, or thrown by your own call to the hub.</param>
     /// <returns>The code. It can be null if the server is older than 0.3, or your own hub method threw the exception.</returns>
     public static string? GetErrorCode(this HubException exception) =>
-        exception.Data.Contains(CodeKey) ? exception.Data[CodeKey] as string : Parse(exception.Message).Code;
+        exception.HasExplicitCode() ? exception.Data[CodeKey] as string : Parse(exception.Message).Code;
 
     internal static HubException WithCode(this HubException exception, string? code)
     {
@@ -34,18 +35,21 @@ public static class HubExceptionExtensions
         return new HubException(message, failed).WithCode(code);
     }
 
-    /// <summary>Whether only a new token can help.</summary>
-    internal static bool NeedsToken(this HubException refused) =>
-        refused.GetErrorCode() is PresenceErrorCodes.Unauthenticated or PresenceErrorCodes.TokenExpired;
+    /// <summary>Whether the code was set with <see cref="WithCode"/>, instead of being part of SignalR's message.</summary>
+    internal static bool HasExplicitCode(this HubException exception) => exception.Data.Contains(CodeKey);
 
-    /// <summary>Whether the outcome depends on who the user is. An authorizer's rejection has no code before 0.3.</summary>
-    internal static bool IsAboutAccess(this HubException refused) =>
-        refused.NeedsToken() || refused.GetErrorCode() is null or PresenceErrorCodes.Forbidden;
+    /// <summary>Converts the <c>{code, reason}</c> of a server event.</summary>
+    internal static HubException FromNotice(JsonElement notice) =>
+        new HubException(notice.GetProperty("reason").GetString()).WithCode(notice.GetProperty("code").GetString());
+
+    /// <summary>Whether the hub lacks the method. SignalR itself sends this error, without a code.</summary>
+    internal static bool IsMissingMethod(this HubException error) =>
+        error.Message.StartsWith("Method does not exist", StringComparison.Ordinal);
 
     /// <summary>
     /// Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead.
     /// </summary>
-    internal static bool IsOfNode(this HubException failed) =>
+    internal static bool IsNodeFailure(this HubException failed) =>
         failed.GetErrorCode() is null
         && (
             failed.Message.Contains("the presence tracker has stopped", StringComparison.Ordinal)

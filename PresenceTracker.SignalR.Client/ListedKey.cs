@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Client;
@@ -6,7 +7,10 @@ namespace PresenceTracker.SignalR.Client;
 /// <summary>
 /// A key in a topic, usually a user id, with the metadata of each of its connections. Immutable: a change creates a new instance.
 /// </summary>
-/// <param name="Metas">One for each connection. Empty in a change that reports that the key has left.</param>
+/// <param name="Metas">
+/// One for each connection, in ordinal order of their refs, so an update can change the order. Empty in a change that reports that the key
+/// has left.
+/// </param>
 /// <param name="Json">
 /// The key's entry as the server last sent it, for reading fields that an enricher adds. Its metas can be a subset of <see cref="Metas"/>.
 /// </param>
@@ -19,6 +23,8 @@ public sealed record ListedMeta(string Ref, JsonElement Json)
 {
     /// <summary>The first ref of this connection: the same over all updates, as far as this client can tell after a break.</summary>
     internal string FirstRef { get; init; } = Ref;
+
+    internal JsonSerializerOptions Options { get; init; } = ClientJson.DefaultOptions;
 
     /// <summary>
     /// The time at which this connection joined the topic, by the server's clock. Null unless the hub's URL has <c>?since=true</c>.
@@ -33,5 +39,9 @@ public sealed record ListedMeta(string Ref, JsonElement Json)
 
     /// <summary>Deserializes the meta.</summary>
     /// <exception cref="JsonException">The meta cannot be deserialized as <typeparamref name="TMeta"/>.</exception>
-    public TMeta As<TMeta>() => Json.Deserialize<TMeta>(ClientJson.Options)!;
+    public TMeta As<TMeta>() => ClientJson.Read<TMeta>(Json, Options)!;
+
+    /// <summary>Deserializes the meta if possible. Prefer it to <see cref="As"/>, because other clients can publish any JSON.</summary>
+    /// <returns>False if the meta does not match <typeparamref name="TMeta"/>.</returns>
+    public bool TryAs<TMeta>([NotNullWhen(true)] out TMeta? meta) => ClientJson.TryRead(Json, Options, out meta);
 }

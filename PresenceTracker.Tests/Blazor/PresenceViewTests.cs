@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.AspNetCore.Components.Web.HtmlRendering;
 using Microsoft.Extensions.Logging.Abstractions;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Blazor;
@@ -47,6 +48,36 @@ public sealed class PresenceViewTests : EdgeTest
     }
 
     [Fact]
+    public async Task In_the_browser_a_join_that_fails_once_is_retried_and_its_error_cleared()
+    {
+        var app = Ending(await HubApp.StartAsync(map: HubApp.SignInByQuery, authorizer: new ThrowsOnceAuthorizer()));
+
+        var ann = await OpenAsync(app, isBrowser: true, "ann");
+
+        await ann.ShowsAsync("1:ann here");
+        await ann.ShowsAsync("<li>ann</li>");
+        Assert.DoesNotContain("presence-removed", await ann.HtmlAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task In_the_browser_a_change_of_the_topic_joins_before_it_leaves_and_renders_publish_nothing()
+    {
+        var calls = new CallRecorder();
+        var app = Ending(
+            await HubApp.StartAsync(map: HubApp.SignInByQuery, add: services => services.AddSignalR(options => options.AddFilter(calls)))
+        );
+        var ann = await OpenAsync(app, isBrowser: true, "ann");
+        await ann.ShowsAsync("1:ann here");
+        calls.Methods.Clear();
+
+        await ann.SetAsync(Room, "here");
+        await ann.SetAsync("room:2", "here");
+
+        await Expect.UntilAsync(() => !app.Tracker.List(Room).Contains("ann"), "ann to leave the first room");
+        Assert.Equal(["Join", "Leave"], calls.Methods);
+    }
+
+    [Fact]
     public async Task Without_its_services_it_names_the_missing_call()
     {
         await using var services = new ServiceCollection().BuildServiceProvider();
@@ -81,6 +112,32 @@ public sealed class PresenceViewTests : EdgeTest
     }
 
     private sealed record Me(string Status);
+
+    private sealed class ThrowsOnceAuthorizer : OpenAuthorizer
+    {
+        private int _calls;
+
+        public override ValueTask<PresenceAccess> MayJoinAsync(
+            PresenceCaller caller,
+            string topic,
+            string key,
+            CancellationToken cancellationToken
+        ) => _calls++ == 0 ? throw new IOException("The database is unreachable.") : new(PresenceAccess.Allowed);
+    }
+
+    private sealed class CallRecorder : IHubFilter
+    {
+        public ConcurrentQueue<string> Methods { get; } = [];
+
+        public ValueTask<object?> InvokeMethodAsync(
+            HubInvocationContext invocationContext,
+            Func<HubInvocationContext, ValueTask<object?>> next
+        )
+        {
+            Methods.Enqueue(invocationContext.HubMethodName);
+            return next(invocationContext);
+        }
+    }
 
     private sealed class Navigation : NavigationManager
     {

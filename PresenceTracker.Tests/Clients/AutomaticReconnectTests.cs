@@ -39,12 +39,12 @@ public sealed class AutomaticReconnectTests : HubTest
         await _blocked.Task.InTime();
         await connection.StopAsync().InTime();
         Assert.True(await _events.Reader.ReadAllAsync().ContainsAsync("connected").AsTask().InTime());
-        var life = client.Life;
+        var session = client.Reconciler.Connector.Session;
 
         _released.SetResult();
         await handled.Task.InTime();
 
-        Assert.Equal(life, client.Life);
+        Assert.Same(session, client.Reconciler.Connector.Session);
         await room.UpdateAsync(new { n = 2 }).InTime();
         Assert.Contains(App.Tracker.List(Room), presence => $"{presence.Meta}" == """{"n":2}""");
     }

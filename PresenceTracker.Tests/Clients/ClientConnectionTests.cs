@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http.Connections;
+using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.Tests.Clients;
 
@@ -99,16 +101,17 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        await using var client = new PresenceHubClient(
-            new HubConnectionBuilder()
-                .WithUrl($"http://{silent.LocalEndpoint}/hub", options =>
-                    (options.SkipNegotiation, options.Transports) = (true, HttpTransportType.WebSockets)
-                )
-                .Build()
-        );
+        var time = new FakeTimeProvider();
+        var connection = new HubConnectionBuilder()
+            .WithUrl($"http://{silent.LocalEndpoint}/hub", HttpTransportType.WebSockets, http => http.SkipNegotiation = true)
+            .Build();
+        await using var client = new PresenceHubClient(new SignalRTransport(connection), options: null, time, new Random(1));
+        var started = client.StartAsync();
+        using var accepted = await silent.AcceptSocketAsync().InTime();
 
-        var failed = await Assert.ThrowsAsync<TimeoutException>(() => client.StartAsync().InTime());
+        time.Advance(TimeSpan.FromSeconds(15));
 
+        var failed = await Assert.ThrowsAsync<TimeoutException>(() => started.InTime());
         Assert.Equal("The server did not respond within 15 s.", failed.Message);
     }
 
@@ -128,16 +131,30 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_connection_that_speaks_MessagePack_is_told_to_speak_JSON()
+    public async Task A_token_callback_that_hangs_does_not_block_the_connection_of_the_application()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build());
+        var (time, hangs) = (new FakeTimeProvider(), 1);
+        var connection = new HubConnectionBuilder().WithUrl(_app.Hub, http => http.AccessTokenProvider = GetToken).Build();
+        await using var client = new PresenceHubClient(new SignalRTransport(connection), options: null, time, new Random(1));
         client.Start();
+        await Expect.UntilAsync(() => Volatile.Read(ref hangs) == 0, "the first token request");
+        var joined = new PresenceRoom(client, Topic).JoinAsync("alice");
 
-        var refused = await Assert.ThrowsAsync<HubException>(() => new PresenceRoom(client, Topic).JoinAsync("alice").InTime());
+        time.Advance(TimeSpan.FromSeconds(15));
+        await Expect.UntilAsync(() => client.Error is not null, "the attempt to time out");
+        time.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.Contains("the client needs JSON", refused.Message, StringComparison.Ordinal);
+        await joined.InTime();
+
+        Task<string?> GetToken() =>
+            Interlocked.Exchange(ref hangs, 0) == 1 ? new TaskCompletionSource<string?>().Task : Task.FromResult<string?>(null);
     }
+
+    [Theory]
+    [InlineData("/hubs/presence")]
+    [InlineData("localhost:5000/hubs/presence")]
+    public void A_URL_that_is_not_absolute_is_rejected(string url) =>
+        Assert.Contains(url, Assert.Throws<ArgumentException>(() => new PresenceHubClient(url)).Message, StringComparison.Ordinal);
 
     private async Task RestartAsync(Func<Task>? meanwhile = null)
     {

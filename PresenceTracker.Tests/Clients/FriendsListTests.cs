@@ -15,20 +15,21 @@ public sealed class FriendsListTests : HubTest
     private HubConnection _connection = null!;
     private PresenceHubClient _client = null!;
 
-    private readonly Shy _shy;
+    private readonly KeyAuthorizer _authorizer;
 
     public FriendsListTests()
-        : this(new Shy()) { }
+        : this(new KeyAuthorizer()) { }
 
-    private FriendsListTests(Shy shy)
-        : base(configure: options => options.KeysMax = KeysMax, authorizer: shy) => _shy = shy;
+    private FriendsListTests(KeyAuthorizer authorizer)
+        : base(map: HubApp.SignInByQuery, configure: options => options.KeysMax = KeysMax, authorizer: authorizer) =>
+        _authorizer = authorizer;
 
     private FriendsList Friends => _client.Friends;
 
     public override async Task InitializeAsync()
     {
         await base.InitializeAsync();
-        _connection = new HubConnectionBuilder().WithUrl(App.Hub).Build();
+        _connection = new HubConnectionBuilder().WithUrl(new Uri(App.Hub, "?user=viewer")).Build();
         _client = Ending(new PresenceHubClient(_connection));
         Friends.Changed += (key, isOnline) => _changes.Writer.TryWrite((key, isOnline));
         _client.Start();
@@ -92,60 +93,8 @@ public sealed class FriendsListTests : HubTest
 
         Friends.Add("admin", "ann");
 
-        Assert.Equal("admin is nobody's friend", (await refusals.Reader.ReadAsync().AsTask().InTime()).Message);
+        Assert.Equal("Cannot watch admin.", (await refusals.Reader.ReadAsync().AsTask().InTime()).Message);
         Assert.Equal(("ann", true), await NextAsync());
-    }
-
-    [Fact]
-    public async Task Those_whom_the_server_refuses_by_name_are_asked_for_again_one_at_a_time()
-    {
-        Friends.Add("admin", "root", "ann");
-
-        foreach (var asked in new[] { "admin ann root", "ann root", "ann", "admin ann", "ann", "ann root" })
-        {
-            Assert.Equal(asked, await _shy.Asked.Reader.ReadAsync().AsTask().InTime());
-        }
-    }
-
-    [Fact]
-    public async Task Those_whom_the_server_refuses_take_turns_also_where_nobody_else_is_on_the_list()
-    {
-        Friends.Add("admin", "root");
-
-        foreach (var asked in new[] { "admin root", "root", "admin", "root" })
-        {
-            Assert.Equal(asked, await _shy.Asked.Reader.ReadAsync().AsTask().InTime());
-        }
-    }
-
-    [Fact]
-    public async Task A_new_connection_asks_for_all_that_were_refused_because_it_may_have_a_new_token()
-    {
-        await App.Tracker.TrackAsync("room:1", "ann", Lease);
-        Friends.Add("admin", "root", "ann");
-        Assert.Equal("admin ann root", await _shy.Asked.Reader.ReadAsync().AsTask().InTime());
-        Assert.Equal(("ann", true), await NextAsync());
-
-        await _connection.StopAsync();
-
-        Assert.True(await _shy.Asked.Reader.ReadAllAsync().ContainsAsync("admin ann root").AsTask().InTime());
-    }
-
-    [Fact]
-    public void New_sign_ins_end_where_they_do_not_help()
-    {
-        var signIns = new SignIns();
-        var refused = new HubException("staff only");
-        var connections = Enumerable.Range(0, 5).Select(_ => new CancellationTokenSource().Token).ToList();
-
-        Assert.Equal(
-            [true, true, true, true, false],
-            connections.Select(life => signIns.MayHelp(refused, life) && signIns.MayHelp(refused, life))
-        );
-
-        signIns.Reset();
-        Assert.True(signIns.MayHelp(refused, connections[0]));
-        Assert.False(signIns.MayHelp(new HubException("shard 3 of this node stays down, and with it this topic"), connections[0]));
     }
 
     [Fact]
@@ -164,22 +113,14 @@ public sealed class FriendsListTests : HubTest
 
     private Task<(string Key, bool IsOnline)> NextAsync() => _changes.Reader.ReadAsync().AsTask().InTime();
 
-    private sealed class Shy : OpenAuthorizer
+    private sealed class KeyAuthorizer : OpenAuthorizer
     {
-        public Channel<string> Asked { get; } = Channel.CreateUnbounded<string>();
+        public string Forbidden { get; set; } = "admin";
 
         public override ValueTask<PresenceAccess> MayWatchAsync(
             PresenceCaller caller,
             IReadOnlyCollection<string> keys,
             CancellationToken cancellationToken
-        )
-        {
-            Asked.Writer.TryWrite(string.Join(' ', keys.Order(StringComparer.Ordinal)));
-            return new(
-                keys.FirstOrDefault(key => key is "admin" or "root") is { } refused
-                    ? PresenceAccess.Refused($"{refused} is nobody's friend")
-                    : PresenceAccess.Allowed
-            );
-        }
+        ) => new(keys.Contains(Forbidden) ? PresenceAccess.Refused("Cannot watch admin.") : PresenceAccess.Allowed);
     }
 }

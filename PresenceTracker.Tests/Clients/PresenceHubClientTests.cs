@@ -39,11 +39,11 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         Assert.Equal([(Joined, "alice", false)], await NextAsync(changes));
         await App.Tracker.UpdateAsync(Topic, "alice", Lease, new { device = "desk" });
         Assert.Equal([(Updated, "alice", false)], await NextAsync(changes));
-        Assert.Equal(["phone", "desk"], _room.Keys["alice"].Metas.Select(meta => meta.As<Person>().Device));
+        Assert.Equal(["desk", "phone"], _room.Keys["alice"].Metas.Select(meta => meta.As<Person>().Device).Order());
 
         await _room.UpdateAsync(new { Device = "watch" }).InTime();
         Assert.Equal([(Updated, "alice", false)], await NextAsync(changes));
-        Assert.Equal(["watch", "desk"], _room.Keys["alice"].Metas.Select(meta => meta.As<Person>().Device));
+        Assert.Equal(["desk", "watch"], _room.Keys["alice"].Metas.Select(meta => meta.As<Person>().Device).Order());
         await App.Tracker.UntrackAsync(Topic, "alice", Lease);
         Assert.Equal([(Left, "alice", false)], await NextAsync(changes));
 
@@ -98,7 +98,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         var other = new PresenceRoom(_client, Topic);
         _client.Start();
         await _room.JoinAsync("alice").InTime();
-        await Assert.ThrowsAsync<InvalidOperationException>(() => other.WatchAsync().InTime());
+        await Assert.ThrowsAsync<InvalidOperationException>(() => other.JoinAsync("bob").InTime());
 
         await _room.LeaveAsync().InTime();
 
@@ -385,16 +385,21 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     {
         public ConcurrentQueue<(string Connection, string Said)> Joins { get; } = new();
 
-        public string Join(string connection, string said)
+        public void Join(string connection, string said)
         {
             Joins.Enqueue((connection, said));
-            return Joins.Count == 1 ? throw new HubException(answer) : "ref";
+            if (Joins.Count == 1)
+                throw new HubException(answer);
         }
     }
 
     private sealed class FormerHub(FormerNode node) : Hub
     {
-        public string Join(string topic, string? key, JsonElement? meta) => node.Join(Context.ConnectionId, $"{topic} {key} {meta}");
+        public Task Join(string topic, string? key, JsonElement? meta)
+        {
+            node.Join(Context.ConnectionId, $"{topic} {key} {meta}");
+            return Clients.Caller.SendAsync("presence_state", topic, new { });
+        }
     }
 
     private sealed class Door : OpenAuthorizer

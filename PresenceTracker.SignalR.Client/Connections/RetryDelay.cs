@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Client;
+namespace PresenceTracker.SignalR.Client.Connections;
 
 /// <summary>
 /// The delay before a retry: a random time between zero and a limit that doubles. It is uniformly distributed because all clients of a
@@ -10,8 +10,8 @@ internal static class RetryDelay
     private static readonly TimeSpan FirstMax = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Max = TimeSpan.FromSeconds(10);
 
-    /// <param name="attempt">How many have failed in a row.</param>
-    /// <param name="random">From 0 to 1.</param>
+    /// <param name="attempt">The number of consecutive failures so far.</param>
+    /// <param name="random">A random number from 0 to 1.</param>
     public static TimeSpan Of(int attempt, double random) =>
         random * TimeSpan.FromTicks((long)Math.Min(Max.Ticks, FirstMax.Ticks * Math.Pow(2, attempt)));
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 
-namespace PresenceTracker.SignalR.Client;
+namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
 /// Who is in a topic, folded from states and diffs in the shapes of Phoenix: joins first, then leaves, each meta told by its
@@ -61,9 +61,9 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
     /// Takes a whole state in the place of this one, of which nothing is kept: a meta that stayed would hold the whole message that it came
     /// with.
     /// </summary>
-    public RoomState Replace(JsonElement state) =>
+    public RoomState Replace(JsonElement state, JsonSerializerOptions options) =>
         new(
-            Read(state)
+            Read(state, options)
                 .ToImmutableSortedDictionary(
                     who => who.Key,
                     who => who with { Metas = Continued(Keys.GetValueOrDefault(who.Key)?.Metas ?? [], who.Metas) },
@@ -71,10 +71,10 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
                 )
         );
 
-    public RoomState Apply(JsonElement diff)
+    public RoomState Apply(JsonElement diff, JsonSerializerOptions options)
     {
         var keys = Keys.ToBuilder();
-        foreach (var who in Read(diff.GetProperty("joins")))
+        foreach (var who in Read(diff.GetProperty("joins"), options))
         {
             var metas = keys.GetValueOrDefault(who.Key)?.Metas ?? [];
             foreach (var meta in who.Metas.Where(meta => !metas.Any(known => known.Ref == meta.Ref)))
@@ -85,10 +85,10 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
                 metas = previous is null ? metas.Add(meta) : metas.Replace(previous, meta with { FirstRef = previous.FirstRef });
             }
 
-            keys[who.Key] = who with { Metas = metas };
+            keys[who.Key] = who with { Metas = Sorted(metas) };
         }
 
-        foreach (var who in Read(diff.GetProperty("leaves")))
+        foreach (var who in Read(diff.GetProperty("leaves"), options))
         {
             // What an update has replaced is gone already.
             if (!keys.TryGetValue(who.Key, out var known))
@@ -128,8 +128,12 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
             before = [.. known.Values.SelectMany(left => left)];
         }
 
-        return [.. metas];
+        return Sorted([.. metas]);
     }
+
+    // The order of arrival differs between viewers, but the order of refs does not.
+    private static ImmutableArray<ListedMeta> Sorted(ImmutableArray<ListedMeta> metas) =>
+        metas.Sort((one, other) => string.CompareOrdinal(one.Ref, other.Ref));
 
     private static bool IsAlike(ListedMeta one, ListedMeta other) => ContentOf(one) == ContentOf(other);
 
@@ -142,7 +146,7 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
     private static string TextOf(JsonElement json, Func<string, bool> isCounted) =>
         string.Join(',', json.EnumerateObject().Where(member => isCounted(member.Name)));
 
-    private static IEnumerable<ListedKey> Read(JsonElement keys) =>
+    private static IEnumerable<ListedKey> Read(JsonElement keys, JsonSerializerOptions options) =>
         keys.EnumerateObject()
             .Select(who => new ListedKey(
                 who.Name,
@@ -150,7 +154,7 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
                     .. who
                         .Value.GetProperty("metas")
                         .EnumerateArray()
-                        .Select(meta => new ListedMeta(meta.GetProperty("phx_ref").GetString()!, meta)),
+                        .Select(meta => new ListedMeta(meta.GetProperty("phx_ref").GetString()!, meta) { Options = options }),
                 ],
                 who.Value
             ));

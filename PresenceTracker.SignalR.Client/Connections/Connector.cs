@@ -1,0 +1,191 @@
+using Microsoft.AspNetCore.SignalR;
+
+namespace PresenceTracker.SignalR.Client.Connections;
+
+/// <summary>Keeps a connection open, and reconnects with backoff. Used only within the <see cref="ClientLoop"/>.</summary>
+internal sealed class Connector
+{
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
+
+    // A connection that lasts this long resets the backoff. With a longer time, a rolling restart would increase the delays until they
+    // exceed the server's leave grace.
+    private static readonly TimeSpan StableAfter = TimeSpan.FromSeconds(1);
+
+    // The close of a connection can overtake the notice that explains it.
+    private static readonly TimeSpan ClosingNoticeWait = TimeSpan.FromMilliseconds(250);
+
+    private readonly ClientLoop _loop;
+    private readonly IHubTransport _transport;
+    private readonly CancellationTokenSource _disposed = new();
+    private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource<HubException> _closingNotice = new();
+    private Task<Exception?>? _closed;
+    private IDisposable? _reconnectTimer;
+    private int _failures;
+
+    public Connector(ClientLoop loop, IHubTransport transport)
+    {
+        (_loop, _transport) = (loop, transport);
+        transport.On("presence_closing", 1, arguments =>
+            loop.Post(() => _closingNotice.TrySetResult(HubExceptionExtensions.FromNotice(arguments[0])))
+        );
+        transport.Reconnected += () => loop.Post(SkipBackoff);
+    }
+
+    public event Action? AttemptStarting;
+
+    public event Action? Connected;
+
+    /// <summary>Raised as soon as the connection is unusable.</summary>
+    public event Action? SessionEnded;
+
+    /// <summary>Raised when an attempt has failed, or once the reason for a lost connection is known.</summary>
+    public event Action<Exception?>? Disconnected;
+
+    /// <summary>Null while there is no connection.</summary>
+    public HubSession? Session { get; private set; }
+
+    public PresenceConnectionStatus Status { get; private set; }
+
+    public Exception? Error { get; private set; }
+
+    public bool IsDisposed => _disposed.IsCancellationRequested;
+
+    /// <param name="retriesFirstAttempt">False to fail the returned task, and stay stopped, if the first attempt fails.</param>
+    public Task Start(bool retriesFirstAttempt, CancellationToken cancellationToken)
+    {
+        if (Status != PresenceConnectionStatus.Stopped)
+            throw new InvalidOperationException("The client has already been started.");
+        if (IsDisposed)
+            return retriesFirstAttempt ? Task.CompletedTask : throw new ObjectDisposedException(nameof(PresenceHubClient));
+
+        Status = PresenceConnectionStatus.Connecting;
+        var result = retriesFirstAttempt ? null : new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Connect(result, cancellationToken);
+        return result?.Task ?? Task.CompletedTask;
+    }
+
+    /// <summary>Closes the current connection, if there is one, and opens another.</summary>
+    public void Reconnect(Exception? cause)
+    {
+        if (Session is null || _closed is not { } closed)
+            return;
+
+        var wasStable = EndSession(cause);
+        _transport.Disconnect();
+        _loop.When(closed, CloseTimeout, "SignalR", timeout => OnClosed((timeout is null ? closed.Result : null) ?? cause, wasStable));
+    }
+
+    /// <summary>Stops permanently. The task completes even if SignalR hangs.</summary>
+    public Task Stop()
+    {
+        if (IsDisposed)
+            return _stopped.Task;
+
+        _disposed.Cancel();
+        _reconnectTimer?.Dispose();
+        _reconnectTimer = null;
+        if (Session is not null)
+            EndSession(cause: null);
+        Status = PresenceConnectionStatus.Stopped;
+        _loop.When(_transport.DisposeAsync().AsTask(), CloseTimeout, "SignalR", _ => _stopped.SetResult());
+        return _stopped.Task;
+    }
+
+    private void Connect(TaskCompletionSource? result = null, CancellationToken cancellationToken = default)
+    {
+        _reconnectTimer?.Dispose();
+        (_reconnectTimer, _closingNotice) = (null, new());
+        AttemptStarting?.Invoke();
+
+        // SignalR has no timeout for opening a WebSocket, and ignores cancellation while the token callback runs.
+        var attempt = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token, cancellationToken);
+        var opened = _transport.ConnectAsync(attempt.Token).WaitAsync(attempt.Token);
+        _loop.When(opened, ConnectTimeout, "The server", error =>
+        {
+            if (error is not null)
+                attempt.Cancel();
+            attempt.Dispose();
+
+            if (IsDisposed)
+            {
+                result?.TrySetCanceled();
+            }
+            else if (error is null)
+            {
+                BeginSession(opened.Result);
+                result?.SetResult();
+            }
+            else if (result is null)
+            {
+                ScheduleReconnect(error, _loop.Backoff(_failures++));
+            }
+            else
+            {
+                (Status, Error) = (PresenceConnectionStatus.Stopped, error);
+                result.SetException(error);
+            }
+        });
+    }
+
+    private void BeginSession(Task<Exception?> closed)
+    {
+        var session = Session = new HubSession(_loop, _transport, Reconnect);
+        (_closed, Status, Error) = (closed, PresenceConnectionStatus.Connected, null);
+        _loop.When(closed, _ =>
+        {
+            if (Session == session)
+                OnClosed(closed.Result, EndSession(closed.Result));
+        });
+
+        // Without this call, the server closes the connection instead of sending a notice. Servers before 0.3 ignore it.
+        _loop.When(_transport.SendAsync("EnablePresenceNotices"), error =>
+        {
+            if (error is not null && Session == session)
+                Reconnect(error);
+        });
+        Connected?.Invoke();
+    }
+
+    /// <returns>Whether the connection lasted long enough to reset the backoff.</returns>
+    private bool EndSession(Exception? cause)
+    {
+        var session = Session!;
+        (Session, Status) = (null, PresenceConnectionStatus.Reconnecting);
+        session.End(cause);
+        SessionEnded?.Invoke();
+        return _loop.Now - session.StartedAt > StableAfter;
+    }
+
+    private void OnClosed(Exception? error, bool wasStable)
+    {
+        if (wasStable)
+            _failures = 0;
+
+        var notice = _closingNotice.Task;
+        _loop.When(error is HubException ? notice : Task.CompletedTask, ClosingNoticeWait, "The server", _ =>
+        {
+            var code = notice.IsCompleted ? notice.Result.GetErrorCode() : null;
+            if (code is not null)
+                error = (error as HubException ?? new HubException(notice.Result.Message, error)).WithCode(code);
+            ScheduleReconnect(error, wasStable && ErrorPolicy.NeedsToken(code) ? TimeSpan.Zero : _loop.Backoff(_failures++));
+        });
+    }
+
+    private void ScheduleReconnect(Exception? cause, TimeSpan delay)
+    {
+        if (IsDisposed)
+            return;
+
+        Error = cause;
+        Disconnected?.Invoke(cause);
+        _reconnectTimer = _loop.After(delay, () => Connect());
+    }
+
+    private void SkipBackoff()
+    {
+        if (_reconnectTimer is not null)
+            Connect();
+    }
+}

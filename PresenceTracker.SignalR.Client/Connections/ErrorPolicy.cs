@@ -1,0 +1,43 @@
+using Microsoft.AspNetCore.SignalR;
+
+namespace PresenceTracker.SignalR.Client.Connections;
+
+/// <summary>How the client recovers from a rejected call.</summary>
+internal enum Recovery
+{
+    /// <summary>Retry with backoff.</summary>
+    Backoff,
+
+    /// <summary>Request a new token. Also retry with backoff, because an authorizer can grant access without one.</summary>
+    NewCredentials,
+
+    /// <summary>Do not retry until the request, the token or the connection changes.</summary>
+    None,
+}
+
+/// <summary>Classifies error codes for all subscriptions. The JavaScript client has the same table.</summary>
+internal static class ErrorPolicy
+{
+    public static Recovery RecoveryFrom(HubException error) =>
+        error.GetErrorCode() switch
+        {
+            // An authorizer's rejection has no code before 0.3.
+            PresenceErrorCodes.Unauthenticated or PresenceErrorCodes.TokenExpired or PresenceErrorCodes.Forbidden or null =>
+                Recovery.NewCredentials,
+            PresenceErrorCodes.InvalidRequest
+            or PresenceErrorCodes.InvalidMeta
+            or PresenceErrorCodes.InvalidPayload
+            or PresenceErrorCodes.TooLarge
+            or PresenceErrorCodes.ReservedName
+            or PresenceErrorCodes.AlreadyJoined => Recovery.None,
+            _ => Recovery.Backoff,
+        };
+
+    /// <summary>Whether only a new token can help.</summary>
+    public static bool NeedsToken(string? code) => code is PresenceErrorCodes.Unauthenticated or PresenceErrorCodes.TokenExpired;
+
+    /// <summary>Whether the server could not handle the request, as opposed to having decided against it.</summary>
+    public static bool IsTransient(HubException error) =>
+        RecoveryFrom(error) == Recovery.Backoff
+        && error.GetErrorCode() is not (PresenceErrorCodes.Banned or PresenceErrorCodes.LimitExceeded);
+}

@@ -1,0 +1,95 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+
+namespace PresenceTracker.SignalR.Client.Connections;
+
+/// <summary>The hub calls of one open connection. Used only within the <see cref="ClientLoop"/>.</summary>
+/// <param name="drop">Closes the connection when the outcome of a call is unknown, so that the next one starts from a known state.</param>
+internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Action<Exception> drop)
+{
+    // SignalR closes the connection for a message over 32 KiB, including its envelope, and would close the next one for the resent call.
+    private const int CallBytesMax = 32_000;
+
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly HashSet<TaskCompletionSource<JsonElement>> _awaitedCalls = [];
+    private int _callsInFlight;
+    private IDisposable? _replyTimer;
+    private bool _hasEnded;
+
+    public TimeSpan StartedAt { get; } = loop.Now;
+
+    public static InvalidOperationException ConnectionLost(Exception? cause = null) =>
+        new("The connection was lost before the server responded.", cause);
+
+    /// <summary>Calls a hub method. Neither callback runs if the session ends first.</summary>
+    public void Invoke(string method, object?[] arguments, Action<JsonElement> accepted, Action<HubException> rejected)
+    {
+        var bytes = WireValues.CountJsonBytes(arguments);
+        var reply = bytes <= CallBytesMax ? transport.InvokeAsync(method, arguments) : Task.FromException<JsonElement>(TooLarge(bytes));
+        if (_callsInFlight++ == 0)
+            RestartReplyTimer();
+
+        loop.When(reply, error =>
+        {
+            if (_hasEnded)
+                return;
+
+            _callsInFlight--;
+            RestartReplyTimer();
+            if (error is null)
+                accepted(reply.Result);
+            else if (AsRejection(error, method) is { } rejection)
+                rejected(rejection);
+            else
+                drop(error);
+        });
+    }
+
+    /// <summary>Calls a hub method for a caller that awaits the result. The call fails if the session ends first.</summary>
+    public void Invoke(string method, object?[] arguments, TaskCompletionSource<JsonElement> result)
+    {
+        _awaitedCalls.Add(result);
+        Invoke(method, arguments, reply => Finish().SetResult(reply), error => Finish().SetException(error));
+
+        TaskCompletionSource<JsonElement> Finish()
+        {
+            _awaitedCalls.Remove(result);
+            return result;
+        }
+    }
+
+    public void End(Exception? cause)
+    {
+        _hasEnded = true;
+        _replyTimer?.Dispose();
+        foreach (var call in _awaitedCalls)
+            call.SetException(ConnectionLost(cause));
+    }
+
+    private static HubException TooLarge(int bytes) =>
+        new HubException($"The call has {bytes} bytes. Allowed: at most {CallBytesMax}.").WithCode(PresenceErrorCodes.TooLarge);
+
+    /// <returns>Null if the connection failed, rather than the call.</returns>
+    private static HubException? AsRejection(Exception error, string method) =>
+        error switch
+        {
+            HubException own when own.HasExplicitCode() => own,
+
+            // SignalR also fails pending calls with a HubException when the server closes the connection, but does not name the method.
+            HubException reply when reply.Message.Contains($"'{method}'", StringComparison.Ordinal) && !reply.IsNodeFailure() =>
+                reply.Unwrap(),
+            NotSupportedException or JsonException => ClientJson.NotSerializable(error),
+            _ => null,
+        };
+
+    // The server handles a connection's calls one at a time, so the timeout counts from the last reply.
+    private void RestartReplyTimer()
+    {
+        _replyTimer?.Dispose();
+        if (_callsInFlight > 0)
+            _replyTimer = loop.After(ReplyTimeout, OnTimeout);
+
+        void OnTimeout() => drop(new TimeoutException($"The server did not respond to a call within {ReplyTimeout.TotalSeconds} s."));
+    }
+}

@@ -1,0 +1,32 @@
+using System.Text.Json;
+
+namespace PresenceTracker.SignalR.Client.Connections;
+
+/// <summary>What the client needs from SignalR. No member blocks, because the client calls them under its lock.</summary>
+internal interface IHubTransport : IAsyncDisposable
+{
+    /// <summary>Raised when SignalR's automatic reconnect has opened a connection.</summary>
+    event Action? Reconnected;
+
+    /// <summary>The options of the connection's JSON protocol, if they are known.</summary>
+    JsonSerializerOptions? JsonOptions { get; }
+
+    /// <summary>The callback that supplies the token for each connection attempt; null if there is none.</summary>
+    Func<Task<string?>>? TokenProvider { get; set; }
+
+    /// <summary>Handles a server event. Events arrive in order, but replies and the close of the connection can overtake them.</summary>
+    void On(string name, int argumentCount, Action<JsonElement[]> handler);
+
+    /// <summary>Opens a connection, or adopts one that is already open.</summary>
+    /// <returns>A task that completes when that connection has closed, with the cause if there is one.</returns>
+    Task<Task<Exception?>> ConnectAsync(CancellationToken cancellationToken);
+
+    /// <summary>Starts closing the current connection.</summary>
+    void Disconnect();
+
+    /// <param name="arguments">Each is null, a string, an array of strings, an integer or a <see cref="JsonElement"/>.</param>
+    Task<JsonElement> InvokeAsync(string method, object?[] arguments);
+
+    /// <summary>Calls a method without arguments, and requests no reply.</summary>
+    Task SendAsync(string method);
+}

@@ -1,0 +1,126 @@
+using System.Reflection;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http.Connections.Client;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Client;
+using Microsoft.AspNetCore.SignalR.Protocol;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace PresenceTracker.SignalR.Client.Connections;
+
+/// <summary>Adapts a <see cref="HubConnection"/> that uses JSON or MessagePack, with or without automatic reconnect.</summary>
+internal sealed class SignalRTransport : IHubTransport
+{
+    private static readonly TimeSpan StatePollInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly HubConnection _connection;
+    private readonly HttpConnectionOptions? _http;
+    private readonly bool _usesMessagePack;
+    private volatile TaskCompletionSource<Exception?>? _closed;
+
+    // Null while connecting, and always with SkipNegotiation.
+    private volatile string? _connectionId;
+    private volatile Task _stopped = Task.CompletedTask;
+
+    public SignalRTransport(HubConnection connection)
+    {
+        _connection = connection ?? throw new ArgumentNullException(nameof(connection));
+        var services = ServicesOf(connection);
+        _usesMessagePack = services?.GetService<IHubProtocol>()?.Name == "messagepack";
+        _http = services?.GetService<IOptions<HttpConnectionOptions>>()?.Value;
+
+        // The application's source-generated context does not know the types that this client sends and receives.
+        JsonOptions = services?.GetService<IOptions<JsonHubProtocolOptions>>()?.Value.PayloadSerializerOptions;
+        if (
+            JsonOptions is { IsReadOnly: false }
+            && (JsonOptions.TypeInfoResolver is not null || !JsonSerializer.IsReflectionEnabledByDefault)
+        )
+            JsonOptions.TypeInfoResolverChain.Add(WireJsonContext.Default);
+
+        connection.Closed += OnClosed;
+        connection.Reconnecting += OnClosed;
+        connection.Reconnected += _ =>
+        {
+            Reconnected?.Invoke();
+            return Task.CompletedTask;
+        };
+    }
+
+    public event Action? Reconnected;
+
+    public JsonSerializerOptions? JsonOptions { get; }
+
+    // Neither the application's callback nor SignalR's continuation may run on a thread that holds the client's lock: both can block.
+    public Func<Task<string?>>? TokenProvider
+    {
+        get => _http?.AccessTokenProvider is { } provider ? () => Task.Run(provider) : null;
+        set => _http?.AccessTokenProvider = () => value!().ContinueWith(token => token, TaskScheduler.Default).Unwrap();
+    }
+
+    private Type ReceivedType => _usesMessagePack ? typeof(object) : typeof(JsonElement);
+
+    public void On(string name, int argumentCount, Action<JsonElement[]> handler) =>
+        _connection.On(name, [.. Enumerable.Repeat(ReceivedType, argumentCount)], arguments =>
+        {
+            handler(Array.ConvertAll(arguments, WireValues.ToJson));
+            return Task.CompletedTask;
+        });
+
+    // On the thread pool, because connecting runs the application's HTTP handlers and socket factory.
+    public Task<Task<Exception?>> ConnectAsync(CancellationToken cancellationToken) =>
+        Task.Run<Task<Exception?>>(() => OpenAsync(cancellationToken), cancellationToken);
+
+    public void Disconnect() => _stopped = Task.Run(() => _connection.StopAsync());
+
+    public async Task<JsonElement> InvokeAsync(string method, object?[] arguments)
+    {
+        if (_usesMessagePack)
+            arguments = Array.ConvertAll(arguments, argument => argument is JsonElement json ? WireValues.ToPrimitives(json) : argument);
+        return WireValues.ToJson(await _connection.InvokeCoreAsync(method, ReceivedType, arguments).ConfigureAwait(false));
+    }
+
+    public Task SendAsync(string method) => _connection.SendAsync(method);
+
+    public ValueTask DisposeAsync() => new(Task.Run(() => _connection.DisposeAsync().AsTask()));
+
+    // HubConnection exposes neither its protocol nor its options, and a token callback that hangs blocks it permanently. If SignalR ever
+    // renames this field, the client still works over JSON, but cannot renew tokens or time out the callback.
+    private static IServiceProvider? ServicesOf(HubConnection connection) =>
+        typeof(HubConnection).GetField("_serviceProvider", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(connection)
+        as IServiceProvider;
+
+    private async Task<Task<Exception?>> OpenAsync(CancellationToken cancellationToken)
+    {
+        // Otherwise a late stop could close the new connection.
+        await _stopped.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            _connectionId = null;
+            var closed = _closed = new TaskCompletionSource<Exception?>();
+            var state = _connection.State;
+            if (state is HubConnectionState.Connecting or HubConnectionState.Reconnecting)
+            {
+                // The application or SignalR is already connecting, and no event reports the end of a first attempt.
+                await Task.Delay(StatePollInterval, cancellationToken).ConfigureAwait(false);
+                continue;
+            }
+
+            if (state == HubConnectionState.Disconnected)
+                await _connection.StartAsync(cancellationToken).ConfigureAwait(false);
+            _connectionId = _connection.ConnectionId;
+            return closed.Task;
+        }
+    }
+
+    // SignalR raises its events on the thread pool in no order, so this one may be about an earlier connection. Without a connection id
+    // that cannot be detected, and the rooms rejoin once more.
+    private Task OnClosed(Exception? error)
+    {
+        var isStale = _connection.State == HubConnectionState.Connected && _connectionId is { } id && id == _connection.ConnectionId;
+        if (!isStale)
+            _closed?.TrySetResult(error);
+        return Task.CompletedTask;
+    }
+}

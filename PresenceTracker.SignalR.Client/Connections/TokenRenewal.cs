@@ -1,0 +1,274 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+
+namespace PresenceTracker.SignalR.Client.Connections;
+
+/// <summary>
+/// Calls the application's token callback with a timeout, and renews the token on the open connection before it expires. The server
+/// reports the remaining lifetime, so the client neither parses tokens nor relies on its wall clock. Used only within the
+/// <see cref="ClientLoop"/>.
+/// </summary>
+internal sealed class TokenRenewal
+{
+    private const string Method = "RenewPresenceToken";
+
+    private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LeadTimeMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(1);
+
+    // Timers cannot wait longer than 49 days.
+    private static readonly TimeSpan LifetimeMax = TimeSpan.FromDays(30);
+
+    // The pauses between the token requests that rejected calls cause. A new token may not help, and may cost a reconnect.
+    private static readonly TimeSpan[] RecoveryPauses = [TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(16), TimeSpan.FromMinutes(1)];
+
+    private readonly ClientLoop _loop;
+    private readonly Connector _connector;
+    private readonly Func<Task<string?>>? _provider;
+    private string? _current;
+
+    // A new token that could not be used on the open connection. It saves the next connection attempt a call of the callback.
+    private string? _prefetched;
+    private bool _isSupported;
+    private TimeSpan? _expiresAt;
+    private IDisposable? _timer;
+    private int _failures;
+
+    // Incremented to discard the results of the renewal in progress.
+    private int _generation;
+    private bool _isRenewing;
+    private Urgency _urgency;
+    private TaskCompletionSource? _result;
+    private (TimeSpan At, int PauseIndex)? _lastRecovery;
+
+    public TokenRenewal(ClientLoop loop, Connector connector, IHubTransport transport)
+    {
+        (_loop, _connector, _provider) = (loop, connector, transport.TokenProvider);
+        if (_provider is not null)
+            transport.TokenProvider = () => loop.Run(TokenForConnection);
+
+        var attempts = 0;
+        connector.AttemptStarting += () =>
+        {
+            // A failed attempt may have been rejected for the prefetched token.
+            if (attempts++ > 0)
+                _prefetched = null;
+            _urgency = Urgency.Routine;
+        };
+        connector.Connected += () =>
+        {
+            attempts = 0;
+            OnConnected();
+        };
+        connector.SessionEnded += () =>
+        {
+            CancelRenewal();
+            Complete();
+        };
+    }
+
+    public event Action? Renewed;
+
+    public event Action<Exception>? Failed;
+
+    private enum Urgency
+    {
+        /// <summary>Send the token if it has changed.</summary>
+        Routine,
+
+        /// <summary>Send the token even if it has not changed, and reconnect if the connection cannot renew it.</summary>
+        Required,
+    }
+
+    /// <summary>Gets a token now, at the application's request.</summary>
+    public Task RenewNow()
+    {
+        (_urgency, _prefetched) = (Urgency.Required, null);
+        if (_connector.Session is null)
+            return Task.CompletedTask;
+
+        var result = _result ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Renew();
+        return result.Task;
+    }
+
+    /// <summary>Gets a token because the server denied access.</summary>
+    /// <param name="mayReconnect">Whether the denial justifies a reconnect, which interrupts all other subscriptions.</param>
+    /// <returns>False if no token can be sent, or one was requested recently.</returns>
+    public bool TryRecover(bool mayReconnect)
+    {
+        if (_isRenewing || !(_isSupported || mayReconnect))
+            return false;
+
+        var pauseIndex = 0;
+        if (_lastRecovery is { } last && _loop.Now - last.At < 2 * RecoveryPauses[^1])
+        {
+            if (_loop.Now - last.At < RecoveryPauses[last.PauseIndex])
+                return false;
+            pauseIndex = Math.Min(last.PauseIndex + 1, RecoveryPauses.Length - 1);
+        }
+
+        _lastRecovery = (_loop.Now, pauseIndex);
+        if (mayReconnect)
+            _urgency = Urgency.Required;
+
+        // Posted, because a reconnect resets the subscription that is calling.
+        _loop.Post(Renew);
+        return true;
+    }
+
+    private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
+
+    private Task<string?> TokenForConnection()
+    {
+        if (_prefetched is not null)
+            return Task.FromResult<string?>(_current = _prefetched);
+
+        var result = new TaskCompletionSource<string?>();
+        Fetch(token => result.SetResult(_current = token), result.SetException);
+        return result.Task;
+    }
+
+    private void Fetch(Action<string?> fetched, Action<Exception> failed)
+    {
+        var token = _provider!();
+        _loop.When(token, CallbackTimeout, "The access token provider", error =>
+        {
+            if (error is null)
+                fetched(token.Result);
+            else
+                failed(error);
+        });
+    }
+
+    private void OnConnected()
+    {
+        (_isSupported, _prefetched, _expiresAt, _failures) = (_provider is not null, null, null, 0);
+        if (_urgency == Urgency.Required)
+            _loop.Post(Renew);
+        else if (_isSupported)
+            Send(token: null);
+    }
+
+    private void Renew()
+    {
+        if (_connector.Session is null)
+            return;
+
+        CancelRenewal();
+        if (!_isSupported)
+        {
+            FallBack();
+            return;
+        }
+
+        _isRenewing = true;
+        Fetch(UnlessCancelled<string?>(OnFetched), UnlessCancelled<Exception>(OnFailed));
+    }
+
+    private void OnFetched(string? token)
+    {
+        if (!string.IsNullOrEmpty(token) && (token != _current || _urgency == Urgency.Required))
+            Send(token);
+        else if (_urgency == Urgency.Required)
+            _connector.Reconnect(cause: null);
+        else
+            Send(token: null);
+    }
+
+    /// <param name="token">Null to request only the remaining lifetime.</param>
+    private void Send(string? token) =>
+        _connector.Session!.Invoke(
+            Method,
+            [token],
+            UnlessCancelled<JsonElement>(lifetime => OnAccepted(token, lifetime)),
+            UnlessCancelled<HubException>(error => OnRejected(token, error))
+        );
+
+    private void OnAccepted(string? token, JsonElement lifetime)
+    {
+        (_isRenewing, _expiresAt) = (false, null);
+        if (lifetime.ValueKind == JsonValueKind.Number)
+        {
+            _expiresAt = _loop.Now + TimeSpan.FromSeconds(Math.Min(lifetime.GetDouble(), LifetimeMax.TotalSeconds));
+            Schedule(UntilRenewal() ?? _loop.Backoff(_failures++));
+        }
+
+        if (token is null)
+            return;
+
+        (_current, _urgency, _failures) = (token, Urgency.Routine, 0);
+        Complete();
+        Renewed?.Invoke();
+    }
+
+    private void OnRejected(string? token, HubException error)
+    {
+        switch (ErrorPolicy.RecoveryFrom(error))
+        {
+            case Recovery.None:
+                (_isRenewing, _isSupported, _prefetched) = (false, false, token);
+                FallBack();
+                break;
+            case Recovery.NewCredentials when token is not null && _expiresAt is null:
+                // Retry only if the connection expires. The callback may return something that is never accepted here, such as an API key.
+                Report(error);
+                _urgency = Urgency.Routine;
+                Send(token: null);
+                break;
+            default:
+                OnFailed(error);
+                break;
+        }
+    }
+
+    // A routine renewal waits until the server closes the connection at the token's expiry.
+    private void FallBack()
+    {
+        if (_urgency == Urgency.Required)
+            _connector.Reconnect(cause: null);
+    }
+
+    private void OnFailed(Exception error)
+    {
+        _isRenewing = false;
+        Report(error);
+        Schedule(Min(_loop.Backoff(_failures++), UntilRenewal() ?? TimeSpan.MaxValue));
+    }
+
+    private void Report(Exception error)
+    {
+        _result?.SetException(error);
+        _result = null;
+        Failed?.Invoke(error);
+    }
+
+    /// <returns>Null if the expiry is unknown or has passed.</returns>
+    private TimeSpan? UntilRenewal() =>
+        _expiresAt - _loop.Now is { Ticks: > 0 } remaining ? remaining - Min(LeadTimeMax, remaining * 2 / 3) : null;
+
+    private void Schedule(TimeSpan delay) => _timer = _loop.After(delay > IntervalMin ? delay : IntervalMin, Renew);
+
+    private void Complete()
+    {
+        _result?.SetResult();
+        _result = null;
+    }
+
+    private void CancelRenewal()
+    {
+        _generation++;
+        _isRenewing = false;
+        _timer?.Dispose();
+    }
+
+    private Action<T> UnlessCancelled<T>(Action<T> handle)
+    {
+        var generation = _generation;
+        return value =>
+        {
+            if (generation == _generation)
+                handle(value);
+        };
+    }
+}

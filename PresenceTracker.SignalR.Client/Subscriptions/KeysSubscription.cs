@@ -1,0 +1,213 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>The keys that the <see cref="FriendsList"/> watches. Any change resends the whole list.</summary>
+internal sealed class KeysSubscription : Subscription
+{
+    public static readonly ImmutableSortedSet<string> NoKeys = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
+
+    private readonly Reconciler _reconciler;
+    private readonly Retry _retry;
+
+    // With SubscribeKeys, the rejected keys that are left out of the list, least recently tried first.
+    private readonly List<string> _omitted = [];
+    private ImmutableSortedSet<string> _desired = NoKeys;
+    private bool _mustSend;
+    private (string[] Keys, int Offset)? _upload;
+    private bool _awaitsState;
+
+    // Whether the server is reporting changes for some list. It continues to if it rejects a new one.
+    private bool _isSubscribed;
+
+    // Whether the hub lacks WatchPresenceKeys: it is older than 0.4, or a custom hub.
+    private bool _usesSubscribeKeys;
+    private bool _hasAccess;
+    private bool _hadAccessOnEarlierConnection;
+
+    public KeysSubscription(Reconciler reconciler)
+    {
+        (_reconciler, _retry) = (reconciler, new Retry(reconciler));
+        Friends = new FriendsList(reconciler);
+    }
+
+    public FriendsList Friends { get; }
+
+    public ImmutableSortedSet<string> Rejected { get; private set; } = NoKeys;
+
+    public void Change(Func<ImmutableSortedSet<string>, ImmutableSortedSet<string>> change)
+    {
+        var keys = change(_desired);
+        if (keys == _desired)
+            return;
+
+        (_desired, Rejected) = (keys, Rejected.Intersect(keys));
+        _mustSend = !keys.IsEmpty || _reconciler.Connector.Session is not null;
+        _omitted.RemoveAll(key => !keys.Contains(key));
+        Friends.KeepOnly(keys);
+        _retry.Unblock();
+    }
+
+    public override Step? Plan() =>
+        _upload is var (keys, offset) ? WatchKeys(keys, offset)
+        : !_mustSend || _retry.IsBlocked ? null
+        : _usesSubscribeKeys ? SubscribeKeys()
+        : WatchKeys([.. _desired], offset: 0);
+
+    public override void Publish(Step? next)
+    {
+        var isConfirmed = next is null && !_mustSend && !_awaitsState;
+        if (isConfirmed)
+        {
+            _retry.Clear();
+            Rejected = NoKeys;
+        }
+
+        if (_reconciler.Connector.IsDisposed)
+            Friends.SetStatus(PresenceSubscriptionStatus.Ended, error: null);
+        else if (_desired.IsEmpty)
+            Friends.SetStatus(PresenceSubscriptionStatus.Idle, error: null);
+        else
+            Friends.SetStatus(
+                _retry.Status ?? (isConfirmed ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
+                _retry.Error
+            );
+    }
+
+    public override void Reset()
+    {
+        _hadAccessOnEarlierConnection |= _hasAccess;
+        (_mustSend, _upload) = (!_desired.IsEmpty, null);
+        _awaitsState = _isSubscribed = _usesSubscribeKeys = _hasAccess = false;
+    }
+
+    public override void RetryNow()
+    {
+        _omitted.Clear();
+        _retry.Restart();
+    }
+
+    public void OnState(JsonElement online)
+    {
+        (_awaitsState, _isSubscribed) = (false, true);
+        _hasAccess |= Rejected.Count < _desired.Count;
+        Friends.SetOnline(_desired.Intersect(KeysIn(online)));
+    }
+
+    public void OnDiff(JsonElement diff) =>
+        Friends.SetOnline(
+            Friends.Online.Union(KeysIn(diff.GetProperty("online")).Where(_desired.Contains)).Except(KeysIn(diff.GetProperty("offline")))
+        );
+
+    /// <param name="notices">Maps every currently rejected key to its error.</param>
+    public void OnKeysRejected(JsonElement notices)
+    {
+        Rejected = _desired.Intersect(notices.EnumerateObject().Select(notice => notice.Name));
+        if (Rejected.IsEmpty)
+        {
+            _retry.Unblock();
+            return;
+        }
+
+        var errors = Rejected.Select(key => HubExceptionExtensions.FromNotice(notices.GetProperty(key)));
+        var error = errors.FirstOrDefault(error => ErrorPolicy.RecoveryFrom(error) != Recovery.None) ?? errors.First();
+        Fail(error, affectsAllKeys: Rejected.Count == _desired.Count);
+    }
+
+    // Nobody goes offline yet: the reply to the resent list shows which keys are affected.
+    public void OnEnded(HubException error)
+    {
+        _isSubscribed = _hasAccess = _hadAccessOnEarlierConnection = false;
+        _retry.Restart();
+        Fail(error, affectsAllKeys: true);
+    }
+
+    private static IEnumerable<string> KeysIn(JsonElement array) => array.EnumerateArray().Select(key => key.GetString()!);
+
+    /// <summary>SubscribeKeys rejects the whole list, and only the authorizer's message can tell which key it objects to.</summary>
+    private static string? FindKeyNamedIn(HubException error, string[] keys) =>
+        ErrorPolicy.RecoveryFrom(error) == Recovery.NewCredentials || error.GetErrorCode() == PresenceErrorCodes.ReservedName
+            ? keys.Where(key => error.Message.Contains(key, StringComparison.Ordinal))
+                .Where(key => Regex.IsMatch(error.Message, $@"(?<!\w){Regex.Escape(key)}(?!\w)", RegexOptions.CultureInvariant))
+                .MaxBy(key => key.Length)
+            : null;
+
+    private Step WatchKeys(string[] keys, int offset)
+    {
+        var batch = WireValues.KeyBatch(keys, offset);
+        return new Step(StepKind.Update, "WatchPresenceKeys", [batch, offset, keys.Length], OnAccepted, OnRejected)
+        {
+            Sending = offset == 0 ? () => OnSending(keys) : null,
+        };
+
+        void OnAccepted() => _upload = offset + batch.Length < keys.Length ? (keys, offset + batch.Length) : null;
+
+        void OnRejected(HubException error)
+        {
+            _upload = null;
+            if (error.IsMissingMethod())
+                _usesSubscribeKeys = _mustSend = true;
+            else
+                OnListRejected(error);
+        }
+    }
+
+    private Step SubscribeKeys()
+    {
+        string[] keys = [.. _desired.Except(_omitted)];
+        return new Step(StepKind.Update, "SubscribeKeys", [keys], OnAccepted, OnRejected) { Sending = () => OnSending(keys) };
+
+        void OnAccepted()
+        {
+            Rejected = _desired.Except(keys).Intersect(Rejected);
+            if (_mustSend || Rejected.IsEmpty)
+                return;
+
+            // Each retry includes one more key, because every rejection costs a call and calls are rate-limited.
+            _mustSend = true;
+            if (_omitted.Count > 0)
+                _omitted.RemoveAt(0);
+            _retry.Fail(_retry.Error!);
+        }
+
+        void OnRejected(HubException error)
+        {
+            if (FindKeyNamedIn(error, keys) is not { } key)
+            {
+                OnListRejected(error);
+                return;
+            }
+
+            if (_desired.Contains(key))
+                _omitted.Add(key);
+            Rejected = _desired.Intersect(Rejected.Add(key));
+            Friends.SetOnline(Friends.Online.Remove(key));
+            Fail(error, affectsAllKeys: keys.Length == 1);
+            _retry.SkipBackoff();
+        }
+    }
+
+    // The server sends no state for an empty list.
+    private void OnSending(string[] keys) => (_mustSend, _awaitsState) = (false, keys.Length > 0);
+
+    private void OnListRejected(HubException error)
+    {
+        if (!_isSubscribed && !ErrorPolicy.IsTransient(error))
+            Friends.SetOnline(NoKeys);
+        Fail(error, affectsAllKeys: true);
+    }
+
+    private void Fail(HubException error, bool affectsAllKeys)
+    {
+        var hasUnsentChange = _mustSend && !_retry.IsBlocked;
+        _mustSend = true;
+        _retry.Fail(error, mayReconnect: affectsAllKeys && _hadAccessOnEarlierConnection && !_hasAccess);
+        if (hasUnsentChange)
+            _retry.SkipBackoff();
+        Friends.RaiseRefused(error);
+    }
+}

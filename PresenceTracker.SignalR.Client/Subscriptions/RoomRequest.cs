@@ -1,0 +1,114 @@
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>What one room wants from its topic, from a join or watch until the leave, across any number of connections.</summary>
+internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
+{
+    // A node that is starting sends the list only when it is ready, and a custom hub may send none.
+    private static readonly TimeSpan FirstSnapshotTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly TaskCompletionSource _entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private IDisposable? _firstSnapshotTimer;
+    private RoomState? _shown;
+    private bool _wasRevoked;
+
+    public PresenceRoom Room => room;
+
+    public required Feed Feed { get; init; }
+
+    /// <summary>Null for the id of the authenticated user.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>Null if the room only watches.</summary>
+    public DesiredMeta? Meta { get; init; }
+
+    /// <summary>
+    /// True for a UI component. It has no caller to report a rejection to, so its request is retried, and is never ended or rolled back.
+    /// </summary>
+    public bool IsDeclarative { get; init; }
+
+    /// <summary>Whether a component only watches on this connection, because it has no key and the user is anonymous.</summary>
+    public bool IsAnonymous { get; set; }
+
+    public bool WantsPresence => Meta is not null && !IsAnonymous;
+
+    public bool WantsMessages { get; set; }
+
+    /// <summary>Whether to report missed messages as soon as delivery has resumed.</summary>
+    public bool HasMessageGap { get; set; }
+
+    public Retry Retry { get; } = new(reconciler);
+
+    /// <summary>Whether the current connection has what this room wants.</summary>
+    public bool IsConfirmed { get; set; }
+
+    /// <summary>Whether the request is confirmed, and its list or count has arrived.</summary>
+    public bool IsUpToDate { get; private set; }
+
+    public bool WasEverConfirmed { get; private set; }
+
+    /// <summary>The result of the join or watch call.</summary>
+    public Task Entered => _entered.Task;
+
+    public void Confirm()
+    {
+        if (!WasEverConfirmed)
+            _firstSnapshotTimer = reconciler.Loop.After(FirstSnapshotTimeout, CompleteEntry);
+        (IsConfirmed, WasEverConfirmed, _wasRevoked) = (true, true, false);
+        Retry.Clear();
+    }
+
+    /// <summary>Passes the topic's members and the status on to the room.</summary>
+    /// <param name="failure">The retry whose error the room should show, if it has one.</param>
+    public void Publish(TopicMembers members, Retry failure)
+    {
+        IsUpToDate = IsConfirmed && members.Covers(Feed);
+        if (IsUpToDate && !ReferenceEquals(_shown, members.State))
+        {
+            if (Feed == members.Received)
+                room.SetState(members.State);
+            else if (_shown?.Count != members.State.Count)
+                room.SetState(RoomState.Empty with { Count = members.State.Count });
+            _shown = members.State;
+        }
+
+        room.SetStatus(
+            failure.Status ?? (IsUpToDate ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
+            failure.Error
+        );
+        if (IsUpToDate)
+            CompleteEntry();
+    }
+
+    /// <summary>Reports the error, and withdraws the request until its next retry.</summary>
+    /// <param name="isRevoked">Whether the server ended the subscription, as opposed to rejecting a call.</param>
+    public void Suspend(HubException error, bool isRevoked)
+    {
+        // A rejected rejoin suggests that the connection was opened with an expired token. A revocation happens with a valid one.
+        _wasRevoked |= isRevoked;
+        Retry.Fail(error, mayReconnect: WasEverConfirmed && (!_wasRevoked || ErrorPolicy.NeedsToken(error.GetErrorCode())));
+        HasMessageGap |= WasEverConfirmed;
+        room.RaiseRefused(error);
+    }
+
+    /// <summary>Fails the pending calls with the error, or cancels them if there is none.</summary>
+    public void End(HubException? error)
+    {
+        Retry.Clear();
+        _firstSnapshotTimer?.Dispose();
+        room.OnEnded(error);
+        Complete(_entered);
+        Meta?.CompleteAll(Complete);
+
+        void Complete(TaskCompletionSource call) => _ = error is null ? call.TrySetCanceled() : call.TrySetException(error);
+    }
+
+    private void CompleteEntry()
+    {
+        _firstSnapshotTimer?.Dispose();
+        _firstSnapshotTimer = null;
+        _entered.TrySetResult();
+    }
+}

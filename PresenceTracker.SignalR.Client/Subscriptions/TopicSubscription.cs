@@ -1,0 +1,169 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>Merges the requests of all rooms for one topic, because a connection has one subscription and one presence per topic.</summary>
+internal sealed partial class TopicSubscription(Reconciler reconciler, string topic) : Subscription
+{
+    private const int WaitingSendsMax = 10_000;
+
+    // The desired state, oldest request first.
+    private readonly List<RoomRequest> _requests = [];
+
+    private readonly Queue<(object?[] Arguments, TaskCompletionSource<JsonElement> Result)> _waitingSends = [];
+    private TaskCompletionSource? _left;
+
+    public string Topic => topic;
+
+    public TopicMembers Members { get; } = new(reconciler.Json.Options);
+
+    public bool IsUnused => _requests.Count == 0 && !_removalRetry.IsBlocked;
+
+    public void Add(RoomRequest request)
+    {
+        if (
+            request.Meta is not null
+            && _requests.Exists(other => other.Meta is not null && !(other.IsDeclarative && request.IsDeclarative))
+        )
+            throw new InvalidOperationException(
+                $"Another room of this client has joined {topic}. Leave it first, or only watch the topic."
+            );
+
+        _requests.Add(request);
+        if (request.Key is not null)
+            _requests.ForEach(other => other.IsAnonymous = false);
+        if (request.Meta is not null)
+            OnPresenceChanged();
+    }
+
+    /// <returns>Completes when the server has removed whatever only this request needed.</returns>
+    public Task Remove(RoomRequest request)
+    {
+        _requests.Remove(request);
+        request.End(error: null);
+        if (request.Meta is not null)
+            OnPresenceChanged();
+        return (_left ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    }
+
+    public void RemoveAll()
+    {
+        _requests.ForEach(request => request.End(error: null));
+        _requests.Clear();
+    }
+
+    /// <summary>The desired key or meta has changed, so a request that had failed permanently may now succeed.</summary>
+    public void OnPresenceChanged()
+    {
+        if (!ErrorIsTransient(_updateRetry))
+            _updateRetry.Unblock();
+        foreach (
+            var request in _requests.Where(request => request.WantsPresence && request.Retry.Status == PresenceSubscriptionStatus.Failed)
+        )
+            request.Retry.Unblock();
+
+        static bool ErrorIsTransient(Retry retry) => retry.Error is { } error && ErrorPolicy.IsTransient(error);
+    }
+
+    /// <summary>Sends a message after any join that is in progress, because only members may send by default.</summary>
+    public Task Send(string name, JsonElement payload)
+    {
+        reconciler.RequireSession();
+        if (_waitingSends.Count >= WaitingSendsMax)
+            throw new InvalidOperationException($"{WaitingSendsMax} messages are already waiting for the join of {topic}.");
+
+        var result = new TaskCompletionSource<JsonElement>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _waitingSends.Enqueue(([topic, name, payload], result));
+        return result.Task;
+    }
+
+    public override void Publish(Step? next)
+    {
+        // Settled means that only updates remain. A join or a listener may be waiting behind an update that is in flight.
+        var isSettled = (InFlight?.Kind == StepKind.Update ? Plan() : next) is null or { Kind: StepKind.Update };
+        foreach (var request in _requests)
+        {
+            if (!IsServed(request))
+                request.IsConfirmed = false;
+            else if (isSettled)
+                request.Confirm();
+
+            if (request.HasMessageGap && request.IsConfirmed && (_isListening == true || !request.WantsMessages))
+            {
+                request.HasMessageGap = false;
+                request.Room.RaiseMessagesMissed();
+            }
+        }
+
+        if (_updateRetry.Error is not null && _presence?.Meta == DesiredPresence()?.Owner.Meta!.Latest)
+            _updateRetry.Clear();
+        PublishToRooms();
+
+        while (isSettled && _waitingSends.TryDequeue(out var send))
+            reconciler.RequireSession().Invoke("SendToTopic", send.Arguments, send.Result);
+
+        if (InFlight is null && next?.Kind != StepKind.Removal && !_removalRetry.IsBlocked)
+        {
+            _left?.SetResult();
+            _left = null;
+        }
+    }
+
+    public void PublishToRooms()
+    {
+        foreach (var request in _requests)
+        {
+            var failure =
+                request.Retry.Error is not null ? request.Retry
+                : request.WantsPresence && _updateRetry.Error is not null ? _updateRetry
+                : request.WantsMessages ? _listenRetry
+                : request.Retry;
+            request.Publish(Members, failure);
+        }
+    }
+
+    public override void Reset()
+    {
+        OnUnsubscribed(isListening: false);
+        Members.Reset();
+        _removalRetry.Clear();
+        _requests.ForEach(request => request.IsAnonymous = false);
+        while (_waitingSends.TryDequeue(out var send))
+            send.Result.SetException(HubSession.ConnectionLost());
+    }
+
+    public override void RetryNow()
+    {
+        foreach (var retry in _requests.Select(request => request.Retry).Concat([_updateRetry, _listenRetry, _countRetry, _removalRetry]))
+            retry.Restart();
+    }
+
+    public void OnMessage(JsonElement json)
+    {
+        var sender = json.TryGetProperty("sender", out var key) ? key.GetString() : null;
+        var message = new RoomMessage(json.GetProperty("name").GetString()!, json.GetProperty("payload"), sender)
+        {
+            Options = reconciler.Json.Options,
+        };
+        foreach (var request in _requests.Where(request => request.WantsMessages && !request.Retry.IsBlocked))
+            request.Room.RaiseMessage(message);
+    }
+
+    public void OnMessagesMissed() => _requests.ForEach(request => request.HasMessageGap = true);
+
+    /// <summary>The server has ended the presence, the watch or the messages of this topic.</summary>
+    public void OnEnded(HubException error)
+    {
+        _isServerStateUnknown = reconciler.Connector.Session is not null;
+        foreach (var request in _requests.Where(request => request.WasEverConfirmed && !request.Retry.IsBlocked))
+            request.Suspend(error, isRevoked: true);
+    }
+
+    private bool IsServed(RoomRequest request) =>
+        !request.Retry.IsBlocked
+        && !_isServerStateUnknown
+        && _feed >= request.Feed
+        && (!request.WantsPresence || (_presence is not null && (request.IsDeclarative || request.Meta!.Accepted is not null)));
+}

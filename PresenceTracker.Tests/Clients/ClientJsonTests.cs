@@ -1,0 +1,86 @@
+using System.Text.Json.Serialization;
+using System.Threading.Channels;
+using PresenceTracker.SignalR.Client;
+
+namespace PresenceTracker.Tests.Clients;
+
+/// <summary>Typed metas and payloads in the .NET client.</summary>
+public sealed class ClientJsonTests : EdgeTest
+{
+    private enum Team
+    {
+        Red,
+        Blue,
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_JSON_options_of_the_client_apply_to_metas_and_messages_over_both_protocols(bool usesMessagePack)
+    {
+        var app = Ending(await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol()));
+        var builder = new HubConnectionBuilder().WithUrl(app.Hub);
+        if (usesMessagePack)
+            builder.AddMessagePackProtocol();
+        var json = new JsonSerializerOptions { Converters = { new JsonStringEnumConverter() } };
+        var client = Ending(new PresenceHubClient(builder.Build(), new() { JsonSerializerOptions = json }));
+        var room = new PresenceRoom(client, Room);
+        var messages = MessagesOf(room);
+        var player = new Player(Team.Blue, IsIdle: true, Score: long.MaxValue, Speed: 1.5);
+        client.Friends.Add("ann");
+        client.Start();
+
+        await room.JoinAsync("ann", player with { Team = Team.Red }).InTime();
+        await room.UpdateAsync<Player>(me => me with { Team = Team.Blue }).InTime();
+        await room.SendAsync("team", new[] { player, null }).InTime();
+
+        await Expect.UntilAsync(() => room.Keys["ann"].Metas[0].As<Player>() == player, "the update");
+        Assert.StartsWith("""{"Team":"Blue",""", $"{app.Tracker.GetByKey(Room, "ann")[0].Meta}", StringComparison.Ordinal);
+        Assert.Equal([player, null], (await messages.ReadAsync().AsTask().InTime()).As<List<Player?>>());
+        await Expect.UntilAsync(() => client.Friends.Online.Contains("ann"), "the friends list");
+        Assert.NotNull((await client.Friends.LastSeenAsync("ann", "unknown").InTime())["ann"]);
+    }
+
+    [Fact]
+    public async Task Payloads_use_the_converters_of_the_connection_if_the_client_has_no_options()
+    {
+        var app = Ending(await HubApp.StartAsync());
+        var connection = new HubConnectionBuilder()
+            .WithUrl(app.Hub)
+            .AddJsonProtocol(json => json.PayloadSerializerOptions.Converters.Add(new JsonStringEnumConverter()))
+            .Build();
+        var client = Ending(new PresenceHubClient(connection));
+        var room = new PresenceRoom(client, Room);
+        var messages = MessagesOf(room);
+        client.Start();
+
+        await room.JoinAsync("ann", new { Team = Team.Blue }).InTime();
+        await room.SendAsync("team", new { Team = Team.Blue }).InTime();
+
+        Assert.Equal("""{"team":1}""", $"{app.Tracker.GetByKey(Room, "ann")[0].Meta}");
+        Assert.Equal("""{"team":"Blue"}""", $"{(await messages.ReadAsync().AsTask().InTime()).Payload}");
+    }
+
+    [Theory]
+    [InlineData("""{"isIdle":true}""", true)]
+    [InlineData("""{"isIdle":"yes"}""", false)]
+    [InlineData("""{"speed":-1}""", false)]
+    [InlineData("null", false)]
+    public void TryAs_returns_false_for_JSON_that_does_not_match_the_type(string json, bool matches)
+    {
+        Assert.Equal(matches, new ListedMeta("ref", JsonElement.Parse(json)).TryAs<Player>(out _));
+        Assert.Equal(matches, new RoomMessage("name", JsonElement.Parse(json), "ann").TryAs<Player>(out _));
+    }
+
+    private static ChannelReader<RoomMessage> MessagesOf(PresenceRoom room)
+    {
+        var messages = Channel.CreateUnbounded<RoomMessage>();
+        room.Said += message => messages.Writer.TryWrite(message);
+        return messages;
+    }
+
+    private sealed record Player(Team Team, bool IsIdle, long Score, double Speed)
+    {
+        public double Speed { get; } = Speed >= 0 ? Speed : throw new ArgumentOutOfRangeException(nameof(Speed));
+    }
+}

@@ -1,0 +1,239 @@
+using PresenceTracker.SignalR.Client;
+using PresenceTracker.Tests.Clients.Model;
+using static PresenceTracker.SignalR.Client.PresenceSubscriptionStatus;
+
+namespace PresenceTracker.Tests.Clients;
+
+/// <summary>The timeouts, retries and order of calls of the .NET client, on virtual time.</summary>
+public sealed class ClientRecoveryTests
+{
+    [Fact]
+    public void A_token_callback_that_hangs_is_called_again_after_15_seconds()
+    {
+        var (server, client, room) = Join(new());
+        server.TokenFaults.Enqueue(new TaskCompletionSource<string?>().Task);
+
+        server.DropConnection();
+        server.Time.Advance(14);
+        Assert.Equal((PresenceConnectionStatus.Reconnecting, Pending), (client.Status, room.Status));
+
+        server.Time.Advance(3);
+        Assert.Equal((PresenceConnectionStatus.Connected, Active), (client.Status, room.Status));
+    }
+
+    [Fact]
+    public void Disposing_ends_all_subscriptions_and_completes_while_the_token_callback_hangs()
+    {
+        var (server, client, room) = Join(new());
+        server.TokenFaults.Enqueue(new TaskCompletionSource<string?>().Task);
+        server.DropConnection();
+        server.Time.Advance(1);
+
+        var disposed = client.DisposeAsync().AsTask();
+        server.Time.Advance(2);
+
+        Assert.True(disposed.IsCompletedSuccessfully);
+        Assert.Equal((PresenceConnectionStatus.Stopped, Ended, Ended), (client.Status, room.Status, client.Friends.Status));
+    }
+
+    [Fact]
+    public async Task A_rejoin_that_fails_temporarily_is_repeated_with_the_latest_meta()
+    {
+        var (server, _, room) = Join(new() { IsLegacy = true });
+        List<PresenceSubscriptionStatus> statuses = [];
+        room.StatusChanged += statuses.Add;
+
+        server.DropConnection();
+        server.Errors.Enqueue(PresenceErrorCodes.InternalError);
+        var updated = room.UpdateAsync(new { n = 2 });
+        server.Time.Advance(5);
+
+        await updated.InTime();
+        server.AssertTopic("lobby", new("list", """me {"n":2}"""));
+        Assert.Equal([Retrying, Active], statuses.Where(status => status != Pending));
+        Assert.Null(room.Error);
+    }
+
+    [Fact]
+    public async Task A_call_without_a_reply_is_repeated_on_a_new_connection_after_30_seconds()
+    {
+        var (server, client, room) = Join(new());
+        List<Exception?> causes = [];
+        client.Disconnected += causes.Add;
+        server.DelayNextReply(TimeSpan.FromHours(1));
+
+        var updated = room.UpdateAsync(new { n = 2 });
+        server.Time.Advance(32);
+
+        await updated.InTime();
+        Assert.IsType<TimeoutException>(Assert.Single(causes));
+    }
+
+    [Theory]
+    [InlineData(2, "ListenToTopic Join Leave")]
+    [InlineData(1, "ListenToTopic Join Leave Join")]
+    public async Task A_room_switch_leaves_after_the_join_unless_that_exceeds_a_limit(int topicsMax, string calls)
+    {
+        var (server, client, room) = Join(new() { TopicsMax = topicsMax });
+        var next = new PresenceRoom(client, "next");
+        next.Said += _ => { };
+
+        var switched = Task.WhenAll(next.JoinAsync("me"), room.LeaveAsync());
+        server.Time.Advance(1);
+
+        await switched.InTime();
+        Assert.Equal(calls.Split(' '), server.Calls.Select(call => call.Split('[')[0]));
+    }
+
+    [Fact]
+    public void A_final_error_is_shown_and_not_retried_until_the_meta_changes()
+    {
+        var (server, _, room) = Join(new() { IsLegacy = true });
+        server.DropConnection();
+        server.Errors.Enqueue(PresenceErrorCodes.TooLarge);
+        server.Time.Advance(600);
+        Assert.Equal((Failed, PresenceErrorCodes.TooLarge), (room.Status, room.Error?.GetErrorCode()));
+
+        _ = room.UpdateAsync(new { n = 2 });
+        server.Time.Advance(1);
+
+        Assert.Equal(Active, room.Status);
+    }
+
+    [Fact]
+    public void Ten_second_tokens_from_a_slow_endpoint_are_renewed_on_the_open_connection()
+    {
+        var (server, _, _) = Join(new() { TokenLifetime = TimeSpan.FromSeconds(10), TokenDelay = TimeSpan.FromSeconds(4) });
+        var connection = Assert.Single(server.Connections);
+
+        server.Time.Advance(60);
+
+        Assert.Same(connection, Assert.Single(server.Connections));
+        Assert.InRange(server.TokensIssued, 7, 10);
+    }
+
+    [Fact]
+    public void A_failed_renewal_is_reported_and_retried_before_the_token_expires()
+    {
+        var (server, client, _) = Join(new() { TokenLifetime = TimeSpan.FromMinutes(5) });
+        var connection = Assert.Single(server.Connections);
+        List<Type> failures = [];
+        client.TokenRenewalFailed += error => failures.Add(error.GetType());
+        server.TokenFaults.Enqueue(Task.FromException<string?>(new IOException()));
+        server.TokenFaults.Enqueue(new TaskCompletionSource<string?>().Task);
+        server.Errors.Enqueue(PresenceErrorCodes.Unavailable);
+
+        server.Time.Advance(400);
+
+        Assert.Equal([typeof(IOException), typeof(TimeoutException), typeof(HubException)], failures);
+        Assert.Same(connection, Assert.Single(server.Connections));
+    }
+
+    [Fact]
+    public void The_client_reconnects_without_backoff_if_the_server_cannot_renew_an_expired_token()
+    {
+        var (server, client, _) = Join(new() { IsLegacy = true, TokenLifetime = TimeSpan.FromSeconds(10) });
+        List<TimeSpan> times = [];
+        client.StatusChanged += _ => times.Add(server.Time.Now);
+
+        server.Time.Advance(10);
+
+        Assert.Single(times.Distinct());
+        Assert.Equal(PresenceConnectionStatus.Connected, client.Status);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_room_that_stays_forbidden_requests_only_four_new_tokens(bool isLegacy)
+    {
+        var (server, _, room) = Join(new() { IsLegacy = isLegacy });
+        server.Denied = ["lobby"];
+
+        server.DropConnection();
+        server.Time.Advance(1000);
+
+        // The first connection and the reconnect each took one token.
+        Assert.Equal((2 + 4, Retrying), (server.TokensIssued, room.Status));
+    }
+
+    [Fact]
+    public void Friends_that_an_old_server_rejects_are_retried_one_at_a_time_and_together_after_a_reconnect()
+    {
+        var (server, client, _) = Join(new() { IsLegacy = true });
+        server.Denied = ["admin", "root"];
+
+        client.Friends.Add("admin", "ann", "root");
+        server.Time.Advance(5);
+        Assert.Equal(["admin ann root", "ann root", "ann", "admin ann", "ann", "ann root"], SentLists().Take(6));
+        Assert.Equal(["admin", "root"], client.Friends.Rejected);
+
+        server.Calls.Clear();
+        server.DropConnection();
+        server.Time.Advance(1);
+        Assert.Equal("admin ann root", SentLists().First());
+
+        IEnumerable<string> SentLists() =>
+            from call in server.Calls
+            where call.StartsWith("SubscribeKeys", StringComparison.Ordinal)
+            select string.Join(' ', JsonElement.Parse(call["SubscribeKeys".Length..])[0].EnumerateArray());
+    }
+
+    [Fact]
+    public void A_friend_who_is_removed_while_an_old_server_rejects_them_can_be_added_again()
+    {
+        var (server, client, _) = Join(new() { IsLegacy = true });
+        client.Friends.Add("ann");
+        server.Time.Advance(1);
+        server.Denied = ["cat"];
+        client.Friends.Add("cat");
+        client.Friends.Remove("cat");
+        server.Time.Advance(1);
+
+        server.Denied = [];
+        client.Friends.Add("cat");
+        server.Time.Advance(1);
+
+        Assert.Equal(["ann", "cat"], Assert.Single(server.Connections).WatchedKeys);
+    }
+
+    [Fact]
+    public void A_handler_that_is_added_during_an_update_receives_the_message_that_is_sent_next()
+    {
+        var (server, _, room) = Join(new());
+        List<string> received = [];
+
+        _ = room.UpdateAsync(new { n = 2 });
+        room.Said += message => received.Add(message.Name);
+        _ = room.SendAsync("hello");
+        server.Time.Advance(1);
+
+        Assert.Equal(["hello"], received);
+    }
+
+    [Fact]
+    public void Events_wait_for_the_synchronization_context()
+    {
+        var (server, _, room) = Join(new());
+        List<(PresenceSubscriptionStatus, int)> events = [];
+        room.StatusChanged += status => events.Add((status, Environment.CurrentManagedThreadId));
+
+        _ = room.LeaveAsync();
+        Assert.Empty(events);
+
+        server.Time.Advance(0);
+        Assert.Equal([(Ended, Environment.CurrentManagedThreadId)], events);
+    }
+
+    private static (SimulatedServer Server, PresenceHubClient Client, PresenceRoom Room) Join(SimulatedServer server)
+    {
+        var client = server.CreateClient();
+        var room = new PresenceRoom(client, "lobby");
+        client.Start();
+        _ = room.JoinAsync("me", new { n = 1 });
+        server.Time.Advance(5);
+        Assert.Equal(Active, room.Status);
+        server.Calls.Clear();
+        return (server, client, room);
+    }
+}

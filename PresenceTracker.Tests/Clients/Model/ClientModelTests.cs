@@ -1,0 +1,41 @@
+using CsCheck;
+
+namespace PresenceTracker.Tests.Clients.Model;
+
+/// <summary>The .NET client converges after any mix of calls and faults.</summary>
+public sealed class ClientModelTests
+{
+    [Fact]
+    public void The_client_converges_and_becomes_idle_on_a_simulated_server() =>
+        Gen.Select(ModelRun.Steps, Gen.Int, Gen.Bool, Gen.Bool).ForAll(Simulate, iter: LongTests.AreOn ? 10_000 : 300);
+
+    [Theory]
+    [Trait(Suite.Name, Suite.Integration)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task The_client_converges_on_a_real_server(uint seed)
+    {
+        await using var server = await RealServer.StartAsync();
+        var run = new ModelRun(server);
+        await using var client = run.Client;
+
+        await run.RunAsync(ModelRun.Steps.Where(steps => steps.Length > 60).Generate(new PCG(stream: 1, seed), null, out _));
+    }
+
+    private static void Simulate((ModelStep[] Steps, int Seed, bool IsLegacy, bool HasShortTokens) scenario)
+    {
+        var server = new SimulatedServer(scenario.Seed) { IsLegacy = scenario.IsLegacy };
+        if (scenario.HasShortTokens)
+            server.TokenLifetime = TimeSpan.FromSeconds(10);
+        var run = new ModelRun(server);
+
+        // On the simulated server, every await completes synchronously.
+        run.RunAsync(scenario.Steps).GetAwaiter().GetResult();
+
+        Assert.Equal(run.Friends, Assert.Single(server.Connections).WatchedKeys);
+        server.Calls.Clear();
+        server.Time.Advance(3600);
+        Assert.Empty(server.Calls);
+    }
+}
