@@ -69,7 +69,7 @@ public sealed class FriendsList
     public void Add(params IEnumerable<string> keys)
     {
         var added = keys.ToList();
-        added.ForEach(Check);
+        added.ForEach(ValidateKey);
         Loop.Post(() => _reconciler.Keys.Change(current => current.Union(added)));
     }
 
@@ -134,7 +134,7 @@ public sealed class FriendsList
     internal void RaiseRefused(HubException error) =>
         Events.Enqueue(() => Events.Invoke(Refused, handler => handler(error)), mergeKey: this);
 
-    private static void Check(string key)
+    private static void ValidateKey(string key)
     {
         if (key is null)
             throw new ArgumentNullException(nameof(key));

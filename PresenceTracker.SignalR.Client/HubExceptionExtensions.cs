@@ -12,7 +12,7 @@ public static class HubExceptionExtensions
 
     // SignalR reports a failed call as "An unexpected error occurred invoking 'Join' on the server. {type name}: {message}".
     // The server puts the code in the type name, for example BannedHubException.
-    private static readonly Regex Thrown = new(@"(\w*)HubException: (.*)", RegexOptions.Singleline | RegexOptions.CultureInvariant);
+    private static readonly Regex ErrorPattern = new(@"(\w*)HubException: (.*)", RegexOptions.Singleline | RegexOptions.CultureInvariant);
 
     /// <summary>
     /// Returns the stable code of the error. Compare it with <see cref="PresenceErrorCodes"/> instead of reading the message.
@@ -58,18 +58,18 @@ public static class HubExceptionExtensions
 
     private static (string? Code, string Message) Parse(string text)
     {
-        var thrown = Thrown.Match(text);
+        var thrown = ErrorPattern.Match(text);
         var message = thrown.Success ? thrown.Groups[2].Value : text;
         var code =
             thrown.Groups[1].Length > 0 ? thrown.Groups[1].Value
             : text.StartsWith("Failed to invoke", StringComparison.Ordinal) ? PresenceErrorCodes.InvalidRequest
             : message.StartsWith("An unexpected error occurred", StringComparison.Ordinal) ? PresenceErrorCodes.InternalError
-            : CodeOfText(message);
+            : InferCode(message);
         return (code, message);
     }
 
     // Servers before 0.3, and an application's own HubException, send no code.
-    private static string? CodeOfText(string message) =>
+    private static string? InferCode(string message) =>
         message.StartsWith("banned ", StringComparison.Ordinal) ? PresenceErrorCodes.Banned
         : message.Contains("'key' is null: give one, or sign in", StringComparison.Ordinal) ? PresenceErrorCodes.Unauthenticated
         : message.Contains(" of this node stays down", StringComparison.Ordinal) ? PresenceErrorCodes.Unavailable

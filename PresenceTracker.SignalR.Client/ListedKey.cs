@@ -21,7 +21,7 @@ public sealed record ListedKey(string Key, ImmutableArray<ListedMeta> Metas, Jso
 /// <param name="Json">The meta as a JSON object, including fields that the server adds, such as <c>phx_ref</c>.</param>
 public sealed record ListedMeta(string Ref, JsonElement Json)
 {
-    /// <summary>The first ref of this connection: the same over all updates, as far as this client can tell after a break.</summary>
+    /// <summary>Identifies the connection across updates. After a reconnect, it is a best guess.</summary>
     internal string FirstRef { get; init; } = Ref;
 
     internal JsonSerializerOptions Options { get; init; } = ClientJson.DefaultOptions;

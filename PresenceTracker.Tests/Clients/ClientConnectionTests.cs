@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The client for .NET, while its server is not there.</summary>
+/// <summary>How the .NET client connects when the server is down or unresponsive.</summary>
 public sealed class ClientConnectionTests : IAsyncLifetime
 {
     private const string Topic = "room:1";
@@ -28,27 +28,27 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_server_that_comes_back_is_found_again_also_if_a_handler_takes_its_time()
+    public async Task The_client_reconnects_to_a_restarted_server_while_an_event_handler_blocks()
     {
-        var late = new TaskCompletionSource();
-        _client.Disconnected += _ => late.Task.Wait(Expect.WaitTimeout);
+        var unblock = new TaskCompletionSource();
+        _client.Disconnected += _ => unblock.Task.Wait(Expect.WaitTimeout);
         _client.Start();
         await new PresenceRoom(_client, Topic).JoinAsync("alice").InTime();
 
         await RestartAsync();
 
-        await Expect.UntilAsync(() => _app.Tracker.List(Topic).Contains("alice"), "alice to be back");
-        late.SetResult();
+        await Expect.UntilAsync(() => _app.Tracker.List(Topic).Contains("alice"), "alice to rejoin");
+        unblock.SetResult();
     }
 
     [Fact]
-    public async Task A_server_that_starts_after_the_client_is_found()
+    public async Task The_client_connects_to_a_server_that_starts_later()
     {
         var failed = new TaskCompletionSource<Exception?>();
         _client.Disconnected += error => failed.TrySetResult(error);
         Task joined = Task.CompletedTask;
 
-        await RestartAsync(meanwhile: async () =>
+        await RestartAsync(whileStopped: async () =>
         {
             _client.Start();
             Assert.Throws<InvalidOperationException>(_client.Start);
@@ -61,33 +61,34 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Disposing_it_ends_an_attempt_to_connect_that_gets_no_answer()
+    public async Task Disposing_the_client_cancels_a_connection_attempt_that_hangs()
     {
-        var silence = new Silence();
+        var handler = new HangingHandler();
         var client = new PresenceHubClient(
-            new HubConnectionBuilder().WithUrl(_app.Hub, options => options.HttpMessageHandlerFactory = _ => silence).Build()
+            new HubConnectionBuilder().WithUrl(_app.Hub, options => options.HttpMessageHandlerFactory = _ => handler).Build()
         );
         client.Start();
-        await silence.Asked.Task.InTime();
+        await handler.RequestReceived.Task.InTime();
 
         await client.DisposeAsync().AsTask().InTime();
     }
 
     [Fact]
-    public async Task A_start_that_is_awaited_fails_with_its_first_attempt_and_can_be_repeated()
+    public async Task StartAsync_throws_if_the_first_attempt_fails_and_can_be_called_again()
     {
         var isReachable = false;
         await using var client = new PresenceHubClient(
             new HubConnectionBuilder()
                 .WithUrl(_app.Hub, options =>
-                    options.AccessTokenProvider = () => isReachable ? Task.FromResult<string?>("") : throw new IOException("no way there")
+                    options.AccessTokenProvider = () =>
+                        isReachable ? Task.FromResult<string?>("") : throw new IOException("The token endpoint is unreachable.")
                 )
                 .Build()
         );
         var room = new PresenceRoom(client, Topic);
 
         var failed = await Assert.ThrowsAnyAsync<Exception>(() => client.StartAsync().InTime());
-        Assert.Contains("no way there", failed.ToString(), StringComparison.Ordinal);
+        Assert.Contains("The token endpoint is unreachable.", failed.ToString(), StringComparison.Ordinal);
         isReachable = true;
         await client.StartAsync().InTime();
         await room.JoinAsync("alice").InTime();
@@ -97,7 +98,7 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_start_that_is_awaited_fails_at_a_server_that_never_answers()
+    public async Task StartAsync_times_out_if_the_server_never_responds()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
@@ -116,7 +117,7 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_connection_that_the_application_has_started_is_taken_as_it_is()
+    public async Task The_client_adopts_a_connection_that_is_already_open()
     {
         var connection = new HubConnectionBuilder().WithUrl(_app.Hub).Build();
         await connection.StartAsync().InTime();
@@ -156,21 +157,21 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     public void A_URL_that_is_not_absolute_is_rejected(string url) =>
         Assert.Contains(url, Assert.Throws<ArgumentException>(() => new PresenceHubClient(url)).Message, StringComparison.Ordinal);
 
-    private async Task RestartAsync(Func<Task>? meanwhile = null)
+    private async Task RestartAsync(Func<Task>? whileStopped = null)
     {
         var url = _app.Url;
         await _app.DisposeAsync();
-        await (meanwhile?.Invoke() ?? Task.CompletedTask);
+        await (whileStopped?.Invoke() ?? Task.CompletedTask);
         _app = await HubApp.StartAsync(url: url.ToString());
     }
 
-    private sealed class Silence : HttpMessageHandler
+    private sealed class HangingHandler : HttpMessageHandler
     {
-        public TaskCompletionSource Asked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource RequestReceived { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            Asked.TrySetResult();
+            RequestReceived.TrySetResult();
             return new TaskCompletionSource<HttpResponseMessage>().Task.WaitAsync(cancellationToken);
         }
     }

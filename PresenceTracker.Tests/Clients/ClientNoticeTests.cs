@@ -41,7 +41,7 @@ public sealed class ClientNoticeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_is_a_plain_HubException_with_the_servers_message_and_code()
+    public async Task A_rejection_is_a_plain_HubException_with_the_servers_message_and_code()
     {
         var refused = await Assert.ThrowsAsync<HubException>(() => new PresenceRoom(_client, Tracker.BansTopic).WatchAsync().InTime());
 
@@ -69,8 +69,8 @@ public sealed class ClientNoticeTests : IAsyncLifetime
 
         _members.Add("ann");
         await _app.Tracker.TrackAsync("elsewhere", "bob", Owner.Connection("bob"));
-        while (await NextEventAsync() is var told && told != $"missed {Topic}")
-            Assert.Equal("Forbidden: Members only.", told);
+        while (await NextEventAsync() is var next && next != $"missed {Topic}")
+            Assert.Equal("Forbidden: Members only.", next);
         await Expect.UntilAsync(() => _app.Tracker.IsOnline("ann") && _client.Friends.Online.Contains("bob"), "both to resume");
     }
 

@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The friends list of the client for .NET, at a real hub.</summary>
+/// <summary>The friends list of the .NET client, against a real hub.</summary>
 public sealed class FriendsListTests : HubTest
 {
     private const int KeysMax = 3;
@@ -36,7 +36,7 @@ public sealed class FriendsListTests : HubTest
     }
 
     [Fact]
-    public async Task It_tells_who_of_it_is_online_and_after_a_break_what_differs()
+    public async Task Online_friends_are_reported_and_a_reconnect_reports_only_the_differences()
     {
         await App.Tracker.TrackAsync("room:1", "ann", Lease);
         Friends.Add("ann", "bob");
@@ -52,7 +52,7 @@ public sealed class FriendsListTests : HubTest
     }
 
     [Fact]
-    public async Task Who_is_taken_off_it_is_told_of_no_more()
+    public async Task A_removed_friend_raises_no_more_events()
     {
         Friends.Add("ann", "bob");
         await App.Tracker.TrackAsync("room:1", "ann", Lease);
@@ -67,15 +67,15 @@ public sealed class FriendsListTests : HubTest
     }
 
     [Fact]
-    public async Task One_that_is_refused_says_why_and_is_asked_for_until_it_is_taken()
+    public async Task A_list_over_the_limit_is_rejected_and_works_once_it_is_shortened()
     {
-        var refusals = Channel.CreateUnbounded<HubException>();
-        Friends.Refused += refused => refusals.Writer.TryWrite(refused);
+        var rejections = Channel.CreateUnbounded<HubException>();
+        Friends.Refused += error => rejections.Writer.TryWrite(error);
         await App.Tracker.TrackAsync("room:1", "ann", Lease);
         Friends.Add("ann", "bob", "carol", "dave");
         Assert.StartsWith(
             "Limit exceeded for keys of a connection: 4",
-            (await refusals.Reader.ReadAsync().AsTask().InTime()).Message,
+            (await rejections.Reader.ReadAsync().AsTask().InTime()).Message,
             StringComparison.Ordinal
         );
 
@@ -85,20 +85,20 @@ public sealed class FriendsListTests : HubTest
     }
 
     [Fact]
-    public async Task One_whom_the_server_refuses_by_name_does_not_keep_the_others_waiting()
+    public async Task A_rejected_key_does_not_affect_the_other_friends()
     {
-        var refusals = Channel.CreateUnbounded<HubException>();
-        Friends.Refused += refused => refusals.Writer.TryWrite(refused);
+        var rejections = Channel.CreateUnbounded<HubException>();
+        Friends.Refused += error => rejections.Writer.TryWrite(error);
         await App.Tracker.TrackAsync("room:1", "ann", Lease);
 
         Friends.Add("admin", "ann");
 
-        Assert.Equal("Cannot watch admin.", (await refusals.Reader.ReadAsync().AsTask().InTime()).Message);
+        Assert.Equal("Cannot watch admin.", (await rejections.Reader.ReadAsync().AsTask().InTime()).Message);
         Assert.Equal(("ann", true), await NextAsync());
     }
 
     [Fact]
-    public async Task What_can_be_nobodys_key_is_refused_at_once_and_changes_nothing()
+    public async Task An_invalid_key_throws_and_adds_nothing()
     {
         await App.Tracker.TrackAsync("room:1", "ann", Lease);
         foreach (var key in new[] { "", null!, "__proto__", new string('k', 257), "\ud800" })

@@ -5,18 +5,18 @@ using static PresenceTracker.SignalR.Client.RoomChangeKind;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>Programs around the client for .NET as people write them.</summary>
+/// <summary>The .NET client with typical application code: game types, throwing handlers and expired tokens.</summary>
 public sealed class HubClientProgramTests : EdgeTest
 {
     private HubConnection? _connection;
 
     [Fact]
-    public async Task Types_of_games_with_public_fields_are_sent_and_read()
+    public async Task Types_with_public_fields_round_trip_as_metas_and_payloads()
     {
         await using var app = await HubApp.StartAsync();
         var (client, room) = Open(app);
-        var said = Channel.CreateUnbounded<Player>();
-        room.Said += message => said.Writer.TryWrite(message.As<Player[]>()![0]);
+        var messages = Channel.CreateUnbounded<Player>();
+        room.Said += message => messages.Writer.TryWrite(message.As<Player[]>()![0]);
         client.Start();
 
         await room.JoinAsync(
@@ -39,50 +39,50 @@ public sealed class HubClientProgramTests : EdgeTest
         Assert.Equal("""{"name":"Ann","level":3,"place":{"x":1.5}}""", app.Tracker.GetByKey(Room, "ann")[0].Meta.ToString());
         await Expect.UntilAsync(
             () => room.Keys.TryGetValue("ann", out var ann) && ann.Metas[0].As<Player>() is { Level: 3, Place.X: 1.5f },
-            "the room to list it"
+            "the updated meta"
         );
-        Assert.Equal("Ben", (await said.Reader.ReadAsync().AsTask().InTime()).Name);
+        Assert.Equal("Ben", (await messages.Reader.ReadAsync().AsTask().InTime()).Name);
     }
 
     [Fact]
-    public async Task A_handler_that_throws_keeps_no_other_from_being_called()
+    public async Task A_handler_that_throws_does_not_prevent_other_handlers_from_running()
     {
         await using var app = await HubApp.StartAsync();
         var (client, room) = Open(app);
-        var heard = new TaskCompletionSource<string>();
+        var received = new TaskCompletionSource<string>();
         var failed = new TaskCompletionSource<string>();
-        room.Said += _ => throw new InvalidOperationException("its object is gone");
-        room.Said += message => heard.TrySetResult(message.Name);
-        client.HandlerFailed += fault => failed.TrySetResult(fault.Message);
+        room.Said += _ => throw new InvalidOperationException("The handler failed.");
+        room.Said += message => received.TrySetResult(message.Name);
+        client.HandlerFailed += error => failed.TrySetResult(error.Message);
         client.Start();
         await room.JoinAsync("ann").InTime();
 
         await room.SendAsync("hello").InTime();
 
-        Assert.Equal(("hello", "its object is gone"), (await heard.Task.InTime(), await failed.Task.InTime()));
+        Assert.Equal(("hello", "The handler failed."), (await received.Task.InTime(), await failed.Task.InTime()));
     }
 
-    /// <summary>The hub lets anybody in, and so the user was a stranger until the connection happened to break.</summary>
+    /// <summary>A hub that allows anonymous connections treats an expired token as no token.</summary>
     [Fact]
-    public async Task Who_comes_back_with_a_token_that_has_run_out_signs_in_anew()
+    public async Task A_client_that_reconnects_as_an_anonymous_user_reconnects_again_for_a_new_token()
     {
         var users = new Queue<string?>(["ann", null, "ann"]);
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IUserIdProvider>(new Users(users)));
+        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IUserIdProvider>(new UserIdSequence(users)));
         var (client, room) = Open(app);
-        var refused = new TaskCompletionSource();
-        room.Refused += _ => refused.TrySetResult();
+        var rejected = new TaskCompletionSource();
+        room.Refused += _ => rejected.TrySetResult();
         client.Start();
         await room.JoinAsync().InTime();
 
         await app.Tracker.UntrackKeyAsync(Room, "ann");
         await _connection!.StopAsync();
-        await refused.Task.InTime();
+        await rejected.Task.InTime();
 
-        await Expect.UntilAsync(() => app.Tracker.List(Room).Contains("ann"), "ann to be back");
+        await Expect.UntilAsync(() => app.Tracker.List(Room).Contains("ann"), "ann to rejoin");
     }
 
     [Fact]
-    public async Task After_a_break_nobody_who_is_still_there_is_told_as_gone()
+    public async Task A_reconnect_reports_no_leave_for_users_who_are_still_present()
     {
         var lease = Owner.Lease(TimeSpan.FromHours(1));
         await using var app = await HubApp.StartAsync("presence.leave-grace = 1 h");
@@ -107,22 +107,22 @@ public sealed class HubClientProgramTests : EdgeTest
         await room.UpdateAsync(new { n = 1 }).InTime();
         await app.Tracker.UntrackAsync(Room, "carol", lease);
 
-        // One or two updates, for the client may be back before the second.
+        // One or two updates, because the client may reconnect before the second.
         var change = await changes.Reader.ReadAsync().AsTask().InTime();
         for (; change != (Left, "carol"); change = await changes.Reader.ReadAsync().AsTask().InTime())
             Assert.Equal((Updated, "bob"), change);
     }
 
-    /// <summary>The application refuses strangers by a text of its own, and the second token has run out too.</summary>
+    /// <summary>The authorizer rejects anonymous users with its own message, and two tokens in a row have expired.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Whoever_is_not_taken_back_signs_in_anew_whatever_the_reason_says(bool isPresent)
+    public async Task A_forbidden_rejoin_causes_reconnects_until_a_token_is_accepted(bool isPresent)
     {
         var users = new Queue<string?>(["ann", null, null, "ann"]);
         await using var app = await HubApp.StartAsync(
-            add: services => services.AddSingleton<IUserIdProvider>(new Users(users)),
-            authorizer: new UsersOnly()
+            add: services => services.AddSingleton<IUserIdProvider>(new UserIdSequence(users)),
+            authorizer: new AuthenticatedOnlyAuthorizer()
         );
         var (client, room) = Open(app);
         client.Start();
@@ -131,21 +131,24 @@ public sealed class HubClientProgramTests : EdgeTest
         await _connection!.StopAsync();
         await app.Tracker.TrackAsync(Room, "ben", Owner.Lease(TimeSpan.FromHours(1)));
 
-        await Expect.UntilAsync(() => room.Keys.ContainsKey("ben"), "ann to be back");
+        await Expect.UntilAsync(() => room.Keys.ContainsKey("ben"), "ann to rejoin");
     }
 
     /// <summary>
-    /// What the program adds while there is no connection, and what was refused from the start, changes nothing about that.
+    /// This also holds if a friend is added while the client is disconnected, or if one was rejected from the start.
     /// </summary>
     [Theory]
     [InlineData("ben", "carol")]
     [InlineData("ben admin", "ben")]
-    public async Task A_friends_list_that_is_not_taken_again_signs_in_anew(string friends, string addedOffline)
+    public async Task A_friends_list_that_is_forbidden_after_a_reconnect_causes_a_reconnect_for_a_new_token(
+        string friends,
+        string addedOffline
+    )
     {
         var users = new Queue<string?>(["ann", null, "ann"]);
         await using var app = await HubApp.StartAsync(
-            add: services => services.AddSingleton<IUserIdProvider>(new Users(users)),
-            authorizer: new UsersOnly()
+            add: services => services.AddSingleton<IUserIdProvider>(new UserIdSequence(users)),
+            authorizer: new AuthenticatedOnlyAuthorizer()
         );
         await app.Tracker.TrackAsync(Room, "ben", Owner.Lease(TimeSpan.FromHours(1)));
         var (client, _) = Open(app);
@@ -157,27 +160,29 @@ public sealed class HubClientProgramTests : EdgeTest
         await _connection!.StopAsync();
         await app.Tracker.UntrackKeyAsync(Room, "ben");
 
-        await Expect.UntilAsync(() => client.Friends.Online.IsEmpty, "the list to be told again");
+        await Expect.UntilAsync(() => client.Friends.Online.IsEmpty, "ben to go offline");
+        await app.Tracker.TrackAsync(Room, "ben", Owner.Lease(TimeSpan.FromHours(1)));
+        await Expect.UntilAsync(() => client.Friends.Online.Contains("ben"), "the friends list to resume");
     }
 
     [Fact]
-    public async Task A_room_whose_check_fails_on_the_server_does_not_end_the_connection()
+    public async Task An_authorizer_exception_during_a_rejoin_causes_no_reconnect()
     {
-        var check = new Failing();
-        await using var app = await HubApp.StartAsync(authorizer: check);
+        var authorizer = new ThrowingAuthorizer();
+        await using var app = await HubApp.StartAsync(authorizer: authorizer);
         var (client, room) = Open(app);
         var connections = 0;
         client.Connected += () => connections++;
-        var refusals = Channel.CreateUnbounded<int>();
-        room.Refused += _ => refusals.Writer.TryWrite(connections);
+        var rejections = Channel.CreateUnbounded<int>();
+        room.Refused += _ => rejections.Writer.TryWrite(connections);
         client.Start();
         await room.WatchAsync().InTime();
 
-        check.Fails = true;
+        authorizer.Fails = true;
         await _connection!.StopAsync();
 
-        for (var refused = 0; refused < 2; refused++)
-            Assert.Equal(2, await refusals.Reader.ReadAsync().AsTask().InTime());
+        for (var rejected = 0; rejected < 2; rejected++)
+            Assert.Equal(2, await rejections.Reader.ReadAsync().AsTask().InTime());
     }
 
     private (PresenceHubClient Client, PresenceRoom Room) Open(HubApp app)
@@ -187,12 +192,12 @@ public sealed class HubClientProgramTests : EdgeTest
         return (client, new PresenceRoom(client, Room));
     }
 
-    private sealed class Users(Queue<string?> next) : IUserIdProvider
+    private sealed class UserIdSequence(Queue<string?> next) : IUserIdProvider
     {
         public string? GetUserId(HubConnectionContext connection) => next.Dequeue();
     }
 
-    private sealed class UsersOnly : OpenAuthorizer
+    private sealed class AuthenticatedOnlyAuthorizer : OpenAuthorizer
     {
         public override ValueTask<PresenceAccess> MayJoinAsync(
             PresenceCaller caller,
@@ -208,18 +213,18 @@ public sealed class HubClientProgramTests : EdgeTest
             PresenceCaller caller,
             IReadOnlyCollection<string> keys,
             CancellationToken cancellationToken
-        ) => new(keys.Contains("admin") ? PresenceAccess.Refused("admin is nobody's friend") : Access(caller));
+        ) => new(keys.Contains("admin") ? PresenceAccess.Refused("Cannot watch admin.") : Access(caller));
 
         private static PresenceAccess Access(PresenceCaller caller) =>
             caller.UserId is null ? PresenceAccess.Refused("please sign in") : PresenceAccess.Allowed;
     }
 
-    private sealed class Failing : OpenAuthorizer
+    private sealed class ThrowingAuthorizer : OpenAuthorizer
     {
         public bool Fails { get; set; }
 
         public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-            Fails ? throw new InvalidOperationException("its database is away") : new(PresenceAccess.Allowed);
+            Fails ? throw new InvalidOperationException("The database is unreachable.") : new(PresenceAccess.Allowed);
     }
 
     private sealed class Player

@@ -7,7 +7,7 @@ using static PresenceTracker.SignalR.Client.RoomChangeKind;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The client for .NET, at a real hub.</summary>
+/// <summary>Rooms of the .NET client, against a real hub.</summary>
 public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-grace = 1 h")
 {
     private const string Topic = "room:1";
@@ -27,7 +27,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task Who_is_in_a_room_is_told_of_each_connection_there()
+    public async Task A_room_reports_the_join_update_and_leave_of_each_connection()
     {
         var changes = ChangesOf(_room);
         _client.Start();
@@ -53,19 +53,19 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task What_is_written_in_other_alphabets_is_the_servers_to_judge()
+    public async Task Non_ASCII_text_is_not_escaped_when_the_client_checks_the_size_of_a_call()
     {
         _client.Start();
 
-        var refused = await Assert.ThrowsAsync<HubException>(() =>
+        var rejected = await Assert.ThrowsAsync<HubException>(() =>
             _room.JoinAsync("alice", new { Text = new string('б', 10_000) }).InTime()
         );
 
-        Assert.StartsWith("Limit exceeded for meta: 2", refused.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Limit exceeded for meta: 2", rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Who_only_watches_is_not_there_and_hears_who_is()
+    public async Task A_watcher_receives_changes_without_being_listed()
     {
         var changes = ChangesOf(_room);
         await App.Tracker.TrackAsync(Topic, "bob", Lease);
@@ -81,9 +81,9 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task Who_names_no_key_is_there_as_the_user_whom_the_server_knows()
+    public async Task A_join_without_a_key_uses_the_id_of_the_authenticated_user()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IUserIdProvider, Alice>());
+        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IUserIdProvider, AliceUserIdProvider>());
         await using var client = new PresenceHubClient(ConnectionTo(app));
         client.Start();
 
@@ -93,7 +93,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task A_topic_has_one_room_of_a_client_at_a_time()
+    public async Task Only_one_room_of_a_client_can_join_a_topic_at_a_time()
     {
         var other = new PresenceRoom(_client, Topic);
         _client.Start();
@@ -106,9 +106,9 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         await Expect.UntilAsync(() => other.Keys.ContainsKey("bob"), "bob to be listed");
     }
 
-    /// <summary>As when one page that shows a topic comes in place of another.</summary>
+    /// <summary>This happens when one page replaces another that shows the same topic.</summary>
     [Fact]
-    public async Task A_room_that_is_entered_while_another_one_is_being_left_is_let_in_after_it()
+    public async Task A_room_can_join_a_topic_that_another_room_is_still_leaving()
     {
         var next = new PresenceRoom(_client, Topic);
         _client.Start();
@@ -119,11 +119,11 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
 
         await leaving.InTime();
         Assert.Equal(["bob"], App.Tracker.List(Topic).Keys);
-        await Expect.UntilAsync(() => next.Keys.ContainsKey("bob"), "bob to be told that he is there");
+        await Expect.UntilAsync(() => next.Keys.ContainsKey("bob"), "bob to be listed");
     }
 
     [Fact]
-    public async Task After_a_break_it_is_there_again_with_its_latest_meta_and_hears_only_what_differs()
+    public async Task A_reconnect_rejoins_with_the_latest_meta_and_reports_only_the_differences()
     {
         var changes = ChangesOf(_room);
         _client.Start();
@@ -146,39 +146,39 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         Assert.Equal(["alice", "carol"], _room.Keys.Keys);
         Assert.NotEqual(first, _room.Keys["alice"].Metas.Single().Ref);
 
-        // The one from before would keep all of the message that it came with.
+        // Reusing the old instance would keep the whole previous state message in memory.
         Assert.Equal(carol.Ref, _room.Keys["carol"].Metas.Single().Ref);
         Assert.NotSame(carol, _room.Keys["carol"].Metas.Single());
         Assert.Equal("""{"n":2}""", $"{Assert.Single(App.Tracker.GetByKey(Topic, "alice")).Meta}");
     }
 
     [Fact]
-    public async Task Who_is_in_a_room_of_thousands_can_be_told_their_number_alone()
+    public async Task A_count_only_room_receives_the_count_and_no_list()
     {
         var counts = Channel.CreateUnbounded<int>();
         _room.Changed += _ => counts.Writer.TryWrite(_room.Count);
         await App.Tracker.TrackAsync(Topic, "bob", Lease);
         _client.Start();
         await _room.JoinAsync("alice", countOnly: true).InTime();
-        await CountedAsync(2);
+        await WaitForCountAsync(2);
 
         await _connection.StopAsync();
         await App.Tracker.TrackAsync(Topic, "carol", Lease);
-        await CountedAsync(3);
+        await WaitForCountAsync(3);
         Assert.Empty(_room.Keys);
 
         await _room.LeaveAsync().InTime();
         await _room.WatchAsync(countOnly: true).InTime();
-        await CountedAsync(2);
+        await WaitForCountAsync(2);
 
-        async Task CountedAsync(int expected)
+        async Task WaitForCountAsync(int expected)
         {
             while (await counts.Reader.ReadAsync().AsTask().InTime() != expected) { }
         }
     }
 
     [Fact]
-    public async Task A_part_of_a_program_can_change_its_own_field_of_the_meta()
+    public async Task Concurrent_functional_updates_each_keep_their_field()
     {
         _client.Start();
         await _room.JoinAsync("alice", new Person("phone")).InTime();
@@ -196,7 +196,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task What_is_wanted_last_holds_however_fast_it_changes()
+    public async Task The_last_of_many_rapid_joins_leaves_and_updates_takes_effect()
     {
         _client.Start();
         await _room.JoinAsync("alice").InTime();
@@ -220,7 +220,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task Who_waits_is_told_when_the_client_is_disposed_and_who_comes_later_too()
+    public async Task Disposing_the_client_cancels_a_pending_join_and_fails_later_ones()
     {
         var joined = _room.JoinAsync("alice");
 
@@ -231,47 +231,44 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task A_meta_that_would_break_the_connection_is_not_sent()
+    public async Task A_meta_over_the_SignalR_message_limit_is_rejected_without_closing_the_connection()
     {
         _client.Start();
         await _room.JoinAsync("alice", new { n = 1 }).InTime();
-        var breaks = 0;
-        _client.Disconnected += _ => breaks++;
+        var disconnects = 0;
+        _client.Disconnected += _ => disconnects++;
 
-        var refused = await Assert.ThrowsAsync<HubException>(() => _room.UpdateAsync(new { text = new string('m', 40_000) }).InTime());
+        var rejected = await Assert.ThrowsAsync<HubException>(() => _room.UpdateAsync(new { text = new string('m', 40_000) }).InTime());
 
-        Assert.Contains("at most 32000", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("at most 32000", rejected.Message, StringComparison.Ordinal);
         await _room.UpdateAsync(new { n = 2 }).InTime();
-        Assert.Equal(0, breaks);
+        Assert.Equal(0, disconnects);
     }
 
     [Fact]
-    public async Task Who_is_not_taken_back_after_a_break_is_told_so_and_asks_until_it_is()
+    public async Task A_rejected_rejoin_is_reported_and_retried_until_it_succeeds()
     {
-        var rules = new Door();
-        await using var app = await HubApp.StartAsync(authorizer: rules);
+        var authorizer = new SwitchableAuthorizer();
+        await using var app = await HubApp.StartAsync(authorizer: authorizer);
         var connection = ConnectionTo(app);
         await using var client = new PresenceHubClient(connection);
         var room = new PresenceRoom(client, Topic);
-        var refusals = Channel.CreateUnbounded<HubException>();
-        room.Refused += refused => refusals.Writer.TryWrite(refused);
+        var rejections = Channel.CreateUnbounded<HubException>();
+        room.Refused += rejected => rejections.Writer.TryWrite(rejected);
         client.Start();
         await room.JoinAsync("alice").InTime();
 
-        rules.IsClosed = true;
+        authorizer.RejectsJoins = true;
         await connection.StopAsync();
-        await refusals.Reader.ReadAsync().AsTask().InTime();
-        await refusals.Reader.ReadAsync().AsTask().InTime();
-        rules.IsClosed = false;
+        await rejections.Reader.ReadAsync().AsTask().InTime();
+        await rejections.Reader.ReadAsync().AsTask().InTime();
+        authorizer.RejectsJoins = false;
 
-        await Expect.UntilAsync(
-            () => room.Keys.ContainsKey("alice") && app.Tracker.GetByKey(Topic, "alice").Count == 1,
-            "alice to be back"
-        );
+        await Expect.UntilAsync(() => room.Keys.ContainsKey("alice") && app.Tracker.GetByKey(Topic, "alice").Count == 1, "alice to rejoin");
     }
 
     [Fact]
-    public async Task What_the_server_refuses_changes_nothing_and_says_why()
+    public async Task A_rejected_call_throws_with_the_reason_and_changes_nothing()
     {
         _client.Start();
         await _room.JoinAsync("alice", new { n = 1 }).InTime();
@@ -281,12 +278,12 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
             await other.JoinAsync("alice").InTime();
         }
 
-        var refused = await Assert.ThrowsAsync<HubException>(() => others[^1].JoinAsync("alice").InTime());
-        Assert.StartsWith("Limit exceeded for topics of a connection: 4.", refused.Message, StringComparison.Ordinal);
+        var rejected = await Assert.ThrowsAsync<HubException>(() => others[^1].JoinAsync("alice").InTime());
+        Assert.StartsWith("Limit exceeded for topics of a connection: 4.", rejected.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<InvalidOperationException>(() => _room.JoinAsync("alice").InTime());
         await Assert.ThrowsAsync<HubException>(() => _room.UpdateAsync(new { text = new string('m', 5_000) }).InTime());
 
-        // It was not joined, so it can be once there is room.
+        // The rejected room can join once the connection is below the limit.
         await others[0].LeaveAsync().InTime();
         await others[^1].JoinAsync("alice").InTime();
         Assert.Equal("""{"n":1}""", $"{Assert.Single(App.Tracker.GetByKey(Topic, "alice")).Meta}");
@@ -295,10 +292,10 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     [Fact]
     public async Task A_join_waits_for_a_connection_until_the_room_is_left_or_the_wait_cancelled()
     {
-        using var enough = new CancellationTokenSource();
-        var cancelled = new PresenceRoom(_client, "room:2").JoinAsync("alice", cancellationToken: enough.Token);
+        using var cancellation = new CancellationTokenSource();
+        var cancelled = new PresenceRoom(_client, "room:2").JoinAsync("alice", cancellationToken: cancellation.Token);
         var left = _room.JoinAsync("alice");
-        await enough.CancelAsync();
+        await cancellation.CancelAsync();
         await _room.LeaveAsync().InTime();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.InTime());
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => left.InTime());
@@ -312,7 +309,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     [Fact]
-    public async Task Amid_many_changes_and_breaks_it_comes_to_list_what_the_server_does()
+    public async Task The_list_converges_after_many_changes_and_reconnects()
     {
         _client.Start();
         await _room.WatchAsync().InTime();
@@ -326,28 +323,28 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
 
         var expected = App.Tracker.List(Topic).Select(presence => (presence.Key, presence.Ref)).Order().ToArray();
         await Expect.UntilAsync(
-            () => _room.Keys.SelectMany(who => who.Value.Metas.Select(meta => (who.Key, meta.Ref))).Order().SequenceEqual(expected),
-            "the same to be listed"
+            () => _room.Keys.SelectMany(user => user.Value.Metas.Select(meta => (user.Key, meta.Ref))).Order().SequenceEqual(expected),
+            "the server's list"
         );
     }
 
     [Theory]
     [InlineData("the presence tracker has stopped: it was asked to")]
     [InlineData("shard 3 is not available: it is down after repeated crashes")]
-    public async Task What_a_node_of_the_former_release_answers_when_it_stops_is_a_lost_connection(string answer)
+    public async Task The_client_reconnects_when_a_server_of_0_1_reports_that_it_is_stopping(string error)
     {
-        var former = new FormerNode(answer);
+        var legacy = new LegacyNode(error);
         await using var app = await HubApp.StartAsync(
-            add: services => services.AddSingleton(former),
-            map: app => app.MapHub<FormerHub>("/former")
+            add: services => services.AddSingleton(legacy),
+            map: app => app.MapHub<LegacyHub>("/legacy")
         );
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(new Uri(app.Url, "/former")).Build());
+        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(new Uri(app.Url, "/legacy")).Build());
         client.Start();
 
         await new PresenceRoom(client, Topic).JoinAsync("alice").InTime();
 
-        Assert.Equal([$"{Topic} alice {{}}", $"{Topic} alice {{}}"], former.Joins.Select(join => join.Said));
-        Assert.Equal(2, former.Joins.DistinctBy(join => join.Connection).Count());
+        Assert.Equal([$"{Topic} alice {{}}", $"{Topic} alice {{}}"], legacy.Joins.Select(join => join.Arguments));
+        Assert.Equal(2, legacy.Joins.DistinctBy(join => join.Connection).Count());
     }
 
     private static HubConnection ConnectionTo(HubApp app) => new HubConnectionBuilder().WithUrl(app.Hub).Build();
@@ -359,41 +356,41 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         return changes;
     }
 
-    /// <summary>So many, over as many messages as it takes, sorted.</summary>
+    /// <summary>Reads events until they contain at least this many changes, and returns the changes sorted.</summary>
     private static async Task<IEnumerable<(RoomChangeKind Kind, string Key, bool IsOfKey)>> NextAsync(
         Channel<(RoomChangeKind Kind, string Key, bool IsOfKey)[]> changes,
         int count = 1
     )
     {
-        List<(RoomChangeKind Kind, string Key, bool IsOfKey)> taken = [];
-        while (taken.Count < count)
+        List<(RoomChangeKind Kind, string Key, bool IsOfKey)> received = [];
+        while (received.Count < count)
         {
-            taken.AddRange(await changes.Reader.ReadAsync().AsTask().InTime());
+            received.AddRange(await changes.Reader.ReadAsync().AsTask().InTime());
         }
 
-        return taken.OrderBy(change => change.Kind).ThenBy(change => change.Key, StringComparer.Ordinal);
+        return received.OrderBy(change => change.Kind).ThenBy(change => change.Key, StringComparer.Ordinal);
     }
 
     private sealed record Person(string Device, bool IsAway = false);
 
-    private sealed class Alice : IUserIdProvider
+    private sealed class AliceUserIdProvider : IUserIdProvider
     {
         public string GetUserId(HubConnectionContext connection) => "alice";
     }
 
-    private sealed class FormerNode(string answer)
+    private sealed class LegacyNode(string error)
     {
-        public ConcurrentQueue<(string Connection, string Said)> Joins { get; } = new();
+        public ConcurrentQueue<(string Connection, string Arguments)> Joins { get; } = new();
 
-        public void Join(string connection, string said)
+        public void Join(string connection, string arguments)
         {
-            Joins.Enqueue((connection, said));
+            Joins.Enqueue((connection, arguments));
             if (Joins.Count == 1)
-                throw new HubException(answer);
+                throw new HubException(error);
         }
     }
 
-    private sealed class FormerHub(FormerNode node) : Hub
+    private sealed class LegacyHub(LegacyNode node) : Hub
     {
         public Task Join(string topic, string? key, JsonElement? meta)
         {
@@ -402,15 +399,15 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         }
     }
 
-    private sealed class Door : OpenAuthorizer
+    private sealed class SwitchableAuthorizer : OpenAuthorizer
     {
-        public volatile bool IsClosed;
+        public volatile bool RejectsJoins;
 
         public override ValueTask<PresenceAccess> MayJoinAsync(
             PresenceCaller caller,
             string topic,
             string key,
             CancellationToken cancellationToken
-        ) => new(IsClosed ? PresenceAccess.Refused("closed") : PresenceAccess.Allowed);
+        ) => new(RejectsJoins ? PresenceAccess.Refused("closed") : PresenceAccess.Allowed);
     }
 }

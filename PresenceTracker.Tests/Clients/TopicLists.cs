@@ -1,12 +1,12 @@
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>What Hosts and clients list, compared. Metas of these tests say <c>status</c>.</summary>
+/// <summary>Compares the lists of Hosts and clients. Every meta must have a <c>status</c> field.</summary>
 internal static class TopicLists
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Every Host and every client comes to list this, and with the same refs.</summary>
-    /// <param name="expected">For each meta its key and its status, in order.</param>
+    /// <summary>Waits until every Host and client lists the expected presences, with identical refs.</summary>
+    /// <param name="expected">One "key status" string per meta, sorted.</param>
     public static Task EqualAsync(
         HostCluster cluster,
         string topic,
@@ -32,7 +32,7 @@ internal static class TopicLists
                 : string.Join("\n", lists.Select(list => $"{list.Name}: {list.State.ToJsonString()}"));
         });
 
-    /// <summary>A line for each meta: its key, and what it says of this.</summary>
+    /// <summary>One string per meta, with its key and the value of the field.</summary>
     private static IEnumerable<string> Listed(JsonObject state, string field) =>
         state
             .SelectMany(entry => entry.Value!["metas"]!.AsArray().Select(meta => $"{entry.Key} {meta![field]}"))
