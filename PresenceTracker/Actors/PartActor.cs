@@ -83,9 +83,10 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
             && !type.IsAssignableTo(typeof(Wire.Envelope))
         );
 
-    // Without this check, the receiver would silently drop a new type of message.
+    // Without this check, the receiver would silently drop a new type of message. The overlay also passes envelopes, which it unpacks from
+    // broadcasts, to the membership actor.
     private static object Checked(object message) =>
-        IsPartMessage(message)
+        IsPartMessage(message) || message is Wire.MembershipEnvelope
             ? message
             : throw new InvariantViolationException(
                 $"{message.GetType()} is missing from {nameof(PartActor)}.{nameof(PublicMessageTypes)}."

@@ -1,5 +1,4 @@
 using Akka.Event;
-using PresenceTracker.Clients;
 using PresenceTracker.Protocol.Broadcast;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Leases;
