@@ -22,12 +22,9 @@ public sealed class ManualScriptTests : IDisposable
 
     // Prepended to each snippet. It provides a client that has not joined a room yet.
     private const string SnippetPrelude = """
-        import { HttpTransportType, HubConnectionBuilder } from "@microsoft/signalr";
         import { Presence, PresenceClient } from "presence-tracker-client";
-        const client = new PresenceClient(new HubConnectionBuilder()
-          .withUrl(`${process.env.SERVER}/hubs/presence`, { skipNegotiation: true, transport: HttpTransportType.WebSockets }).build());
+        const client = PresenceClient.connect(`${process.env.SERVER}/hubs/presence`);
         const room = new Presence(client, "room:pieces");
-        client.start();
 
         """;
 

@@ -1,27 +1,33 @@
-import type { RefusedError } from "./refused-error.js";
-import type { Diff, Entries, TopicMessage } from "./types.js";
-/** The connection, as a subscription uses it. */
-export interface Connection {
-    readonly isConnected: boolean;
-    /** Identifies the current connection, and is aborted when it ends. */
-    readonly lifetime: AbortSignal;
-    /** Calls a hub method. Rejects with a `ConnectionLostError` or a `RefusedError`. */
-    invoke<T>(method: string, ...args: unknown[]): Promise<T>;
-    /** Reconnects to get a new token. Returns false if it has done so too recently. */
-    trySignIn(): boolean;
+import type { HubConnection } from "@microsoft/signalr";
+import { Session } from "./session.js";
+export interface ConnectionObserver {
+    /** Called once, before the first connection attempt. */
+    hubCreated(hub: HubConnection): void;
+    sessionStarted(session: Session): void;
+    sessionEnded(): void;
+    /**
+     * The connection was lost, or an attempt failed.
+     * @param isForToken Whether the connection was closed to replace its token.
+     */
+    failed(error: Error | undefined, isForToken: boolean): void;
 }
-/** A subscription to a topic, to which the client routes the server's events. */
-export interface TopicSubscription {
-    readonly topic: string;
-    /** Whether it has left the topic, or is leaving. */
-    readonly hasLeft: boolean;
-    connected(): void;
-    disconnected(): void;
-    stop(): void;
-    takeState(state: Entries<any>): void;
-    takeDiff(diff: Diff<any>): void;
-    takeCount(count: number): void;
-    takeMessage(message: TopicMessage): void;
-    takeMissed(): void;
-    takeEnded(error: RefusedError): void;
+/** Keeps a SignalR connection open from `start` to `stop`. It knows nothing about subscriptions. */
+export declare class Connection {
+    #private;
+    /** Undefined while disconnected. */
+    session: Session | undefined;
+    isStarted: boolean;
+    constructor(observer: ConnectionObserver);
+    /** Aborted when the current session, or the current series of connection attempts, ends. */
+    get phase(): AbortSignal;
+    /** Sets the SignalR connection, or a function that builds it at the first attempt. */
+    use(hub: HubConnection | (() => Promise<HubConnection>)): void;
+    start(): void;
+    stop(): Promise<void>;
+    /** Skips the backoff or, if connected, checks that the server still responds. */
+    connectNow(): void;
+    /** Replaces the connection, so that the server authenticates the client again. */
+    reconnectForToken(): void;
+    /** Calls a hub method once. Rejects with a `ConnectionLostError` or a `RefusedError`. */
+    invoke<T>(method: string, ...args: unknown[]): Promise<T>;
 }

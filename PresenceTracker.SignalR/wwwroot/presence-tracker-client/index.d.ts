@@ -1,6 +1,6 @@
 export { withConnectTimeout } from "./connect-timeout.js";
-export type { FriendsList } from "./friends-list.js";
-export { Presence } from "./presence.js";
-export { PresenceClient } from "./presence-client.js";
+export type { FriendsEvents, FriendsList } from "./friends-list.js";
+export { Presence, type PresenceEvents } from "./presence.js";
+export { type ClientEvents, PresenceClient } from "./presence-client.js";
 export { type PresenceErrorCode, RefusedError } from "./refused-error.js";
-export type { AnyMeta, Diff, Entries, Entry, JoinCallback, LeaveCallback, ListedMeta, MessageCallback, UpdateCallback } from "./types.js";
+export type { AnyMeta, ConnectionStatus, Diff, Entries, Entry, JoinCallback, LeaveCallback, ListedMeta, MessageCallback, SubscriptionStatus, TokenCallback, UpdateCallback, } from "./types.js";

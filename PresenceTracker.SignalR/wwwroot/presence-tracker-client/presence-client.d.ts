@@ -1,5 +1,12 @@
 import type { HubConnection } from "@microsoft/signalr";
 import { FriendsList } from "./friends-list.js";
+import type { ConnectionStatus, TokenCallback } from "./types.js";
+/** The events of `PresenceClient.addListener`. */
+export interface ClientEvents {
+    connected: () => void;
+    disconnected: (error: Error | undefined) => void;
+    status: (status: ConnectionStatus, error: Error | undefined) => void;
+}
 /**
  * Maintains a connection to a presence hub. If the connection fails, the client reconnects until you call `stop`, and rejoins every topic
  * with its latest meta.
@@ -8,8 +15,21 @@ export declare class PresenceClient {
     #private;
     /** Tracks which of a list of keys are online, in any topic. */
     readonly friends: FriendsList;
+    /** Creates a client that has not been started. See `connect` for the parameters. */
+    constructor(url: string | URL, getToken?: TokenCallback);
     /** @param hub A SignalR connection, started or not. You can also use it for your own calls. It does not need `withAutomaticReconnect`. */
     constructor(hub: HubConnection);
+    /**
+     * Creates a client and starts it. You can join topics immediately. It uses WebSockets, and needs no sticky sessions.
+     * @param url The URL of the hub, such as `https://example.com/hubs/presence`. In a browser, it can be relative.
+     * @param getToken Returns a user token or API key. It is called for each connection, and before the token expires.
+     */
+    static connect(url: string | URL, getToken?: TokenCallback): PresenceClient;
+    get status(): ConnectionStatus;
+    /** Why the client is not connected or, while it is, why the last token renewal failed. */
+    get error(): Error | undefined;
+    /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+    addListener<TEvent extends keyof ClientEvents>(event: TEvent, listener: ClientEvents[TEvent]): () => void;
     /** Sets the callback for each successful connection. Topics are still being rejoined when it is called. */
     onConnected(callback: () => void): void;
     /**
@@ -19,11 +39,19 @@ export declare class PresenceClient {
     onDisconnected(callback: (error: Error | undefined) => void): void;
     /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */
     start(): void;
-    /** Closes the connection. Presences stay listed until the leave grace ends; call `leave` first to remove one immediately. */
+    /**
+     * Closes the connection and ends every `Presence`; `start` does not rejoin them. Presences stay listed until the leave grace ends; call
+     * `leave` first to remove one immediately.
+     */
     stop(): Promise<void>;
     /**
      * Reconnects immediately and resets the backoff. If the client is connected, checks that the server still responds. The client calls this
      * itself when the browser comes back online, or the page becomes visible after 30 seconds or more.
      */
     connectNow(): void;
+    /**
+     * Gets a new token now, for example because the user's permissions have changed, and retries rejected subscriptions. Reconnects if the
+     * open connection cannot accept the token. Rejects if the token callback fails, or the server rejects the token.
+     */
+    renewToken(): Promise<void>;
 }

@@ -1,19 +1,34 @@
+import { LastSeenTimes } from "./last-seen-times.js";
 import type { PresenceClient } from "./presence-client.js";
-import { type PresenceSnapshot, type TopicRequest } from "./shared-topic.js";
+import { type HookRequest, type Mode, type TopicSnapshot } from "./shared-topic.js";
 /**
- * Records what the mounted React components need, and brings one client in line with that in a microtask. StrictMode and changed props
- * remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
+ * Records what the mounted React components need, and makes that the desired state of one client in a microtask. StrictMode and changed
+ * props remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
  */
 export declare class PresenceStore {
     #private;
+    /** Undefined until the provider has mounted. */
+    client: PresenceClient | undefined;
+    lastSeen: LastSeenTimes | undefined;
+    /** When the components were last notified of a change, by performance.now(). */
+    notifiedAt: number;
+    /** Counts the renders that `requestProbe` has caused. */
+    probes: number;
     constructor(createClient: () => PresenceClient);
     readonly subscribe: (listener: () => void) => (() => void);
     /** Keeps the client running until the returned function is called. */
     open(): () => void;
-    /** Joins or watches the topic until the returned function is called. */
-    addTopic(request: TopicRequest): () => void;
+    /** Joins, watches or listens to the topic until the returned function is called. */
+    addTopic(request: HookRequest): () => void;
     /** Follows the keys until the returned function is called. */
-    addKeys(keys: readonly string[]): () => void;
-    snapshotOf(topic: string): PresenceSnapshot<any>;
+    addKeys(keys: readonly string[], { withLastSeen }?: {
+        withLastSeen?: boolean | undefined;
+    }): () => void;
+    snapshotOf(topic: string, mode: Mode): TopicSnapshot<any>;
     isOnline(key: string): boolean;
+    send(topic: string, name: string, payload: unknown): Promise<void>;
+    /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
+    requestProbe(): void;
+    /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
+    tokenCallbackChanged(): void;
 }

@@ -1,20 +1,38 @@
+import { ConnectionLostError } from "./connection-lost-error.js";
+import { LastSeenTimes } from "./last-seen-times.js";
+import { retryDelay } from "./retry-delay.js";
 import { LOADING, SharedTopic } from "./shared-topic.js";
+const PROBE_DELAY_MS = 10;
+const idOf = (topic, mode) => `${mode} ${topic}`;
+// Modes that show the same data.
+const COUNTERPARTS = {
+    join: "watch", watch: "join", joinCount: "watchCount", watchCount: "joinCount", listen: "listen",
+};
 /**
- * Records what the mounted React components need, and brings one client in line with that in a microtask. StrictMode and changed props
- * remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
+ * Records what the mounted React components need, and makes that the desired state of one client in a microtask. StrictMode and changed
+ * props remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
  */
 export class PresenceStore {
+    /** Undefined until the provider has mounted. */
+    client;
+    lastSeen;
+    /** When the components were last notified of a change, by performance.now(). */
+    notifiedAt = -Infinity;
+    /** Counts the renders that `requestProbe` has caused. */
+    probes = 0;
     #createClient;
     #listeners = new Set();
     // What the components need, oldest first.
     #providers = new Set();
     #topicRequests = new Set();
     #keyRequests = new Set();
-    // What the client has.
-    #client;
     #topics = new Map();
-    #keys = new Set();
+    #hookKeysJson = "[]";
     #isScheduled = false;
+    #isNotifying = false;
+    #isProbeScheduled = false;
+    #tokenTimer;
+    #tokenAttempts = 0;
     constructor(createClient) {
         this.#createClient = createClient;
     }
@@ -26,19 +44,51 @@ export class PresenceStore {
     open() {
         return this.#add(this.#providers, {});
     }
-    /** Joins or watches the topic until the returned function is called. */
+    /** Joins, watches or listens to the topic until the returned function is called. */
     addTopic(request) {
         return this.#add(this.#topicRequests, request);
     }
     /** Follows the keys until the returned function is called. */
-    addKeys(keys) {
-        return this.#add(this.#keyRequests, keys);
+    addKeys(keys, { withLastSeen = false } = {}) {
+        return this.#add(this.#keyRequests, { keys, withLastSeen });
     }
-    snapshotOf(topic) {
-        return this.#topics.get(topic)?.snapshot ?? LOADING;
+    snapshotOf(topic, mode) {
+        // A component that switches between watching and joining keeps its list.
+        const counterpart = this.#topics.get(idOf(topic, COUNTERPARTS[mode]))?.snapshot;
+        return this.#topics.get(idOf(topic, mode))?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
     }
     isOnline(key) {
-        return this.#client?.friends.online.has(key) ?? false;
+        return this.client?.friends.online.has(key) ?? false;
+    }
+    async send(topic, name, payload) {
+        // Lets the joins of the same commit go first.
+        await undefined;
+        if (!this.client) {
+            throw new ConnectionLostError("The client is not connected.");
+        }
+        await this.client.topics.send(topic, name, payload ?? null);
+    }
+    /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
+    requestProbe() {
+        if (!this.#isProbeScheduled) {
+            this.#isProbeScheduled = true;
+            setTimeout(() => {
+                this.#isProbeScheduled = false;
+                this.probes++;
+                this.#notify();
+            }, PROBE_DELAY_MS);
+        }
+    }
+    /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
+    tokenCallbackChanged() {
+        if (!this.client?.reconciler.needsCredentials) {
+            this.#tokenAttempts = 0;
+            return;
+        }
+        this.#tokenTimer ??= setTimeout(() => {
+            this.#tokenTimer = undefined;
+            this.client?.checkForNewToken();
+        }, retryDelay(this.#tokenAttempts++, Math.random()));
     }
     #add(requests, request) {
         requests.add(request);
@@ -53,58 +103,78 @@ export class PresenceStore {
             this.#isScheduled = true;
             queueMicrotask(() => {
                 this.#isScheduled = false;
-                this.#reconcile();
+                this.#apply();
             });
         }
     }
-    #reconcile() {
+    #apply() {
         if (this.#providers.size === 0) {
             this.#stop();
             return;
         }
-        const client = (this.#client ??= this.#start());
-        this.#reconcileTopics(client);
-        this.#reconcileKeys(client);
+        const client = (this.client ??= this.#start());
+        client.reconciler.run(() => {
+            this.#applyTopics(client);
+            this.#applyKeys(client);
+        });
     }
     #start() {
         const client = this.#createClient();
-        client.friends.onChange(this.#notify);
-        client.start();
+        this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
+        client.addListener("status", this.#notify);
+        client.friends.addListener("change", this.#notify);
+        client.friends.addListener("status", this.#notify);
+        if (client.status === "stopped") {
+            client.start();
+        }
+        this.#notify();
         return client;
     }
     #stop() {
-        this.#client?.stop().catch(console.error);
-        this.#client = undefined;
+        this.client?.stop().catch(console.error);
+        this.client?.friends.setHookKeys([]);
+        this.lastSeen?.setKeys([]);
         this.#topics.forEach(shared => shared.leave());
         this.#topics.clear();
-        this.#keys.clear();
+        this.#hookKeysJson = "[]";
+        clearTimeout(this.#tokenTimer);
+        this.client = this.lastSeen = this.#tokenTimer = undefined;
     }
-    #reconcileTopics(client) {
-        const requests = [...this.#topicRequests];
-        const wanted = new Set(requests.map(request => request.topic));
-        for (const [topic, shared] of this.#topics) {
-            if (!wanted.has(topic)) {
-                shared.leave();
-                this.#topics.delete(topic);
+    #applyTopics(client) {
+        const groups = new Map();
+        for (const request of this.#topicRequests) {
+            const id = idOf(request.topic, request.mode);
+            groups.set(id, [request, ...(groups.get(id) ?? [])]);
+            if (!this.#topics.has(id)) {
+                this.#topics.set(id, new SharedTopic(client.topics.getOrAdd(request.topic), request.mode, this.#notify));
             }
         }
-        for (const topic of wanted) {
-            const shared = this.#topics.get(topic) ?? new SharedTopic(client, topic, this.#notify);
-            this.#topics.set(topic, shared);
-            shared.apply(requests.filter(request => request.topic === topic));
+        groups.forEach((hooks, id) => this.#topics.get(id).apply(hooks));
+        for (const [id, shared] of this.#topics) {
+            if (!groups.has(id)) {
+                this.#topics.delete(id);
+                shared.leave();
+            }
         }
     }
-    #reconcileKeys(client) {
-        const before = this.#keys;
-        this.#keys = new Set([...this.#keyRequests].flat());
-        const removed = [...before].filter(key => !this.#keys.has(key));
-        const added = [...this.#keys].filter(key => !before.has(key));
-        if (removed.length > 0) {
-            client.friends.remove(...removed);
-        }
-        if (added.length > 0) {
-            client.friends.add(...added);
+    #applyKeys(client) {
+        const requests = [...this.#keyRequests];
+        const json = JSON.stringify(requests);
+        if (json !== this.#hookKeysJson) {
+            this.#hookKeysJson = json;
+            client.friends.setHookKeys(requests.flatMap(request => request.keys));
+            this.lastSeen?.setKeys(requests.flatMap(request => (request.withLastSeen ? request.keys : [])));
         }
     }
-    #notify = () => this.#listeners.forEach(listener => listener());
+    /** Notifies once for all the changes of an event. Otherwise a state with n friends would evaluate n hooks n times. */
+    #notify = () => {
+        if (!this.#isNotifying) {
+            this.#isNotifying = true;
+            queueMicrotask(() => {
+                this.#isNotifying = false;
+                this.notifiedAt = performance.now();
+                this.#listeners.forEach(listener => listener());
+            });
+        }
+    };
 }

@@ -1,11 +1,22 @@
 import type { PresenceClient } from "./presence-client.js";
-import { RefusedError } from "./refused-error.js";
-import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, UpdateCallback } from "./types.js";
+import type { RefusedError } from "./refused-error.js";
+import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback } from "./types.js";
+/** The events of `Presence.addListener`. Except for `status`, each is described at its setter, such as `onJoin`. */
+export interface PresenceEvents<TMeta extends object = AnyMeta> {
+    join: JoinCallback<TMeta>;
+    leave: LeaveCallback<TMeta>;
+    update: UpdateCallback<TMeta>;
+    sync: () => void;
+    error: (error: RefusedError) => void;
+    messagesMissed: (topic: string) => void;
+    status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
+}
 /**
  * The list of one topic, and this client's own presence in it. The API follows phoenix.js, except that a changed meta is reported only to
- * `onUpdate`. Each event has one callback; setting another replaces it. `state` is already up to date when a callback runs.
+ * `onUpdate`. Each `on` method has one callback; setting another replaces it. `state` is already up to date when a callback runs.
+ * @typeParam TMessages The payload type of each message name.
  */
-export declare class Presence<TMeta extends object = AnyMeta> {
+export declare class Presence<TMeta extends object = AnyMeta, TMessages extends object = Record<string, any>> {
     #private;
     readonly topic: string;
     constructor(client: PresenceClient, topic: string);
@@ -13,6 +24,14 @@ export declare class Presence<TMeta extends object = AnyMeta> {
     get state(): Entries<TMeta>;
     /** The number of keys in the topic. Also available with `countOnly`. */
     get count(): number;
+    /** Whether the list and the messages are up to date. It is `ended` after `leave`, and after the client's `stop`. */
+    get status(): SubscriptionStatus;
+    /** Why the status is `retrying` or `failed`. */
+    get error(): RefusedError | undefined;
+    /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+    addListener<TEvent extends keyof PresenceEvents>(event: TEvent, listener: PresenceEvents<TMeta>[TEvent]): () => void;
+    /** Like `on`, but keeps the other listeners for this name. Returns a function that removes the listener. */
+    addMessageListener<TName extends keyof TMessages & string>(name: TName, listener: MessageCallback<TMessages[TName]>): () => void;
     /** Sets the callback for a meta that joins. `current` is undefined if it is the first meta of its key. */
     onJoin(callback: JoinCallback<TMeta>): void;
     /** Sets the callback for a meta that leaves. `current.metas` is empty if it was the last meta of its key. */
@@ -23,7 +42,7 @@ export declare class Presence<TMeta extends object = AnyMeta> {
     onSync(callback: () => void): void;
     /**
      * Sets the callback for when the server ends this subscription, or rejects the rejoin after a reconnect. The error has a `code`, such as
-     * `Banned`. `state` is not updated meanwhile. The client keeps trying to rejoin, with backoff, until you call `leave`.
+     * `Banned`. `state` is not updated meanwhile. While `status` is `retrying`, the client keeps trying to rejoin, with backoff.
      */
     onError(callback: (error: RefusedError) => void): void;
     /**
@@ -36,13 +55,13 @@ export declare class Presence<TMeta extends object = AnyMeta> {
      * it waits for the rejoin. Rejects with a `RefusedError` if the server rejects it. By default, you must join before you send.
      * @param name The kind of message, such as `typing`.
      */
-    send(name: string, payload?: unknown): Promise<void>;
+    send<TName extends keyof TMessages & string>(name: TName, payload?: TMessages[TName]): Promise<void>;
     /** Sets the callback for messages with this name, including your own. Set the first one before `join`, so that none is missed. */
-    on(name: string, callback: MessageCallback): void;
+    on<TName extends keyof TMessages & string>(name: TName, callback: MessageCallback<TMessages[TName]>): void;
     list(): Entry<TMeta>[];
     list<T>(by: (key: string, entry: Entry<TMeta>) => T): T[];
     /**
-     * Joins the topic. Waits for a connection if there is none.
+     * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
      * @param key Omit it to use the id of the authenticated user.
      * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Use it for rooms with thousands of
      * users. It requires permission to list the topic.

@@ -1,119 +1,115 @@
-import { ConnectionLostError } from "./connection-lost-error.js";
-import { copyOf, Membership } from "./membership.js";
-import { RefusedError } from "./refused-error.js";
-import { reported } from "./reported.js";
-import { retryDelay } from "./retry-delay.js";
-import { TopicState } from "./topic-state.js";
-// Our hub sends the state first. If diffs overtake it anyway, the latest ones are kept, because the state may not include them.
-const PENDING_DIFFS_MAX = 1000;
-const nothing = () => { };
+import { Listeners } from "./listeners.js";
+import { TopicRequest } from "./topic-request.js";
+const EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "status"];
 /**
  * The list of one topic, and this client's own presence in it. The API follows phoenix.js, except that a changed meta is reported only to
- * `onUpdate`. Each event has one callback; setting another replaces it. `state` is already up to date when a callback runs.
+ * `onUpdate`. Each `on` method has one callback; setting another replaces it. `state` is already up to date when a callback runs.
+ * @typeParam TMessages The payload type of each message name.
  */
 export class Presence {
     topic;
     #client;
-    // The desired membership, and the one that was sent on this connection. #run makes the second match the first.
-    #membership;
-    #entered;
-    #isRunning = false;
-    // The server has ended a subscription of #entered. A join may have crossed that notice, so a leave is still sent.
-    #mustRejoin = false;
-    // Resolves when the server has responded to the join; undefined if no join is pending.
-    #entry;
-    #endEntry = nothing;
+    #listeners = new Listeners(this, EVENTS);
+    #messageListeners = new Listeners(this);
+    #noEntries = Object.create(null);
+    // The latest join or watch. It stays after it has ended, for its status.
+    #latest;
     #left = Promise.resolve();
-    #refusals = 0;
-    #retryTimer;
-    #topicState = new TopicState();
-    #count;
-    #hasState = false;
-    #pendingDiffs = [];
-    #onJoin = nothing;
-    #onLeave = nothing;
-    #onUpdate = nothing;
-    #onSync = nothing;
-    #onError = nothing;
-    #onMessagesMissed = nothing;
-    #onMessage = new Map();
+    // Calls the callbacks for the first list, if that has been deferred.
+    #deferredReport;
     constructor(client, topic) {
         this.#client = client;
         this.topic = topic;
     }
     /** The presences in the topic, by key. Do not modify it. It is empty until the first state arrives, and after `leave`. */
     get state() {
-        return this.#topicState.entries;
+        const open = this.#open;
+        return open?.request.hasData && open.request.feed === "list" ? open.topic.data.entries : this.#noEntries;
     }
     /** The number of keys in the topic. Also available with `countOnly`. */
     get count() {
-        return this.#count ?? Object.keys(this.state).length;
+        return this.#open?.request.hasData ? this.#open.topic.data.count : 0;
+    }
+    /** Whether the list and the messages are up to date. It is `ended` after `leave`, and after the client's `stop`. */
+    get status() {
+        return this.#latest?.request.status ?? "idle";
+    }
+    /** Why the status is `retrying` or `failed`. */
+    get error() {
+        return this.#latest?.request.error;
+    }
+    /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+    addListener(event, listener) {
+        return this.#listeners.add(event, listener);
+    }
+    /** Like `on`, but keeps the other listeners for this name. Returns a function that removes the listener. */
+    addMessageListener(name, listener) {
+        const remove = this.#messageListeners.add(name, listener);
+        this.#messageListenersChanged();
+        return () => {
+            remove();
+            this.#messageListenersChanged();
+        };
     }
     /** Sets the callback for a meta that joins. `current` is undefined if it is the first meta of its key. */
     onJoin(callback) {
-        this.#onJoin = reported(callback);
+        this.#listeners.set("join", callback);
     }
     /** Sets the callback for a meta that leaves. `current.metas` is empty if it was the last meta of its key. */
     onLeave(callback) {
-        this.#onLeave = reported(callback);
+        this.#listeners.set("leave", callback);
     }
     /** Sets the callback for a changed meta. An update calls neither `onJoin` nor `onLeave`. */
     onUpdate(callback) {
-        this.#onUpdate = reported(callback);
+        this.#listeners.set("update", callback);
     }
     /** Sets the callback that runs after each state or diff from the server, even if nothing changed. */
     onSync(callback) {
-        this.#onSync = reported(callback);
+        this.#listeners.set("sync", callback);
     }
     /**
      * Sets the callback for when the server ends this subscription, or rejects the rejoin after a reconnect. The error has a `code`, such as
-     * `Banned`. `state` is not updated meanwhile. The client keeps trying to rejoin, with backoff, until you call `leave`.
+     * `Banned`. `state` is not updated meanwhile. While `status` is `retrying`, the client keeps trying to rejoin, with backoff.
      */
     onError(callback) {
-        this.#onError = reported(callback);
+        this.#listeners.set("error", callback);
     }
     /**
      * Sets the callback for a gap in the topic's messages: the client read too slowly, or has just rejoined after a reconnect. Messages
      * are arriving again when it is called, so you can fetch the missing ones from your own backend. Requires a callback set with `on`.
      */
     onMessagesMissed(callback) {
-        this.#onMessagesMissed = reported(callback);
+        this.#listeners.set("messagesMissed", callback);
     }
     /**
      * Sends a message to all subscribers of the topic, on every server. It is not queued while the client is disconnected; during a rejoin,
      * it waits for the rejoin. Rejects with a `RefusedError` if the server rejects it. By default, you must join before you send.
      * @param name The kind of message, such as `typing`.
      */
-    async send(name, payload = null) {
-        if (this.#entry && this.#client.isConnected) {
-            await this.#entry;
-        }
-        return this.#client.invoke("SendToTopic", this.topic, name, payload);
+    send(name, payload) {
+        return this.#client.topics.send(this.topic, name, payload ?? null);
     }
     /** Sets the callback for messages with this name, including your own. Set the first one before `join`, so that none is missed. */
     on(name, callback) {
-        const isFirst = this.#onMessage.size === 0;
-        this.#onMessage.set(name, reported(callback));
-        if (isFirst && this.#isEntered && !this.#entry) {
-            void this.#listen().catch(nothing);
-        }
+        this.#messageListeners.set(name, callback);
+        this.#messageListenersChanged();
     }
     list(by) {
         return Object.entries(this.state).map(([key, entry]) => (by ? by(key, entry) : entry));
     }
     /**
-     * Joins the topic. Waits for a connection if there is none.
+     * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
      * @param key Omit it to use the id of the authenticated user.
      * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Use it for rooms with thousands of
      * users. It requires permission to list the topic.
      * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
      */
     async join(key, meta, { countOnly = false } = {}) {
-        return this.#enter(new Membership({ key: key ?? null, isPresent: true, countOnly }, copyOf(meta)));
+        return this.#enter(countOnly, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
     }
     /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
     async watch({ countOnly = false } = {}) {
-        await this.#enter(new Membership({ isPresent: false, countOnly }, copyOf(undefined)));
+        await this.#enter(countOnly);
     }
     /**
      * Replaces this client's meta with a value, or with the result of a function that receives the latest meta. If the client is
@@ -121,301 +117,92 @@ export class Presence {
      * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the meta, and keeps the previous one.
      */
     async update(meta) {
-        const membership = this.#membership;
-        if (!membership?.isPresent) {
+        const open = this.#open;
+        if (!open?.request.isPresent) {
             throw new Error(`The topic ${this.topic} was not joined. Call join() first.`);
         }
-        return this.#setMeta(membership, copyOf(meta instanceof Function ? meta(copyOf(membership.meta)) : meta));
+        const { topic, request } = open;
+        request.metaJson = JSON.stringify((meta instanceof Function ? meta(JSON.parse(request.metaJson)) : meta) ?? {});
+        const accepted = request.whenAccepted();
+        topic.put(request);
+        return accepted;
     }
     /** Leaves immediately, and calls no more callbacks. If the client is disconnected, the presence ends after the leave grace. */
     leave() {
-        const membership = this.#membership;
-        if (membership) {
-            this.#end(new Error(`The topic ${this.topic} was left.`));
-            this.#left =
-                membership === this.#entered ? new Promise((resolve, reject) => (membership.onLeft = { resolve, reject })) : Promise.resolve();
-            void this.#run();
+        if (this.#open) {
+            this.#left = this.#open.topic.remove(this.#open.request, new Error(`The topic ${this.topic} was left.`));
         }
         return this.#left;
     }
-    /** Whether it has left the topic, or is leaving. @internal */
-    get hasLeft() {
-        return !this.#membership;
+    get #open() {
+        return this.#latest?.request.closedBy ? undefined : this.#latest;
     }
-    /** Called after a connect, and when the previous presence of the topic has left. @internal */
-    connected() {
-        void this.#run();
-    }
-    /** @internal */
-    disconnected() {
-        this.#entryEnded();
-        clearTimeout(this.#retryTimer);
-        this.#refusals = 0;
-        this.#entered?.onLeft?.resolve();
-        this.#markLeft();
-        if (this.#membership) {
-            this.#membership.isSent = false;
-        }
-    }
-    /** @internal */
-    stop() {
-        this.#end(new Error("The client was stopped."));
-        this.disconnected();
-    }
-    /** @internal */
-    takeState(state) {
-        if (this.#isEntered) {
-            const changes = this.#topicState.replace(state);
-            this.#hasState = true;
-            for (const diff of this.#pendingDiffs.splice(0)) {
-                changes.push(...this.#topicState.apply(diff));
-            }
-            this.#reportChanges(changes);
-        }
-    }
-    /** @internal */
-    takeDiff(diff) {
-        if (!this.#isEntered) {
-            return;
-        }
-        if (this.#hasState) {
-            this.#reportChanges(this.#topicState.apply(diff));
-            return;
-        }
-        this.#pendingDiffs.push(diff);
-        if (this.#pendingDiffs.length > PENDING_DIFFS_MAX) {
-            this.#pendingDiffs.shift();
-        }
-    }
-    /** @internal */
-    takeMessage({ name, payload, sender }) {
-        if (this.#isEntered) {
-            this.#onMessage.get(name)?.(payload, sender);
-        }
-    }
-    /** @internal */
-    takeMissed() {
-        if (this.#isEntered && this.#onMessage.size > 0) {
-            this.#onMessagesMissed(this.topic);
-        }
-    }
-    /** The server has ended the presence, the watch or the messages of this topic. @internal */
-    takeEnded(error) {
-        const membership = this.#membership;
-        if (!membership || !this.#isEntered || this.#mustRejoin) {
-            return;
-        }
-        this.#mustRejoin = true;
-        membership.isSent = false;
-        membership.signIns.giveUp();
-        this.#retryLater();
-        this.#onError(error);
-    }
-    /** @internal */
-    takeCount(count) {
-        if (this.#isEntered) {
-            this.#count = count;
-            this.#onSync();
-        }
-    }
-    /** Whether the topic's events belong to the current membership. */
-    get #isEntered() {
-        return this.#entered !== undefined && this.#entered === this.#membership;
-    }
-    #reportChanges(changes) {
-        for (const change of changes) {
-            switch (change.kind) {
-                case "join":
-                    this.#onJoin(change.key, change.current, change.joined);
-                    break;
-                case "update":
-                    this.#onUpdate(change.key, change.previous, change.meta);
-                    break;
-                case "leave":
-                    this.#onLeave(change.key, change.current, change.left);
-                    break;
-            }
-        }
-        this.#onSync();
-    }
-    #enter(membership) {
-        if (this.#membership) {
+    /** @param member Omitted for a watch. */
+    #enter(countOnly, member) {
+        if (this.#open) {
             throw new Error(`The topic ${this.topic} was joined before. Call update() or leave().`);
         }
-        this.#client.claim(this);
-        this.#membership = membership;
-        this.#beginEntry();
-        return this.#setMeta(membership, membership.meta);
-    }
-    #beginEntry() {
-        this.#entry ??= new Promise(resolve => (this.#endEntry = resolve));
-    }
-    #entryEnded() {
-        this.#entry = undefined;
-        this.#endEntry();
-    }
-    #setMeta(membership, meta) {
-        const answer = membership.setMeta(meta);
-        void this.#run();
-        return answer;
-    }
-    #end(reason) {
-        for (const waiting of this.#membership?.takeWaiting() ?? []) {
-            waiting.reject(reason);
+        const topic = this.#client.topics.getOrAdd(this.topic);
+        if (member && topic.requests.some(other => other.isPresent && !other.isDeclarative)) {
+            throw new Error(`This client has another Presence that has joined ${this.topic}. Leave it first.`);
         }
-        this.#membership = undefined;
-        this.#entryEnded();
-        this.#topicState = new TopicState();
-        this.#count = undefined;
-        this.#releaseIfOver();
+        const request = new TopicRequest({ isPresent: member !== undefined, feed: countOnly ? "count" : "list", isDeclarative: false }, {
+            synced: changes => this.#synced(request, changes),
+            statusChanged: () => this.#listeners.emit("status", request.status, request.error),
+            message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),
+            messagesMissed: () => this.#inOrder(request, () => this.#listeners.emit("messagesMissed", this.topic)),
+            interrupted: error => this.#inOrder(request, () => this.#listeners.emit("error", error)),
+        });
+        Object.assign(request, member, { wantsMessages: !this.#messageListeners.isEmpty });
+        this.#latest = { topic, request };
+        const accepted = request.whenAccepted();
+        this.#client.reconciler.run(() => {
+            topic.put(request);
+            request.observer.statusChanged();
+        });
+        return accepted;
     }
-    /** The server no longer has this client in the topic. */
-    #markLeft() {
-        this.#entered = undefined;
-        this.#releaseIfOver();
-    }
-    /** Runs synchronously, so that the topic is free by the time `leave` resolves. */
-    #releaseIfOver() {
-        if (!this.#membership && !this.#entered) {
-            this.#client.release(this);
+    #messageListenersChanged() {
+        if (this.#open) {
+            this.#open.request.wantsMessages = !this.#messageListeners.isEmpty;
+            this.#client.reconciler.run();
         }
     }
-    /** Makes one call at a time, so that the server receives them in order. */
-    async #run() {
-        if (this.#isRunning) {
-            return;
+    #synced(request, changes) {
+        const report = () => {
+            changes.forEach(change => this.#inOrder(request, () => this.#reportChange(change)));
+            this.#inOrder(request, () => this.#listeners.emit("sync"));
+        };
+        this.#flush();
+        if (request.hasAnsweredCallers) {
+            // This list resolves `join`. Callbacks that the caller sets right after its await must still receive it.
+            this.#deferredReport = report;
+            setTimeout(() => this.#flush());
         }
-        clearTimeout(this.#retryTimer);
-        this.#isRunning = true;
-        try {
-            while (this.#client.isConnected && this.#client.isActive(this)) {
-                if (this.#entered && this.#entered !== this.#membership) {
-                    await this.#sendLeave(this.#entered);
-                }
-                else if (!this.#membership || this.#membership.isSent || !(await this.#sendMeta(this.#membership))) {
-                    break;
-                }
-            }
-        }
-        finally {
-            this.#isRunning = false;
+        else {
+            report();
         }
     }
-    /** Sends a join or an update. Returns whether to continue immediately. */
-    async #sendMeta(membership) {
-        const { meta } = membership;
-        const waiting = membership.takeWaiting();
-        const isJoin = this.#entered !== membership || this.#mustRejoin;
-        const isRejoin = isJoin && membership.accepted !== undefined;
-        this.#mustRejoin = false;
-        membership.isSent = true;
-        if (isJoin) {
-            this.#beginEntry();
-            this.#entered = membership;
-            this.#hasState = false;
-            this.#pendingDiffs = [];
-        }
-        try {
-            // Listens before the join, so that no later message is missed.
-            const isListening = isJoin && this.#onMessage.size > 0 && !(await this.#client.askForMessages("ListenToTopic", this.topic));
-            const ref = await (isJoin ? membership.enter(this.#client, this.topic) : this.#client.invoke("Update", this.topic, meta));
-            if (isJoin && !isListening && this.#onMessage.size > 0) {
-                // Some topics let only members listen, or a callback was set in the meantime.
-                await this.#listen();
-            }
-            membership.accepted = meta;
-            if (!this.#mustRejoin) {
-                membership.signIns.reset();
-                this.#refusals = 0;
-            }
-            if (membership === this.#membership) {
-                this.#entryEnded();
-                if (isRejoin) {
-                    this.takeMissed();
-                }
-            }
-            waiting.forEach(one => one.resolve(ref));
-            return true;
-        }
-        catch (error) {
-            if (!(error instanceof ConnectionLostError)) {
-                return this.#refused(membership, { meta, isJoin, waiting, error: error });
-            }
-            if (membership === this.#membership) {
-                membership.waiting.unshift(...waiting);
-            }
-            else {
-                waiting.forEach(one => one.reject(error));
-            }
-            return true;
+    /** Emits an event after the deferred ones, unless a callback has left the topic by then. */
+    #inOrder(request, emit) {
+        this.#flush();
+        if (!request.closedBy) {
+            emit();
         }
     }
-    /** Subscribes to the topic's messages. If the server is busy, retries in the background and then reports the gap. */
-    async #listen(attempt = 0) {
-        const [entered, ended] = [this.#entered, this.#client.lifetime];
-        const refused = await this.#client.askForMessages("ListenToTopic", this.topic);
-        if (refused?.code === "RateLimited" || refused?.code === "Overloaded") {
-            const retry = () => !ended.aborted && this.#isEntered && this.#entered === entered && void this.#listen(attempt + 1).catch(nothing);
-            setTimeout(retry, retryDelay(attempt, Math.random()));
-        }
-        else if (!refused && attempt > 0) {
-            this.takeMissed();
-        }
+    #flush() {
+        const report = this.#deferredReport;
+        this.#deferredReport = undefined;
+        report?.();
     }
-    #refused(membership, { meta, isJoin, waiting, error }) {
-        waiting.forEach(one => one.reject(error));
-        if (isJoin) {
-            if (this.#onMessage.size > 0) {
-                // A client that cannot join must not listen either. Sent first, because the next presence may start listening immediately.
-                void this.#client.askForMessages("UnlistenToTopic", this.topic).catch(nothing);
-            }
-            this.#markLeft();
-            membership.onLeft?.resolve();
-        }
-        if (membership.accepted === undefined) {
-            if (membership === this.#membership) {
-                this.#end(error);
-            }
-            return true;
-        }
-        // A rejected call changes nothing, so the previous meta applies, unless a newer one was set in the meantime.
-        if (membership.isSent) {
-            membership.meta = membership.accepted;
-        }
-        if (!isJoin) {
-            return true;
-        }
-        membership.isSent = false;
-        if (meta !== membership.accepted || membership !== this.#membership) {
-            return true;
-        }
-        this.#entryEnded();
-        // The join was accepted before, so the token or cookie may have expired before the reconnect. A new one may be available now.
-        if (!(membership.signIns.mayHelp(error, this.#client.lifetime) && this.#client.trySignIn())) {
-            this.#retryLater();
-        }
-        this.#onError(error);
-        return false;
-    }
-    #retryLater() {
-        clearTimeout(this.#retryTimer);
-        this.#retryTimer = setTimeout(() => void this.#run(), retryDelay(this.#refusals++, Math.random()));
-    }
-    async #sendLeave(entered) {
-        try {
-            await this.#client.invoke("Leave", this.topic);
-            this.#markLeft();
-            entered.onLeft?.resolve();
-        }
-        catch (error) {
-            this.#markLeft();
-            if (error instanceof ConnectionLostError || (error instanceof RefusedError && error.code === "NotJoined")) {
-                // There is nothing to leave, and `disconnected` will not resolve the promise.
-                entered.onLeft?.resolve();
-            }
-            else {
-                entered.onLeft?.reject(error);
-            }
+    #reportChange(change) {
+        switch (change.kind) {
+            case "join":
+                return this.#listeners.emit("join", change.key, change.current, change.joined);
+            case "update":
+                return this.#listeners.emit("update", change.key, change.previous, change.meta);
+            case "leave":
+                return this.#listeners.emit("leave", change.key, change.current, change.left);
         }
     }
 }

@@ -1,14 +1,20 @@
 import type { ReactElement, ReactNode } from "react";
-import type { PresenceClient } from "./presence-client.js";
-import { type PresenceSnapshot } from "./shared-topic.js";
-import type { AnyMeta } from "./types.js";
-export type { PresenceSnapshot, PresenceUser } from "./shared-topic.js";
+import { PresenceClient } from "./presence-client.js";
+import type { RefusedError } from "./refused-error.js";
+import { type TopicSnapshot } from "./shared-topic.js";
+import type { AnyMeta, ConnectionStatus, MessageCallback, SubscriptionStatus, TokenCallback } from "./types.js";
+export type { PresenceSnapshot, PresenceUser, TopicSnapshot } from "./shared-topic.js";
 export interface PresenceProviderProps {
+    /** The URL of the hub. Changing it opens a new connection. */
+    url?: string | undefined;
+    /** Returns the user's token. The provider always calls the latest value of this prop, so it does not need to be memoized. */
+    getToken?: TokenCallback | undefined;
     /**
-     * Creates a client that has not been started. It is called in the browser after mounting, and never on the server. Later values of this
-     * prop are ignored; change the provider's `key` to reconnect, for example as another user.
+     * Instead of `url`, creates a client with your own SignalR connection. It is called in the browser after mounting, and never on the
+     * server. Later values of this prop are ignored; change the provider's `key` to reconnect, for example as another user.
+     * @param getToken Calls the latest `getToken` prop. Use it as the `accessTokenFactory`. It is passed only if that prop is present.
      */
-    createClient: () => PresenceClient;
+    createClient?: ((getToken: () => Promise<string>) => PresenceClient) | undefined;
     children?: ReactNode;
 }
 export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
@@ -18,15 +24,49 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
     meta?: TMeta | undefined;
     /** Receive the list without being listed. */
     watchOnly?: boolean | undefined;
+    /** Receive only `count`, and leave `users` empty. Use it for rooms with thousands of users. */
+    countOnly?: boolean | undefined;
+}
+export interface SubscriptionState {
+    status: SubscriptionStatus;
+    /** Why the status is `retrying` or `failed`. */
+    error: RefusedError | undefined;
+}
+export interface UseMessagesOptions {
+    /** Called when messages arrive again after a gap, such as a reconnect. Fetch the missing ones from your own backend. */
+    onMissed?: (() => void) | undefined;
 }
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
-export declare function PresenceProvider({ createClient, children }: PresenceProviderProps): ReactElement;
+export declare function PresenceProvider(props: PresenceProviderProps): ReactElement;
 /**
  * Joins a topic while the component is mounted, and returns its users. Components that use the same topic share one presence, which has
  * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
  */
-export declare function usePresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, watchOnly }?: UsePresenceOptions<TMeta>): PresenceSnapshot<TMeta>;
+export declare function usePresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, watchOnly, countOnly }?: UsePresenceOptions<TMeta>): TopicSnapshot<TMeta>;
+/** Returns the number of users in a topic, without joining it or receiving its list. */
+export declare function usePresenceCount(topic: string): Omit<TopicSnapshot, "users">;
+/**
+ * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the
+ * topic. The callbacks do not need to be memoized.
+ */
+export declare function useMessages<TPayload = unknown>(topic: string, name: string, onMessage: MessageCallback<TPayload>, { onMissed }?: UseMessagesOptions): SubscriptionState;
+/**
+ * Returns a function that sends a message with this name to the topic. By default, a component must have joined the topic. The function
+ * rejects if the server rejects the message, or the client is disconnected.
+ */
+export declare function useSend<TPayload = unknown>(topic: string, name: string): (payload?: TPayload) => Promise<void>;
 /** Returns whether a key is online in any topic. It is false on the server, and until the hub has responded. */
 export declare function useOnline(key: string): boolean;
 /** Returns those of the keys that are online in any topic. The array does not need to be memoized. */
 export declare function useOnline(keys: readonly string[]): ReadonlySet<string>;
+/** Returns when a key was last in any topic. It is undefined while the key is online, and if the time is unknown or has not arrived. */
+export declare function useLastSeen(key: string): Date | undefined;
+/** Returns the status of the friends list that `useOnline` and `useLastSeen` share. */
+export declare function useFriendsStatus(): SubscriptionState;
+/** Returns the `status` and `error` of the client. The status is `connecting` on the server and during hydration. */
+export declare function useConnectionStatus(): {
+    status: ConnectionStatus;
+    error: Error | undefined;
+};
+/** Returns the provider's client. It is undefined on the server, and until the provider has mounted. */
+export declare function usePresenceClient(): PresenceClient | undefined;

@@ -1,23 +1,66 @@
 "use client";
-import { createContext, createElement, useContext, useEffect, useMemo, useState, useSyncExternalStore } from "react";
+import { createContext, createElement, useCallback, useContext, useEffect, useInsertionEffect, useMemo, useRef, useSyncExternalStore, } from "react";
+import { MetaFilter } from "./meta-filter.js";
+import { PresenceClient } from "./presence-client.js";
 import { PresenceStore } from "./presence-store.js";
+import { reported } from "./reported.js";
+import { statusAfter } from "./retry.js";
 import { LOADING } from "./shared-topic.js";
+// A render this soon after a presence event may be its result, through a parent component or an effect.
+const RENDER_ECHO_MS = 100;
 const StoreContext = createContext(undefined);
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
-export function PresenceProvider({ createClient, children }) {
-    const [store] = useState(() => new PresenceStore(createClient));
+export function PresenceProvider(props) {
+    const { url, getToken, createClient, children } = props;
+    if (!url === !createClient) {
+        throw new TypeError("PresenceProvider needs either the url prop or the createClient prop, but not both.");
+    }
+    const latest = useLatest(props);
+    const store = useMemo(() => new PresenceStore(() => createClientFor(url, latest)), [url, latest]);
     useEffect(() => store.open(), [store]);
+    useEffect(() => store.tokenCallbackChanged(), [store, getToken]);
     return createElement(StoreContext.Provider, { value: store }, children);
 }
 /**
  * Joins a topic while the component is mounted, and returns its users. Components that use the same topic share one presence, which has
  * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
  */
-export function usePresence(topic, { key, meta, watchOnly = false } = {}) {
+export function usePresence(topic, { key, meta, watchOnly = false, countOnly = false } = {}) {
     const store = useStore("usePresence");
-    const metaJson = meta === undefined ? undefined : JSON.stringify(meta);
-    useEffect(() => store.addTopic({ topic, key, metaJson, watchOnly }), [store, topic, key, metaJson, watchOnly]);
-    return useSyncExternalStore(store.subscribe, () => store.snapshotOf(topic), () => LOADING);
+    const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}`;
+    const snapshot = useSnapshot(store, topic, mode);
+    useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
+    return snapshot;
+}
+/** Returns the number of users in a topic, without joining it or receiving its list. */
+export function usePresenceCount(topic) {
+    const store = useStore("usePresenceCount");
+    useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);
+    return useSnapshot(store, topic, "watchCount");
+}
+/**
+ * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the
+ * topic. The callbacks do not need to be memoized.
+ */
+export function useMessages(topic, name, onMessage, { onMissed } = {}) {
+    const store = useStore("useMessages");
+    const latest = useLatest({ topic, name, onMessage, onMissed });
+    useEffect(() => {
+        // The callbacks of a new topic must not receive the last messages of the previous one.
+        const current = () => (latest.current.topic === topic ? latest.current : undefined);
+        const deliver = (message) => message.name === current()?.name && latest.current.onMessage(message.payload, message.sender);
+        return store.addTopic({ topic, mode: "listen", onMessage: reported(deliver), onMissed: reported(() => current()?.onMissed?.()) });
+    }, [store, topic, latest]);
+    const { status, error } = useSnapshot(store, topic, "listen");
+    return useMemo(() => ({ status, error }), [status, error]);
+}
+/**
+ * Returns a function that sends a message with this name to the topic. By default, a component must have joined the topic. The function
+ * rejects if the server rejects the message, or the client is disconnected.
+ */
+export function useSend(topic, name) {
+    const store = useStore("useSend");
+    return useCallback(payload => store.send(topic, name, payload), [store, topic, name]);
 }
 export function useOnline(keyOrKeys) {
     const store = useStore("useOnline");
@@ -28,6 +71,79 @@ export function useOnline(keyOrKeys) {
     const onlineJson = useSyncExternalStore(store.subscribe, () => JSON.stringify(keys.filter(key => store.isOnline(key))), () => "[]");
     const online = useMemo(() => new Set(JSON.parse(onlineJson)), [onlineJson]);
     return typeof keyOrKeys === "string" ? online.has(keyOrKeys) : online;
+}
+/** Returns when a key was last in any topic. It is undefined while the key is online, and if the time is unknown or has not arrived. */
+export function useLastSeen(key) {
+    const store = useStore("useLastSeen");
+    useEffect(() => store.addKeys([key], { withLastSeen: true }), [store, key]);
+    return useSelector(store, () => store.lastSeen?.get(key), undefined);
+}
+/** Returns the status of the friends list that `useOnline` and `useLastSeen` share. */
+export function useFriendsStatus() {
+    const store = useStore("useFriendsStatus");
+    const error = useSelector(store, () => store.client?.friends.error ?? store.lastSeen?.error, undefined);
+    const status = useSelector(store, () => store.client?.friends.status, "pending");
+    return useMemo(() => ({ status: error ? statusAfter(error) : status, error }), [status, error]);
+}
+/** Returns the `status` and `error` of the client. The status is `connecting` on the server and during hydration. */
+export function useConnectionStatus() {
+    const store = useStore("useConnectionStatus");
+    const error = useSelector(store, () => store.client?.error, undefined);
+    const status = useSelector(store, () => store.client?.status, "connecting");
+    return useMemo(() => ({ status, error }), [status, error]);
+}
+/** Returns the provider's client. It is undefined on the server, and until the provider has mounted. */
+export function usePresenceClient() {
+    const store = useStore("usePresenceClient");
+    return useSelector(store, () => store.client, undefined);
+}
+function createClientFor(url, props) {
+    const getToken = async () => (await props.current.getToken?.()) ?? "";
+    if (url) {
+        return new PresenceClient(url, getToken);
+    }
+    // A function that does not expect the callback may have an optional parameter of its own.
+    const create = props.current.createClient;
+    return "getToken" in props.current ? create(getToken) : create();
+}
+/** Keeps the request in the store while the component is mounted, with the metas that a `MetaFilter` lets through. */
+function useRequest(store, request, snapshot) {
+    const { topic, mode, key, metaJson } = request;
+    const probes = useSelector(store, () => store.probes, 0);
+    const mounted = useRef(undefined);
+    const time = performance.now();
+    useEffect(() => {
+        mounted.current = { filter: new MetaFilter() };
+        return () => mounted.current?.remove?.();
+    }, [store, topic, mode, key]);
+    useEffect(() => {
+        const last = mounted.current;
+        const isEcho = snapshot !== last.snapshot || time - store.notifiedAt < RENDER_ECHO_MS;
+        const decision = last.filter.decide({ metaJson, time, cause: probes !== last.probes ? "probe" : isEcho ? "presence" : "application" });
+        Object.assign(last, { probes, snapshot });
+        if (decision === "publish") {
+            last.remove?.();
+            last.remove = store.addTopic(request);
+        }
+        else if (decision === "probe") {
+            store.requestProbe();
+        }
+    });
+}
+function useSnapshot(store, topic, mode) {
+    return useSelector(store, () => store.snapshotOf(topic, mode), LOADING);
+}
+/** @param initial The value on the server, during hydration, and while `select` returns undefined. */
+function useSelector(store, select, initial) {
+    return useSyncExternalStore(store.subscribe, () => select() ?? initial, () => initial);
+}
+/** The value of the last committed render. An insertion effect runs before all other effects, and does not warn on the server. */
+function useLatest(value) {
+    const latest = useRef(value);
+    useInsertionEffect(() => {
+        latest.current = value;
+    });
+    return latest;
 }
 function useStore(hook) {
     const store = useContext(StoreContext);

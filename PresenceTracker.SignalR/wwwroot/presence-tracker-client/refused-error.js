@@ -5,6 +5,7 @@ const HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
 const CODES_BY_TEXT = [
     [/^banned /, "Banned"],
     [/'key' is null: give one, or sign in/, "Unauthenticated"],
+    [/has not joined/, "NotJoined"],
     [/ of this node stays down/, "Unavailable"],
     [/\(option: /, "LimitExceeded"],
 ];
@@ -27,19 +28,18 @@ export class RefusedError extends Error {
             !HUB_EXCEPTION.exec(error.message)?.[1] &&
             /the presence tracker has stopped|it is down after repeated crashes/.test(error.message));
     }
-    /** Whether only a new token can help. @internal */
-    get needsToken() {
-        return this.code === "Unauthenticated" || this.code === "TokenExpired";
-    }
-    /** Whether the outcome depends on who the user is. An authorizer's rejection has no code before 0.3. @internal */
-    get isAboutAccess() {
-        return this.needsToken || this.code === "Forbidden" || this.code === undefined;
+    /** Whether the hub lacks the method. SignalR itself reports this, without a code. @internal */
+    get isUnknownMethod() {
+        return this.cause instanceof Error && /^Failed to invoke .* Method does not exist/.test(this.cause.message);
     }
     /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
     namedOf(keys) {
-        const canName = this.isAboutAccess || this.code === "ReservedName";
-        const named = canName ? [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message)) : [];
+        const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));
         return named.sort((one, other) => other.length - one.length)[0];
+    }
+    /** @internal */
+    static fromNotice({ code, reason }) {
+        return new RefusedError(reason, { code });
     }
     /** @internal */
     static from(error) {

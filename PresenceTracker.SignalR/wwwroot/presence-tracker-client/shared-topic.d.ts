@@ -1,33 +1,64 @@
-import type { PresenceClient } from "./presence-client.js";
-import { RefusedError } from "./refused-error.js";
-import type { AnyMeta, Entry } from "./types.js";
+import type { RefusedError } from "./refused-error.js";
+import type { Topic } from "./topic.js";
+import type { AnyMeta, Entry, SubscriptionStatus, TopicMessage } from "./types.js";
 /** A key in a topic, with one meta for each of its connections. */
 export interface PresenceUser<TMeta extends object = AnyMeta> extends Entry<TMeta> {
     key: string;
 }
-/** The result of `usePresence`. Immutable. */
+/** The list of a topic. Immutable. */
 export interface PresenceSnapshot<TMeta extends object = AnyMeta> {
-    /** The users in the topic. The list keeps its last value while the client is disconnected. */
+    /** The users in the topic, sorted by key. The list keeps its last value while the client is disconnected. */
     users: readonly PresenceUser<TMeta>[];
     /** True until the first list or error arrives. */
     isLoading: boolean;
     /** Why the server rejected the join or the meta, or ended the subscription. The list is empty while the user has no access. */
     error: RefusedError | undefined;
 }
-/** What one component needs from a topic. */
-export interface TopicRequest {
-    topic: string;
-    key: string | undefined;
-    metaJson: string | undefined;
-    watchOnly: boolean;
+/** The result of `usePresence`. Immutable. */
+export interface TopicSnapshot<TMeta extends object = AnyMeta> extends PresenceSnapshot<TMeta> {
+    /** The number of users in the topic. */
+    count: number;
+    status: SubscriptionStatus;
 }
-export declare const LOADING: PresenceSnapshot<any>;
-/** One `Presence` for all the components that use a topic, because a client can join a topic only once. */
+export declare const MODES: {
+    readonly join: {
+        readonly isPresent: true;
+        readonly feed: "list";
+    };
+    readonly joinCount: {
+        readonly isPresent: true;
+        readonly feed: "count";
+    };
+    readonly watch: {
+        readonly isPresent: false;
+        readonly feed: "list";
+    };
+    readonly watchCount: {
+        readonly isPresent: false;
+        readonly feed: "count";
+    };
+    readonly listen: {
+        readonly isPresent: false;
+        readonly feed: undefined;
+    };
+};
+export type Mode = keyof typeof MODES;
+/** What one hook needs from a topic. */
+export interface HookRequest {
+    topic: string;
+    mode: Mode;
+    key?: string | undefined;
+    metaJson?: string | undefined;
+    onMessage?: (message: TopicMessage) => void;
+    onMissed?: () => void;
+}
+export declare const LOADING: TopicSnapshot<any>;
+/** One request and one snapshot for all the hooks that use a topic in the same mode. */
 export declare class SharedTopic {
     #private;
-    snapshot: PresenceSnapshot<any>;
-    constructor(client: PresenceClient, topic: string, notify: () => void);
-    /** @param requests Oldest first. The last key and the last meta of those that join win. */
-    apply(requests: readonly TopicRequest[]): void;
+    snapshot: TopicSnapshot<any>;
+    constructor(topic: Topic, mode: Mode, notify: () => void);
+    /** @param hooks Newest first. The newest key and the newest meta win. */
+    apply(hooks: readonly HookRequest[]): void;
     leave(): void;
 }

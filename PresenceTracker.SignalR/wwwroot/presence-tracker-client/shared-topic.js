@@ -1,84 +1,62 @@
-import { Presence } from "./presence.js";
-import { RefusedError } from "./refused-error.js";
-import { retryDelay } from "./retry-delay.js";
-const TRANSIENT_CODES = new Set(["Unavailable", "Overloaded", "RateLimited", "Timeout"]);
-export const LOADING = { users: [], isLoading: true, error: undefined };
-/** One `Presence` for all the components that use a topic, because a client can join a topic only once. */
+import { TopicRequest } from "./topic-request.js";
+export const MODES = {
+    join: { isPresent: true, feed: "list" },
+    joinCount: { isPresent: true, feed: "count" },
+    watch: { isPresent: false, feed: "list" },
+    watchCount: { isPresent: false, feed: "count" },
+    listen: { isPresent: false, feed: undefined },
+};
+export const LOADING = { users: [], count: 0, isLoading: true, error: undefined, status: "pending" };
+/** One request and one snapshot for all the hooks that use a topic in the same mode. */
 export class SharedTopic {
     snapshot = LOADING;
-    #presence;
+    #topic;
+    #request;
     #notify;
-    #sent;
-    #failures = 0;
-    #retryTimer;
-    // Whether the error is that of an ended subscription, which the next list clears.
-    #isEnded = false;
-    constructor(client, topic, notify) {
+    #hooks = [];
+    #users = LOADING.users;
+    #isDenied = false;
+    constructor(topic, mode, notify) {
+        this.#topic = topic;
         this.#notify = notify;
-        this.#presence = new Presence(client, topic);
-        this.#presence.onSync(() => {
-            const error = this.#isEnded ? undefined : this.snapshot.error;
-            this.#isEnded = false;
-            this.#publish({ users: this.#presence.list((key, entry) => ({ ...entry, key })), isLoading: false, error });
+        this.#request = new TopicRequest({ ...MODES[mode], isDeclarative: true }, {
+            synced: () => this.#synced(),
+            statusChanged: () => {
+                this.#isDenied = this.#request.error !== undefined && !topic.serves(this.#request);
+                this.#publish();
+            },
+            message: message => this.#hooks.forEach(hook => hook.onMessage?.(message)),
+            messagesMissed: () => this.#hooks.forEach(hook => hook.onMissed?.()),
         });
-        this.#presence.onError(error => {
-            this.#isEnded = true;
-            this.#publish({ users: [], isLoading: false, error });
-        });
+        this.#request.wantsMessages = mode === "listen";
     }
-    /** @param requests Oldest first. The last key and the last meta of those that join win. */
-    apply(requests) {
-        const joins = requests.filter(request => !request.watchOnly).reverse();
-        const key = joins.find(request => request.key !== undefined)?.key;
-        const metaJson = joins.find(request => request.metaJson !== undefined)?.metaJson ?? "{}";
-        const watchOnly = joins.length === 0;
-        const isSameMember = this.#sent !== undefined && this.#sent.key === key && this.#sent.watchOnly === watchOnly;
-        if (!isSameMember) {
-            this.leave();
+    /** @param hooks Newest first. The newest key and the newest meta win. */
+    apply(hooks) {
+        const key = hooks.find(hook => hook.key !== undefined)?.key;
+        const metaJson = hooks.find(hook => hook.metaJson !== undefined)?.metaJson;
+        const isChanged = this.#hooks.length === 0 || key !== this.#request.key || metaJson !== this.#request.metaJson;
+        this.#hooks = hooks;
+        if (isChanged) {
+            this.#topic.put(Object.assign(this.#request, { key, metaJson }));
         }
-        else if (this.#sent?.metaJson === metaJson) {
-            return;
-        }
-        this.#sent = { key, metaJson, watchOnly };
-        void this.#send(this.#sent);
     }
     leave() {
-        this.#sent = undefined;
-        clearTimeout(this.#retryTimer);
-        this.#presence.leave().catch(console.error);
+        this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(console.error);
     }
-    async #send(wanted) {
-        clearTimeout(this.#retryTimer);
-        const presence = this.#presence;
-        const meta = JSON.parse(wanted.metaJson);
-        let error;
-        try {
-            await (!presence.hasLeft ? presence.update(meta) : wanted.watchOnly ? presence.watch() : presence.join(wanted.key, meta));
+    #synced() {
+        if (this.#request.feed === "list") {
+            const { entries } = this.#topic.data;
+            this.#users = Object.keys(entries).sort().map(key => ({ ...entries[key], key }));
         }
-        catch (failure) {
-            // Any other failure means that the topic was left, or the client was stopped, before the server responded.
-            if (!(failure instanceof RefusedError)) {
-                return;
-            }
-            error = failure;
-        }
-        if (wanted !== this.#sent) {
-            return;
-        }
-        if (TRANSIENT_CODES.has(error?.code)) {
-            this.#retryTimer = setTimeout(() => void this.#send(wanted), retryDelay(this.#failures++, Math.random()));
-        }
-        else {
-            this.#failures = 0;
-        }
-        if (error !== this.snapshot.error) {
-            this.#isEnded = false;
-            const users = presence.hasLeft ? [] : this.snapshot.users;
-            this.#publish({ users, isLoading: error === undefined && this.snapshot.isLoading, error });
-        }
+        this.#publish();
     }
-    #publish(snapshot) {
-        this.snapshot = snapshot;
-        this.#notify();
+    #publish() {
+        const { status, error, hasData } = this.#request;
+        const { users, count } = hasData && !this.#isDenied ? { users: this.#users, count: this.#topic.data.count } : LOADING;
+        const next = { users, count, isLoading: !hasData && !error, error, status };
+        if (Object.keys(next).some(field => next[field] !== this.snapshot[field])) {
+            this.snapshot = next;
+            this.#notify();
+        }
     }
 }

@@ -17,8 +17,8 @@ export type Change<TMeta extends object> = {
     left: Entry<TMeta>;
 };
 /**
- * The presences of a topic. States and diffs are applied like phoenix.js does: joins before leaves, metas identified by `phx_ref`,
- * and new metas after existing ones. The only difference is that an update is one change instead of a join and a leave.
+ * The presences of a topic. States and diffs are applied like phoenix.js does: joins before leaves, and metas identified by `phx_ref`.
+ * Unlike there, an update is one change instead of a join and a leave, and metas are sorted by ref, so that all viewers have one order.
  */
 export declare class TopicState<TMeta extends object = AnyMeta> {
     #private;

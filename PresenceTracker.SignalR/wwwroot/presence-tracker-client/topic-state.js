@@ -1,6 +1,6 @@
 /**
- * The presences of a topic. States and diffs are applied like phoenix.js does: joins before leaves, metas identified by `phx_ref`,
- * and new metas after existing ones. The only difference is that an update is one change instead of a join and a leave.
+ * The presences of a topic. States and diffs are applied like phoenix.js does: joins before leaves, and metas identified by `phx_ref`.
+ * Unlike there, an update is one change instead of a join and a leave, and metas are sorted by ref, so that all viewers have one order.
  */
 export class TopicState {
     /** Has no prototype, so that `__proto__` and `constructor` are ordinary keys. */
@@ -46,7 +46,7 @@ export class TopicState {
             const current = this.entries[key];
             const updates = current && leaving ? updatesIn(current, joined, refsOf(leaving)) : [];
             const before = except(current?.metas ?? [], refsOf(joined));
-            this.entries[key] = { ...joined, metas: [...before, ...joined.metas] };
+            this.entries[key] = { ...joined, metas: [...before, ...joined.metas].sort(byRef) };
             for (const { previous, meta } of updates) {
                 changes.push({ kind: "update", key, previous, meta });
             }
@@ -96,6 +96,7 @@ function updatesIn(current, joined, leaving) {
         return previous ? [{ previous, meta }] : [];
     });
 }
+const byRef = (one, other) => (one.phx_ref < other.phx_ref ? -1 : 1);
 const refsOf = (entry) => new Set(entry.metas.map(meta => meta.phx_ref));
 const except = (metas, refs) => metas.filter(meta => !refs.has(meta.phx_ref));
 const withoutPrototype = (entries) => Object.assign(Object.create(null), entries);

@@ -29,7 +29,21 @@ export type LeaveCallback<TMeta extends object> = (key: string, current: Entry<T
 /** The meta of one connection was replaced. */
 export type UpdateCallback<TMeta extends object> = (key: string, previous: ListedMeta<TMeta>, meta: ListedMeta<TMeta>) => void;
 /** @param sender The sender's key; null if the message has none, for example because a backend sent it. */
-export type MessageCallback = (payload: any, sender: string | null) => void;
+export type MessageCallback<TPayload = any> = (payload: TPayload, sender: string | null) => void;
+/** Returns a valid user token or API key, or nothing for an anonymous user. It must complete within 15 seconds. */
+export type TokenCallback = () => string | null | undefined | Promise<string | null | undefined>;
+/** A client is `connecting` from `start` until its first connection, and `reconnecting` after it has lost one. */
+export type ConnectionStatus = "stopped" | "connecting" | "connected" | "reconnecting";
+/**
+ * The status of a room or of the friends list.
+ * - `idle`: nothing has been requested.
+ * - `pending`: waiting for a connection or for the server.
+ * - `active`: up to date.
+ * - `retrying`: the server rejected or ended it, and the client will try again.
+ * - `failed`: the server rejected it, and the client is not retrying.
+ * - `ended`: you left the room, or stopped the client.
+ */
+export type SubscriptionStatus = "idle" | "pending" | "active" | "retrying" | "failed" | "ended";
 /** The payload of `presence_message`. */
 export interface TopicMessage {
     name: string;

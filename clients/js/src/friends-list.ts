@@ -1,82 +1,85 @@
 import type { Connection } from "./connection.js";
-import { ConnectionLostError } from "./connection-lost-error.js";
+import { KeySubscription, splitKeys } from "./key-subscription.js";
+import { Listeners } from "./listeners.js";
+import type { Reconciler } from "./reconciler.js";
 import { RefusedError } from "./refused-error.js";
-import { reported } from "./reported.js";
-import { retryDelay } from "./retry-delay.js";
-import { SignIns } from "./sign-ins.js";
+import { byteLength } from "./session.js";
+import type { SubscriptionStatus } from "./types.js";
 
 // The server's limit, which a setting may lower.
 const KEY_BYTES_MAX = 256;
 
+/** The events of `FriendsList.addListener`. */
+export interface FriendsEvents {
+  change: (key: string, isOnline: boolean) => void;
+  error: (error: RefusedError) => void;
+  status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
+}
+
 /** Tracks which of a list of keys are online, in any topic. The list is subscribed again after each reconnect. */
 export class FriendsList {
+  /** @internal */
+  readonly subscription: KeySubscription;
   readonly #connection: Connection;
-  readonly #keys = new Set<string>();
-  readonly #online = new Set<string>();
+  readonly #listeners = new Listeners<FriendsEvents>(this, ["change", "error", "status"]);
+  readonly #addedKeys = new Set<string>();
 
-  // The keys that the server has rejected by name on this connection, least recently tried first.
-  readonly #refused = new Set<string>();
-
-  // The connection on which the server last accepted any keys.
-  #acceptedOn: AbortSignal | undefined;
-  readonly #signIns = new SignIns();
-
-  // Whether the current keys have been sent on this connection.
-  #isSent = true;
-  #isRunning = false;
-  #refusals = 0;
-  #retryTimer: ReturnType<typeof setTimeout> | undefined;
-
-  #onChange: (key: string, isOnline: boolean) => void = () => {};
-  #onError: (error: RefusedError) => void = () => {};
+  // Kept apart, so that the application and its React hooks cannot remove each other's keys.
+  #hookKeys: readonly string[] = [];
 
   /** @internal */
-  constructor(connection: Connection) {
+  constructor(connection: Connection, reconciler: Reconciler) {
     this.#connection = connection;
+    this.subscription = new KeySubscription(reconciler, {
+      changed: (key, isOnline) => this.#listeners.emit("change", key, isOnline),
+      failed: error => this.#listeners.emit("error", error),
+      statusChanged: () => this.#listeners.emit("status", this.status, this.error),
+    });
   }
 
   /** The keys that are online. It keeps its last value while the client is disconnected. */
   get online(): ReadonlySet<string> {
-    return this.#online;
+    return this.subscription.online;
+  }
+
+  /** Whether the server is reporting on every key. It is `idle` while the list is empty. */
+  get status(): SubscriptionStatus {
+    return this.subscription.status;
+  }
+
+  /** Why the status is `retrying` or `failed`. */
+  get error(): RefusedError | undefined {
+    return this.subscription.error;
+  }
+
+  /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+  addListener<TEvent extends keyof FriendsEvents>(event: TEvent, listener: FriendsEvents[TEvent]): () => void {
+    return this.#listeners.add(event, listener);
   }
 
   /** Sets the callback for a key that comes online or goes offline. `online` is already up to date when it runs. */
   onChange(callback: (key: string, isOnline: boolean) => void): void {
-    this.#onChange = reported(callback);
+    this.#listeners.set("change", callback);
   }
 
   /**
-   * Sets the callback for when the server rejects the list or ends its subscription. The client retries with backoff. If the error message
-   * names a key, the client subscribes to the other keys meanwhile, and retries rejected keys one at a time.
+   * Sets the callback for when the server rejects keys or the whole list, or ends its subscription. The affected keys appear offline, and
+   * the client retries with backoff.
    */
   onError(callback: (error: RefusedError) => void): void {
-    this.#onError = reported(callback);
+    this.#listeners.set("error", callback);
   }
 
   /** Adds keys and returns immediately; `onChange` reports those that are online. An invalid key is skipped and reported to `onError`. */
   add(...keys: string[]): void {
-    for (const key of keys) {
-      if (isKey(key)) {
-        this.#keys.add(key);
-      } else {
-        // The server would reject the whole list without naming this key. Reported later, so that `onError` can still be set.
-        const reason =
-          `Invalid key "${String(key)}" (${typeof key}). Expected a well-formed string of 1 to ${KEY_BYTES_MAX} bytes other than __proto__.`;
-        queueMicrotask(() => this.#onError(new RefusedError(reason, { code: "InvalidRequest" })));
-      }
-    }
-
-    this.#sync();
+    this.#validKeys(keys).forEach(key => this.#addedKeys.add(key));
+    this.#keysChanged();
   }
 
   /** Removes keys from the list and from `online`, without calling `onChange`. */
   remove(...keys: string[]): void {
-    for (const key of keys) {
-      this.#keys.delete(key);
-      this.#online.delete(key);
-    }
-
-    this.#sync();
+    keys.forEach(key => this.#addedKeys.delete(key));
+    this.#keysChanged();
   }
 
   /**
@@ -84,134 +87,42 @@ export class FriendsList {
    * keys do not have to be on the list. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the client is disconnected.
    */
   async lastSeen(...keys: string[]): Promise<Map<string, Date | undefined>> {
-    const seconds = await this.#connection.invoke<Record<string, number | null>>("SecondsSinceSeen", keys);
-    const now = Date.now();
-    return new Map(Object.entries(seconds).map(([key, ago]) => [key, ago === null ? undefined : new Date(now - ago * 1000)]));
-  }
-
-  /** @internal */
-  connected(): void {
-    if (this.#keys.size > 0) {
-      this.#sync();
-    }
-  }
-
-  /** @internal */
-  disconnected(): void {
-    clearTimeout(this.#retryTimer);
-    this.#refusals = 0;
-
-    // The next connection may have more rights, and a key that is omitted would be reported as offline.
-    this.#refused.clear();
-  }
-
-  /** @internal */
-  takeState(online: string[]): void {
-    const state = new Set(online);
-    this.takeDiff({ online, offline: [...this.#online].filter(key => !state.has(key)) });
-  }
-
-  /** @internal */
-  takeDiff(diff: { online: string[]; offline: string[] }): void {
-    // Ignores late events about keys that were removed.
-    const online = diff.online.filter(key => this.#keys.has(key) && !this.#online.has(key));
-    const offline = diff.offline.filter(key => this.#online.delete(key));
-    online.forEach(key => this.#online.add(key));
-    online.forEach(key => this.#onChange(key, true));
-    offline.forEach(key => this.#onChange(key, false));
-  }
-
-  /** The server has ended the subscription. @internal */
-  takeEnded(error: RefusedError): void {
-    this.#signIns.giveUp();
-    this.#retryLater();
-    this.#onError(error);
-  }
-
-  #sync(): void {
-    this.#isSent = false;
-    void this.#run();
-  }
-
-  /** Makes one call at a time, so that the server receives them in order. */
-  async #run(): Promise<void> {
-    if (this.#isRunning) {
-      return;
+    const times = new Map<string, Date | undefined>();
+    for (const part of splitKeys(keys)) {
+      const seconds = await this.#connection.invoke<Record<string, number | null>>("SecondsSinceSeen", part);
+      const now = Date.now();
+      Object.entries(seconds).forEach(([key, ago]) => times.set(key, ago === null ? undefined : new Date(now - ago * 1000)));
     }
 
-    this.#isRunning = true;
-    try {
-      while (this.#connection.isConnected && !this.#isSent) {
-        this.#isSent = true;
-        clearTimeout(this.#retryTimer);
-        await this.#sendKeys();
+    return times;
+  }
+
+  /** @internal */
+  setHookKeys(keys: readonly string[]): void {
+    this.#hookKeys = this.#validKeys(keys);
+    this.#keysChanged();
+  }
+
+  #keysChanged(): void {
+    this.subscription.setKeys(new Set([...this.#addedKeys, ...this.#hookKeys]));
+  }
+
+  /** The server would reject the whole list for one invalid key, without naming it. */
+  #validKeys(keys: readonly string[]): string[] {
+    return keys.filter(key => {
+      if (isKey(key)) {
+        return true;
       }
-    } finally {
-      this.#isRunning = false;
-    }
-  }
 
-  async #sendKeys(): Promise<void> {
-    const { lifetime } = this.#connection;
-
-    // Each rejection counts against the rate limit, so only one of the rejected keys is retried.
-    this.#refused.forEach(key => this.#keys.has(key) || this.#refused.delete(key));
-    const [again] = this.#refused;
-    const keys = new Set([...this.#keys].filter(key => key === again || !this.#refused.has(key)));
-    for (;;) {
-      try {
-        await this.#connection.invoke("SubscribeKeys", [...keys]);
-        break;
-      } catch (error) {
-        // The keys are sent again on the next connection.
-        if (error instanceof ConnectionLostError) {
-          return;
-        }
-
-        const named = error instanceof RefusedError ? error.namedOf(keys) : undefined;
-        if (named !== undefined) {
-          keys.delete(named);
-          this.#refused.delete(named);
-          this.#refused.add(named);
-        }
-
-        if (named === undefined || keys.size === 0) {
-          // An earlier connection was allowed to watch, so the token may have expired since.
-          const mayHelp = this.#acceptedOn && this.#acceptedOn !== lifetime && this.#signIns.mayHelp(error, lifetime);
-          if (!(mayHelp && this.#connection.trySignIn())) {
-            this.#retryLater();
-          }
-
-          this.#onError(error as RefusedError);
-          return;
-        }
-
-        this.#onError(error as RefusedError);
-      }
-    }
-
-    this.#signIns.reset();
-    if (keys.size > 0) {
-      this.#acceptedOn = lifetime;
-    }
-
-    if (again === undefined || keys.has(again)) {
-      this.#refusals = 0;
-    }
-
-    keys.forEach(key => this.#refused.delete(key));
-    if (this.#refused.size > 0) {
-      this.#retryLater();
-    }
-  }
-
-  #retryLater(): void {
-    clearTimeout(this.#retryTimer);
-    this.#retryTimer = setTimeout(() => this.#sync(), retryDelay(this.#refusals++, Math.random()));
+      // Reported later, so that `onError` can still be set.
+      const reason =
+        `Invalid key "${String(key)}" (${typeof key}). Expected a well-formed string of 1 to ${KEY_BYTES_MAX} bytes other than __proto__.`;
+      queueMicrotask(() => this.#listeners.emit("error", new RefusedError(reason, { code: "InvalidRequest" })));
+      return false;
+    });
   }
 }
 
 // With the u flag, \p{Surrogate} matches only unpaired surrogates.
 const isKey = (key: unknown): boolean =>
-  typeof key === "string" && key !== "" && key !== "__proto__" && !/\p{Surrogate}/u.test(key) &&
-  new TextEncoder().encode(key).length <= KEY_BYTES_MAX;
+  typeof key === "string" && key !== "" && key !== "__proto__" && !/\p{Surrogate}/u.test(key) && byteLength(key) <= KEY_BYTES_MAX;

@@ -1,24 +1,47 @@
+import { ConnectionLostError } from "./connection-lost-error.js";
+import { LastSeenTimes } from "./last-seen-times.js";
 import type { PresenceClient } from "./presence-client.js";
-import { LOADING, type PresenceSnapshot, SharedTopic, type TopicRequest } from "./shared-topic.js";
+import { retryDelay } from "./retry-delay.js";
+import { type HookRequest, LOADING, type Mode, SharedTopic, type TopicSnapshot } from "./shared-topic.js";
+
+const PROBE_DELAY_MS = 10;
+
+const idOf = (topic: string, mode: Mode): string => `${mode} ${topic}`;
+
+// Modes that show the same data.
+const COUNTERPARTS: Record<Mode, Mode> = {
+  join: "watch", watch: "join", joinCount: "watchCount", watchCount: "joinCount", listen: "listen",
+};
 
 /**
- * Records what the mounted React components need, and brings one client in line with that in a microtask. StrictMode and changed props
- * remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
+ * Records what the mounted React components need, and makes that the desired state of one client in a microtask. StrictMode and changed
+ * props remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
  */
 export class PresenceStore {
+  /** Undefined until the provider has mounted. */
+  client: PresenceClient | undefined;
+  lastSeen: LastSeenTimes | undefined;
+
+  /** When the components were last notified of a change, by performance.now(). */
+  notifiedAt = -Infinity;
+
+  /** Counts the renders that `requestProbe` has caused. */
+  probes = 0;
   readonly #createClient: () => PresenceClient;
   readonly #listeners = new Set<() => void>();
 
   // What the components need, oldest first.
   readonly #providers = new Set<object>();
-  readonly #topicRequests = new Set<TopicRequest>();
-  readonly #keyRequests = new Set<readonly string[]>();
+  readonly #topicRequests = new Set<HookRequest>();
+  readonly #keyRequests = new Set<{ keys: readonly string[]; withLastSeen: boolean }>();
 
-  // What the client has.
-  #client: PresenceClient | undefined;
   readonly #topics = new Map<string, SharedTopic>();
-  #keys = new Set<string>();
+  #hookKeysJson = "[]";
   #isScheduled = false;
+  #isNotifying = false;
+  #isProbeScheduled = false;
+  #tokenTimer: ReturnType<typeof setTimeout> | undefined;
+  #tokenAttempts = 0;
 
   constructor(createClient: () => PresenceClient) {
     this.#createClient = createClient;
@@ -34,22 +57,59 @@ export class PresenceStore {
     return this.#add(this.#providers, {});
   }
 
-  /** Joins or watches the topic until the returned function is called. */
-  addTopic(request: TopicRequest): () => void {
+  /** Joins, watches or listens to the topic until the returned function is called. */
+  addTopic(request: HookRequest): () => void {
     return this.#add(this.#topicRequests, request);
   }
 
   /** Follows the keys until the returned function is called. */
-  addKeys(keys: readonly string[]): () => void {
-    return this.#add(this.#keyRequests, keys);
+  addKeys(keys: readonly string[], { withLastSeen = false } = {}): () => void {
+    return this.#add(this.#keyRequests, { keys, withLastSeen });
   }
 
-  snapshotOf(topic: string): PresenceSnapshot<any> {
-    return this.#topics.get(topic)?.snapshot ?? LOADING;
+  snapshotOf(topic: string, mode: Mode): TopicSnapshot<any> {
+    // A component that switches between watching and joining keeps its list.
+    const counterpart = this.#topics.get(idOf(topic, COUNTERPARTS[mode]))?.snapshot;
+    return this.#topics.get(idOf(topic, mode))?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
   }
 
   isOnline(key: string): boolean {
-    return this.#client?.friends.online.has(key) ?? false;
+    return this.client?.friends.online.has(key) ?? false;
+  }
+
+  async send(topic: string, name: string, payload: unknown): Promise<void> {
+    // Lets the joins of the same commit go first.
+    await undefined;
+    if (!this.client) {
+      throw new ConnectionLostError("The client is not connected.");
+    }
+
+    await this.client.topics.send(topic, name, payload ?? null);
+  }
+
+  /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
+  requestProbe(): void {
+    if (!this.#isProbeScheduled) {
+      this.#isProbeScheduled = true;
+      setTimeout(() => {
+        this.#isProbeScheduled = false;
+        this.probes++;
+        this.#notify();
+      }, PROBE_DELAY_MS);
+    }
+  }
+
+  /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
+  tokenCallbackChanged(): void {
+    if (!this.client?.reconciler.needsCredentials) {
+      this.#tokenAttempts = 0;
+      return;
+    }
+
+    this.#tokenTimer ??= setTimeout(() => {
+      this.#tokenTimer = undefined;
+      this.client?.checkForNewToken();
+    }, retryDelay(this.#tokenAttempts++, Math.random()));
   }
 
   #add<T>(requests: Set<T>, request: T): () => void {
@@ -66,67 +126,87 @@ export class PresenceStore {
       this.#isScheduled = true;
       queueMicrotask(() => {
         this.#isScheduled = false;
-        this.#reconcile();
+        this.#apply();
       });
     }
   }
 
-  #reconcile(): void {
+  #apply(): void {
     if (this.#providers.size === 0) {
       this.#stop();
       return;
     }
 
-    const client = (this.#client ??= this.#start());
-    this.#reconcileTopics(client);
-    this.#reconcileKeys(client);
+    const client = (this.client ??= this.#start());
+    client.reconciler.run(() => {
+      this.#applyTopics(client);
+      this.#applyKeys(client);
+    });
   }
 
   #start(): PresenceClient {
     const client = this.#createClient();
-    client.friends.onChange(this.#notify);
-    client.start();
+    this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
+    client.addListener("status", this.#notify);
+    client.friends.addListener("change", this.#notify);
+    client.friends.addListener("status", this.#notify);
+    if (client.status === "stopped") {
+      client.start();
+    }
+
+    this.#notify();
     return client;
   }
 
   #stop(): void {
-    this.#client?.stop().catch(console.error);
-    this.#client = undefined;
+    this.client?.stop().catch(console.error);
+    this.client?.friends.setHookKeys([]);
+    this.lastSeen?.setKeys([]);
     this.#topics.forEach(shared => shared.leave());
     this.#topics.clear();
-    this.#keys.clear();
+    this.#hookKeysJson = "[]";
+    clearTimeout(this.#tokenTimer);
+    this.client = this.lastSeen = this.#tokenTimer = undefined;
   }
 
-  #reconcileTopics(client: PresenceClient): void {
-    const requests = [...this.#topicRequests];
-    const wanted = new Set(requests.map(request => request.topic));
-    for (const [topic, shared] of this.#topics) {
-      if (!wanted.has(topic)) {
-        shared.leave();
-        this.#topics.delete(topic);
+  #applyTopics(client: PresenceClient): void {
+    const groups = new Map<string, HookRequest[]>();
+    for (const request of this.#topicRequests) {
+      const id = idOf(request.topic, request.mode);
+      groups.set(id, [request, ...(groups.get(id) ?? [])]);
+      if (!this.#topics.has(id)) {
+        this.#topics.set(id, new SharedTopic(client.topics.getOrAdd(request.topic), request.mode, this.#notify));
       }
     }
 
-    for (const topic of wanted) {
-      const shared = this.#topics.get(topic) ?? new SharedTopic(client, topic, this.#notify);
-      this.#topics.set(topic, shared);
-      shared.apply(requests.filter(request => request.topic === topic));
+    groups.forEach((hooks, id) => this.#topics.get(id)!.apply(hooks));
+    for (const [id, shared] of this.#topics) {
+      if (!groups.has(id)) {
+        this.#topics.delete(id);
+        shared.leave();
+      }
     }
   }
 
-  #reconcileKeys(client: PresenceClient): void {
-    const before = this.#keys;
-    this.#keys = new Set([...this.#keyRequests].flat());
-    const removed = [...before].filter(key => !this.#keys.has(key));
-    const added = [...this.#keys].filter(key => !before.has(key));
-    if (removed.length > 0) {
-      client.friends.remove(...removed);
-    }
-
-    if (added.length > 0) {
-      client.friends.add(...added);
+  #applyKeys(client: PresenceClient): void {
+    const requests = [...this.#keyRequests];
+    const json = JSON.stringify(requests);
+    if (json !== this.#hookKeysJson) {
+      this.#hookKeysJson = json;
+      client.friends.setHookKeys(requests.flatMap(request => request.keys));
+      this.lastSeen?.setKeys(requests.flatMap(request => (request.withLastSeen ? request.keys : [])));
     }
   }
 
-  readonly #notify = (): void => this.#listeners.forEach(listener => listener());
+  /** Notifies once for all the changes of an event. Otherwise a state with n friends would evaluate n hooks n times. */
+  readonly #notify = (): void => {
+    if (!this.#isNotifying) {
+      this.#isNotifying = true;
+      queueMicrotask(() => {
+        this.#isNotifying = false;
+        this.notifiedAt = performance.now();
+        this.#listeners.forEach(listener => listener());
+      });
+    }
+  };
 }

@@ -1,52 +1,42 @@
-import { ConnectionLostError } from "./connection-lost-error.js";
-import { copyOf, Membership, type Waiting } from "./membership.js";
+import { Listeners } from "./listeners.js";
 import type { PresenceClient } from "./presence-client.js";
-import { RefusedError } from "./refused-error.js";
-import { reported } from "./reported.js";
-import { retryDelay } from "./retry-delay.js";
-import { type Change, TopicState } from "./topic-state.js";
-import type { AnyMeta, Diff, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, TopicMessage, UpdateCallback } from "./types.js";
+import type { RefusedError } from "./refused-error.js";
+import type { Topic } from "./topic.js";
+import { TopicRequest } from "./topic-request.js";
+import type { Change } from "./topic-state.js";
+import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback } from "./types.js";
 
-// Our hub sends the state first. If diffs overtake it anyway, the latest ones are kept, because the state may not include them.
-const PENDING_DIFFS_MAX = 1000;
+/** The events of `Presence.addListener`. Except for `status`, each is described at its setter, such as `onJoin`. */
+export interface PresenceEvents<TMeta extends object = AnyMeta> {
+  join: JoinCallback<TMeta>;
+  leave: LeaveCallback<TMeta>;
+  update: UpdateCallback<TMeta>;
+  sync: () => void;
+  error: (error: RefusedError) => void;
+  messagesMissed: (topic: string) => void;
+  status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
+}
 
-const nothing = () => {};
+const EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "status"] as const;
 
 /**
  * The list of one topic, and this client's own presence in it. The API follows phoenix.js, except that a changed meta is reported only to
- * `onUpdate`. Each event has one callback; setting another replaces it. `state` is already up to date when a callback runs.
+ * `onUpdate`. Each `on` method has one callback; setting another replaces it. `state` is already up to date when a callback runs.
+ * @typeParam TMessages The payload type of each message name.
  */
-export class Presence<TMeta extends object = AnyMeta> {
+export class Presence<TMeta extends object = AnyMeta, TMessages extends object = Record<string, any>> {
   readonly topic: string;
   readonly #client: PresenceClient;
+  readonly #listeners = new Listeners<PresenceEvents<TMeta>>(this, EVENTS);
+  readonly #messageListeners = new Listeners<Record<string, MessageCallback>>(this);
+  readonly #noEntries = Object.create(null) as Entries<TMeta>;
 
-  // The desired membership, and the one that was sent on this connection. #run makes the second match the first.
-  #membership: Membership<TMeta> | undefined;
-  #entered: Membership<TMeta> | undefined;
-  #isRunning = false;
-
-  // The server has ended a subscription of #entered. A join may have crossed that notice, so a leave is still sent.
-  #mustRejoin = false;
-
-  // Resolves when the server has responded to the join; undefined if no join is pending.
-  #entry: Promise<void> | undefined;
-  #endEntry = nothing;
+  // The latest join or watch. It stays after it has ended, for its status.
+  #latest: { topic: Topic; request: TopicRequest } | undefined;
   #left = Promise.resolve();
-  #refusals = 0;
-  #retryTimer: ReturnType<typeof setTimeout> | undefined;
 
-  #topicState = new TopicState<TMeta>();
-  #count: number | undefined;
-  #hasState = false;
-  #pendingDiffs: Diff<TMeta>[] = [];
-
-  #onJoin: JoinCallback<TMeta> = nothing;
-  #onLeave: LeaveCallback<TMeta> = nothing;
-  #onUpdate: UpdateCallback<TMeta> = nothing;
-  #onSync: () => void = nothing;
-  #onError: (error: RefusedError) => void = nothing;
-  #onMessagesMissed: (topic: string) => void = nothing;
-  readonly #onMessage = new Map<string, MessageCallback>();
+  // Calls the callbacks for the first list, if that has been deferred.
+  #deferredReport: (() => void) | undefined;
 
   constructor(client: PresenceClient, topic: string) {
     this.#client = client;
@@ -55,40 +45,66 @@ export class Presence<TMeta extends object = AnyMeta> {
 
   /** The presences in the topic, by key. Do not modify it. It is empty until the first state arrives, and after `leave`. */
   get state(): Entries<TMeta> {
-    return this.#topicState.entries;
+    const open = this.#open;
+    return open?.request.hasData && open.request.feed === "list" ? open.topic.data.entries : this.#noEntries;
   }
 
   /** The number of keys in the topic. Also available with `countOnly`. */
   get count(): number {
-    return this.#count ?? Object.keys(this.state).length;
+    return this.#open?.request.hasData ? this.#open.topic.data.count : 0;
+  }
+
+  /** Whether the list and the messages are up to date. It is `ended` after `leave`, and after the client's `stop`. */
+  get status(): SubscriptionStatus {
+    return this.#latest?.request.status ?? "idle";
+  }
+
+  /** Why the status is `retrying` or `failed`. */
+  get error(): RefusedError | undefined {
+    return this.#latest?.request.error;
+  }
+
+  /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+  addListener<TEvent extends keyof PresenceEvents>(event: TEvent, listener: PresenceEvents<TMeta>[TEvent]): () => void {
+    return this.#listeners.add(event, listener);
+  }
+
+  /** Like `on`, but keeps the other listeners for this name. Returns a function that removes the listener. */
+  addMessageListener<TName extends keyof TMessages & string>(name: TName, listener: MessageCallback<TMessages[TName]>): () => void {
+    const remove = this.#messageListeners.add<string>(name, listener);
+    this.#messageListenersChanged();
+    return () => {
+      remove();
+      this.#messageListenersChanged();
+    };
   }
 
   /** Sets the callback for a meta that joins. `current` is undefined if it is the first meta of its key. */
   onJoin(callback: JoinCallback<TMeta>): void {
-    this.#onJoin = reported(callback);
+    this.#listeners.set("join", callback);
   }
 
   /** Sets the callback for a meta that leaves. `current.metas` is empty if it was the last meta of its key. */
   onLeave(callback: LeaveCallback<TMeta>): void {
-    this.#onLeave = reported(callback);
+    this.#listeners.set("leave", callback);
   }
 
   /** Sets the callback for a changed meta. An update calls neither `onJoin` nor `onLeave`. */
   onUpdate(callback: UpdateCallback<TMeta>): void {
-    this.#onUpdate = reported(callback);
+    this.#listeners.set("update", callback);
   }
 
   /** Sets the callback that runs after each state or diff from the server, even if nothing changed. */
   onSync(callback: () => void): void {
-    this.#onSync = reported(callback);
+    this.#listeners.set("sync", callback);
   }
 
   /**
    * Sets the callback for when the server ends this subscription, or rejects the rejoin after a reconnect. The error has a `code`, such as
-   * `Banned`. `state` is not updated meanwhile. The client keeps trying to rejoin, with backoff, until you call `leave`.
+   * `Banned`. `state` is not updated meanwhile. While `status` is `retrying`, the client keeps trying to rejoin, with backoff.
    */
   onError(callback: (error: RefusedError) => void): void {
-    this.#onError = reported(callback);
+    this.#listeners.set("error", callback);
   }
 
   /**
@@ -96,7 +112,7 @@ export class Presence<TMeta extends object = AnyMeta> {
    * are arriving again when it is called, so you can fetch the missing ones from your own backend. Requires a callback set with `on`.
    */
   onMessagesMissed(callback: (topic: string) => void): void {
-    this.#onMessagesMissed = reported(callback);
+    this.#listeners.set("messagesMissed", callback);
   }
 
   /**
@@ -104,21 +120,14 @@ export class Presence<TMeta extends object = AnyMeta> {
    * it waits for the rejoin. Rejects with a `RefusedError` if the server rejects it. By default, you must join before you send.
    * @param name The kind of message, such as `typing`.
    */
-  async send(name: string, payload: unknown = null): Promise<void> {
-    if (this.#entry && this.#client.isConnected) {
-      await this.#entry;
-    }
-
-    return this.#client.invoke("SendToTopic", this.topic, name, payload);
+  send<TName extends keyof TMessages & string>(name: TName, payload?: TMessages[TName]): Promise<void> {
+    return this.#client.topics.send(this.topic, name, payload ?? null);
   }
 
   /** Sets the callback for messages with this name, including your own. Set the first one before `join`, so that none is missed. */
-  on(name: string, callback: MessageCallback): void {
-    const isFirst = this.#onMessage.size === 0;
-    this.#onMessage.set(name, reported(callback));
-    if (isFirst && this.#isEntered && !this.#entry) {
-      void this.#listen().catch(nothing);
-    }
+  on<TName extends keyof TMessages & string>(name: TName, callback: MessageCallback<TMessages[TName]>): void {
+    this.#messageListeners.set<string>(name, callback);
+    this.#messageListenersChanged();
   }
 
   list(): Entry<TMeta>[];
@@ -128,19 +137,19 @@ export class Presence<TMeta extends object = AnyMeta> {
   }
 
   /**
-   * Joins the topic. Waits for a connection if there is none.
+   * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
    * @param key Omit it to use the id of the authenticated user.
    * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Use it for rooms with thousands of
    * users. It requires permission to list the topic.
    * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
    */
   async join(key?: string | null, meta?: TMeta, { countOnly = false } = {}): Promise<string> {
-    return this.#enter(new Membership({ key: key ?? null, isPresent: true, countOnly }, copyOf(meta)));
+    return this.#enter(countOnly, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
   }
 
   /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
   async watch({ countOnly = false } = {}): Promise<void> {
-    await this.#enter(new Membership({ isPresent: false, countOnly }, copyOf<TMeta>(undefined)));
+    await this.#enter(countOnly);
   }
 
   /**
@@ -149,348 +158,106 @@ export class Presence<TMeta extends object = AnyMeta> {
    * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the meta, and keeps the previous one.
    */
   async update(meta: TMeta | ((current: TMeta) => TMeta)): Promise<string> {
-    const membership = this.#membership;
-    if (!membership?.isPresent) {
+    const open = this.#open;
+    if (!open?.request.isPresent) {
       throw new Error(`The topic ${this.topic} was not joined. Call join() first.`);
     }
 
-    return this.#setMeta(membership, copyOf(meta instanceof Function ? meta(copyOf(membership.meta)) : meta));
+    const { topic, request } = open;
+    request.metaJson = JSON.stringify((meta instanceof Function ? meta(JSON.parse(request.metaJson!) as TMeta) : meta) ?? {});
+    const accepted = request.whenAccepted();
+    topic.put(request);
+    return accepted;
   }
 
   /** Leaves immediately, and calls no more callbacks. If the client is disconnected, the presence ends after the leave grace. */
   leave(): Promise<void> {
-    const membership = this.#membership;
-    if (membership) {
-      this.#end(new Error(`The topic ${this.topic} was left.`));
-      this.#left =
-        membership === this.#entered ? new Promise((resolve, reject) => (membership.onLeft = { resolve, reject })) : Promise.resolve();
-      void this.#run();
+    if (this.#open) {
+      this.#left = this.#open.topic.remove(this.#open.request, new Error(`The topic ${this.topic} was left.`));
     }
 
     return this.#left;
   }
 
-  /** Whether it has left the topic, or is leaving. @internal */
-  get hasLeft(): boolean {
-    return !this.#membership;
+  get #open(): { topic: Topic; request: TopicRequest } | undefined {
+    return this.#latest?.request.closedBy ? undefined : this.#latest;
   }
 
-  /** Called after a connect, and when the previous presence of the topic has left. @internal */
-  connected(): void {
-    void this.#run();
-  }
-
-  /** @internal */
-  disconnected(): void {
-    this.#entryEnded();
-    clearTimeout(this.#retryTimer);
-    this.#refusals = 0;
-    this.#entered?.onLeft?.resolve();
-    this.#markLeft();
-    if (this.#membership) {
-      this.#membership.isSent = false;
-    }
-  }
-
-  /** @internal */
-  stop(): void {
-    this.#end(new Error("The client was stopped."));
-    this.disconnected();
-  }
-
-  /** @internal */
-  takeState(state: Entries<TMeta>): void {
-    if (this.#isEntered) {
-      const changes = this.#topicState.replace(state);
-      this.#hasState = true;
-      for (const diff of this.#pendingDiffs.splice(0)) {
-        changes.push(...this.#topicState.apply(diff));
-      }
-
-      this.#reportChanges(changes);
-    }
-  }
-
-  /** @internal */
-  takeDiff(diff: Diff<TMeta>): void {
-    if (!this.#isEntered) {
-      return;
-    }
-
-    if (this.#hasState) {
-      this.#reportChanges(this.#topicState.apply(diff));
-      return;
-    }
-
-    this.#pendingDiffs.push(diff);
-    if (this.#pendingDiffs.length > PENDING_DIFFS_MAX) {
-      this.#pendingDiffs.shift();
-    }
-  }
-
-  /** @internal */
-  takeMessage({ name, payload, sender }: TopicMessage): void {
-    if (this.#isEntered) {
-      this.#onMessage.get(name)?.(payload, sender);
-    }
-  }
-
-  /** @internal */
-  takeMissed(): void {
-    if (this.#isEntered && this.#onMessage.size > 0) {
-      this.#onMessagesMissed(this.topic);
-    }
-  }
-
-  /** The server has ended the presence, the watch or the messages of this topic. @internal */
-  takeEnded(error: RefusedError): void {
-    const membership = this.#membership;
-    if (!membership || !this.#isEntered || this.#mustRejoin) {
-      return;
-    }
-
-    this.#mustRejoin = true;
-    membership.isSent = false;
-    membership.signIns.giveUp();
-    this.#retryLater();
-    this.#onError(error);
-  }
-
-  /** @internal */
-  takeCount(count: number): void {
-    if (this.#isEntered) {
-      this.#count = count;
-      this.#onSync();
-    }
-  }
-
-  /** Whether the topic's events belong to the current membership. */
-  get #isEntered(): boolean {
-    return this.#entered !== undefined && this.#entered === this.#membership;
-  }
-
-  #reportChanges(changes: Change<TMeta>[]): void {
-    for (const change of changes) {
-      switch (change.kind) {
-        case "join":
-          this.#onJoin(change.key, change.current, change.joined);
-          break;
-        case "update":
-          this.#onUpdate(change.key, change.previous, change.meta);
-          break;
-        case "leave":
-          this.#onLeave(change.key, change.current, change.left);
-          break;
-      }
-    }
-
-    this.#onSync();
-  }
-
-  #enter(membership: Membership<TMeta>): Promise<string> {
-    if (this.#membership) {
+  /** @param member Omitted for a watch. */
+  #enter(countOnly: boolean, member?: { key: string | undefined; metaJson: string }): Promise<string> {
+    if (this.#open) {
       throw new Error(`The topic ${this.topic} was joined before. Call update() or leave().`);
     }
 
-    this.#client.claim(this);
-    this.#membership = membership;
-    this.#beginEntry();
-    return this.#setMeta(membership, membership.meta);
-  }
-
-  #beginEntry(): void {
-    this.#entry ??= new Promise(resolve => (this.#endEntry = resolve));
-  }
-
-  #entryEnded(): void {
-    this.#entry = undefined;
-    this.#endEntry();
-  }
-
-  #setMeta(membership: Membership<TMeta>, meta: TMeta): Promise<string> {
-    const answer = membership.setMeta(meta);
-    void this.#run();
-    return answer;
-  }
-
-  #end(reason: Error): void {
-    for (const waiting of this.#membership?.takeWaiting() ?? []) {
-      waiting.reject(reason);
+    const topic = this.#client.topics.getOrAdd(this.topic);
+    if (member && topic.requests.some(other => other.isPresent && !other.isDeclarative)) {
+      throw new Error(`This client has another Presence that has joined ${this.topic}. Leave it first.`);
     }
 
-    this.#membership = undefined;
-    this.#entryEnded();
-    this.#topicState = new TopicState();
-    this.#count = undefined;
-    this.#releaseIfOver();
+    const request: TopicRequest = new TopicRequest(
+      { isPresent: member !== undefined, feed: countOnly ? "count" : "list", isDeclarative: false },
+      {
+        synced: changes => this.#synced(request, changes),
+        statusChanged: () => this.#listeners.emit("status", request.status, request.error),
+        message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),
+        messagesMissed: () => this.#inOrder(request, () => this.#listeners.emit("messagesMissed", this.topic)),
+        interrupted: error => this.#inOrder(request, () => this.#listeners.emit("error", error)),
+      },
+    );
+    Object.assign(request, member, { wantsMessages: !this.#messageListeners.isEmpty });
+    this.#latest = { topic, request };
+    const accepted = request.whenAccepted();
+    this.#client.reconciler.run(() => {
+      topic.put(request);
+      request.observer.statusChanged();
+    });
+    return accepted;
   }
 
-  /** The server no longer has this client in the topic. */
-  #markLeft(): void {
-    this.#entered = undefined;
-    this.#releaseIfOver();
-  }
-
-  /** Runs synchronously, so that the topic is free by the time `leave` resolves. */
-  #releaseIfOver(): void {
-    if (!this.#membership && !this.#entered) {
-      this.#client.release(this);
+  #messageListenersChanged(): void {
+    if (this.#open) {
+      this.#open.request.wantsMessages = !this.#messageListeners.isEmpty;
+      this.#client.reconciler.run();
     }
   }
 
-  /** Makes one call at a time, so that the server receives them in order. */
-  async #run(): Promise<void> {
-    if (this.#isRunning) {
-      return;
-    }
-
-    clearTimeout(this.#retryTimer);
-    this.#isRunning = true;
-    try {
-      while (this.#client.isConnected && this.#client.isActive(this)) {
-        if (this.#entered && this.#entered !== this.#membership) {
-          await this.#sendLeave(this.#entered);
-        } else if (!this.#membership || this.#membership.isSent || !(await this.#sendMeta(this.#membership))) {
-          break;
-        }
-      }
-    } finally {
-      this.#isRunning = false;
+  #synced(request: TopicRequest, changes: Change<TMeta>[]): void {
+    const report = () => {
+      changes.forEach(change => this.#inOrder(request, () => this.#reportChange(change)));
+      this.#inOrder(request, () => this.#listeners.emit("sync"));
+    };
+    this.#flush();
+    if (request.hasAnsweredCallers) {
+      // This list resolves `join`. Callbacks that the caller sets right after its await must still receive it.
+      this.#deferredReport = report;
+      setTimeout(() => this.#flush());
+    } else {
+      report();
     }
   }
 
-  /** Sends a join or an update. Returns whether to continue immediately. */
-  async #sendMeta(membership: Membership<TMeta>): Promise<boolean> {
-    const { meta } = membership;
-    const waiting = membership.takeWaiting();
-    const isJoin = this.#entered !== membership || this.#mustRejoin;
-    const isRejoin = isJoin && membership.accepted !== undefined;
-    this.#mustRejoin = false;
-    membership.isSent = true;
-    if (isJoin) {
-      this.#beginEntry();
-      this.#entered = membership;
-      this.#hasState = false;
-      this.#pendingDiffs = [];
-    }
-
-    try {
-      // Listens before the join, so that no later message is missed.
-      const isListening = isJoin && this.#onMessage.size > 0 && !(await this.#client.askForMessages("ListenToTopic", this.topic));
-      const ref = await (isJoin ? membership.enter(this.#client, this.topic) : this.#client.invoke<string>("Update", this.topic, meta));
-      if (isJoin && !isListening && this.#onMessage.size > 0) {
-        // Some topics let only members listen, or a callback was set in the meantime.
-        await this.#listen();
-      }
-
-      membership.accepted = meta;
-      if (!this.#mustRejoin) {
-        membership.signIns.reset();
-        this.#refusals = 0;
-      }
-
-      if (membership === this.#membership) {
-        this.#entryEnded();
-        if (isRejoin) {
-          this.takeMissed();
-        }
-      }
-
-      waiting.forEach(one => one.resolve(ref));
-      return true;
-    } catch (error) {
-      if (!(error instanceof ConnectionLostError)) {
-        return this.#refused(membership, { meta, isJoin, waiting, error: error as RefusedError });
-      }
-
-      if (membership === this.#membership) {
-        membership.waiting.unshift(...waiting);
-      } else {
-        waiting.forEach(one => one.reject(error));
-      }
-
-      return true;
+  /** Emits an event after the deferred ones, unless a callback has left the topic by then. */
+  #inOrder(request: TopicRequest, emit: () => void): void {
+    this.#flush();
+    if (!request.closedBy) {
+      emit();
     }
   }
 
-  /** Subscribes to the topic's messages. If the server is busy, retries in the background and then reports the gap. */
-  async #listen(attempt = 0): Promise<void> {
-    const [entered, ended] = [this.#entered, this.#client.lifetime];
-    const refused = await this.#client.askForMessages("ListenToTopic", this.topic);
-    if (refused?.code === "RateLimited" || refused?.code === "Overloaded") {
-      const retry = () => !ended.aborted && this.#isEntered && this.#entered === entered && void this.#listen(attempt + 1).catch(nothing);
-      setTimeout(retry, retryDelay(attempt, Math.random()));
-    } else if (!refused && attempt > 0) {
-      this.takeMissed();
-    }
+  #flush(): void {
+    const report = this.#deferredReport;
+    this.#deferredReport = undefined;
+    report?.();
   }
 
-  #refused(
-    membership: Membership<TMeta>,
-    { meta, isJoin, waiting, error }: { meta: TMeta; isJoin: boolean; waiting: Waiting<string>[]; error: RefusedError },
-  ): boolean {
-    waiting.forEach(one => one.reject(error));
-    if (isJoin) {
-      if (this.#onMessage.size > 0) {
-        // A client that cannot join must not listen either. Sent first, because the next presence may start listening immediately.
-        void this.#client.askForMessages("UnlistenToTopic", this.topic).catch(nothing);
-      }
-
-      this.#markLeft();
-      membership.onLeft?.resolve();
-    }
-
-    if (membership.accepted === undefined) {
-      if (membership === this.#membership) {
-        this.#end(error);
-      }
-
-      return true;
-    }
-
-    // A rejected call changes nothing, so the previous meta applies, unless a newer one was set in the meantime.
-    if (membership.isSent) {
-      membership.meta = membership.accepted;
-    }
-
-    if (!isJoin) {
-      return true;
-    }
-
-    membership.isSent = false;
-    if (meta !== membership.accepted || membership !== this.#membership) {
-      return true;
-    }
-
-    this.#entryEnded();
-
-    // The join was accepted before, so the token or cookie may have expired before the reconnect. A new one may be available now.
-    if (!(membership.signIns.mayHelp(error, this.#client.lifetime) && this.#client.trySignIn())) {
-      this.#retryLater();
-    }
-
-    this.#onError(error);
-    return false;
-  }
-
-  #retryLater(): void {
-    clearTimeout(this.#retryTimer);
-    this.#retryTimer = setTimeout(() => void this.#run(), retryDelay(this.#refusals++, Math.random()));
-  }
-
-  async #sendLeave(entered: Membership<TMeta>): Promise<void> {
-    try {
-      await this.#client.invoke("Leave", this.topic);
-      this.#markLeft();
-      entered.onLeft?.resolve();
-    } catch (error) {
-      this.#markLeft();
-      if (error instanceof ConnectionLostError || (error instanceof RefusedError && error.code === "NotJoined")) {
-        // There is nothing to leave, and `disconnected` will not resolve the promise.
-        entered.onLeft?.resolve();
-      } else {
-        entered.onLeft?.reject(error);
-      }
+  #reportChange(change: Change<TMeta>): void {
+    switch (change.kind) {
+      case "join":
+        return this.#listeners.emit("join", change.key, change.current, change.joined);
+      case "update":
+        return this.#listeners.emit("update", change.key, change.previous, change.meta);
+      case "leave":
+        return this.#listeners.emit("leave", change.key, change.current, change.left);
     }
   }
 }

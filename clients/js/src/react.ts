@@ -1,20 +1,36 @@
 "use client";
 
 import type { ReactElement, ReactNode } from "react";
-import { createContext, createElement, useContext, useEffect, useMemo, useState, useSyncExternalStore } from "react";
-import type { PresenceClient } from "./presence-client.js";
+import {
+  createContext, createElement, useCallback, useContext, useEffect, useInsertionEffect, useMemo, useRef, useSyncExternalStore,
+} from "react";
+import { MetaFilter } from "./meta-filter.js";
+import { PresenceClient } from "./presence-client.js";
 import { PresenceStore } from "./presence-store.js";
-import { LOADING, type PresenceSnapshot } from "./shared-topic.js";
-import type { AnyMeta } from "./types.js";
+import type { RefusedError } from "./refused-error.js";
+import { reported } from "./reported.js";
+import { statusAfter } from "./retry.js";
+import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./shared-topic.js";
+import type { AnyMeta, ConnectionStatus, MessageCallback, SubscriptionStatus, TokenCallback, TopicMessage } from "./types.js";
 
-export type { PresenceSnapshot, PresenceUser } from "./shared-topic.js";
+export type { PresenceSnapshot, PresenceUser, TopicSnapshot } from "./shared-topic.js";
+
+// A render this soon after a presence event may be its result, through a parent component or an effect.
+const RENDER_ECHO_MS = 100;
 
 export interface PresenceProviderProps {
+  /** The URL of the hub. Changing it opens a new connection. */
+  url?: string | undefined;
+
+  /** Returns the user's token. The provider always calls the latest value of this prop, so it does not need to be memoized. */
+  getToken?: TokenCallback | undefined;
+
   /**
-   * Creates a client that has not been started. It is called in the browser after mounting, and never on the server. Later values of this
-   * prop are ignored; change the provider's `key` to reconnect, for example as another user.
+   * Instead of `url`, creates a client with your own SignalR connection. It is called in the browser after mounting, and never on the
+   * server. Later values of this prop are ignored; change the provider's `key` to reconnect, for example as another user.
+   * @param getToken Calls the latest `getToken` prop. Use it as the `accessTokenFactory`. It is passed only if that prop is present.
    */
-  createClient: () => PresenceClient;
+  createClient?: ((getToken: () => Promise<string>) => PresenceClient) | undefined;
   children?: ReactNode;
 }
 
@@ -27,14 +43,36 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
 
   /** Receive the list without being listed. */
   watchOnly?: boolean | undefined;
+
+  /** Receive only `count`, and leave `users` empty. Use it for rooms with thousands of users. */
+  countOnly?: boolean | undefined;
+}
+
+export interface SubscriptionState {
+  status: SubscriptionStatus;
+
+  /** Why the status is `retrying` or `failed`. */
+  error: RefusedError | undefined;
+}
+
+export interface UseMessagesOptions {
+  /** Called when messages arrive again after a gap, such as a reconnect. Fetch the missing ones from your own backend. */
+  onMissed?: (() => void) | undefined;
 }
 
 const StoreContext = createContext<PresenceStore | undefined>(undefined);
 
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
-export function PresenceProvider({ createClient, children }: PresenceProviderProps): ReactElement {
-  const [store] = useState(() => new PresenceStore(createClient));
+export function PresenceProvider(props: PresenceProviderProps): ReactElement {
+  const { url, getToken, createClient, children } = props;
+  if (!url === !createClient) {
+    throw new TypeError("PresenceProvider needs either the url prop or the createClient prop, but not both.");
+  }
+
+  const latest = useLatest(props);
+  const store = useMemo(() => new PresenceStore(() => createClientFor(url, latest)), [url, latest]);
   useEffect(() => store.open(), [store]);
+  useEffect(() => store.tokenCallbackChanged(), [store, getToken]);
   return createElement(StoreContext.Provider, { value: store }, children);
 }
 
@@ -44,12 +82,52 @@ export function PresenceProvider({ createClient, children }: PresenceProviderPro
  */
 export function usePresence<TMeta extends object = AnyMeta>(
   topic: string,
-  { key, meta, watchOnly = false }: UsePresenceOptions<TMeta> = {},
-): PresenceSnapshot<TMeta> {
+  { key, meta, watchOnly = false, countOnly = false }: UsePresenceOptions<TMeta> = {},
+): TopicSnapshot<TMeta> {
   const store = useStore("usePresence");
-  const metaJson = meta === undefined ? undefined : JSON.stringify(meta);
-  useEffect(() => store.addTopic({ topic, key, metaJson, watchOnly }), [store, topic, key, metaJson, watchOnly]);
-  return useSyncExternalStore(store.subscribe, () => store.snapshotOf(topic), () => LOADING);
+  const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}` as const;
+  const snapshot = useSnapshot(store, topic, mode);
+  useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
+  return snapshot;
+}
+
+/** Returns the number of users in a topic, without joining it or receiving its list. */
+export function usePresenceCount(topic: string): Omit<TopicSnapshot, "users"> {
+  const store = useStore("usePresenceCount");
+  useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);
+  return useSnapshot(store, topic, "watchCount");
+}
+
+/**
+ * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the
+ * topic. The callbacks do not need to be memoized.
+ */
+export function useMessages<TPayload = unknown>(
+  topic: string,
+  name: string,
+  onMessage: MessageCallback<TPayload>,
+  { onMissed }: UseMessagesOptions = {},
+): SubscriptionState {
+  const store = useStore("useMessages");
+  const latest = useLatest({ topic, name, onMessage, onMissed });
+  useEffect(() => {
+    // The callbacks of a new topic must not receive the last messages of the previous one.
+    const current = () => (latest.current.topic === topic ? latest.current : undefined);
+    const deliver = (message: TopicMessage) =>
+      message.name === current()?.name && latest.current.onMessage(message.payload as TPayload, message.sender);
+    return store.addTopic({ topic, mode: "listen", onMessage: reported(deliver), onMissed: reported(() => current()?.onMissed?.()) });
+  }, [store, topic, latest]);
+  const { status, error } = useSnapshot(store, topic, "listen");
+  return useMemo(() => ({ status, error }), [status, error]);
+}
+
+/**
+ * Returns a function that sends a message with this name to the topic. By default, a component must have joined the topic. The function
+ * rejects if the server rejects the message, or the client is disconnected.
+ */
+export function useSend<TPayload = unknown>(topic: string, name: string): (payload?: TPayload) => Promise<void> {
+  const store = useStore("useSend");
+  return useCallback(payload => store.send(topic, name, payload), [store, topic, name]);
 }
 
 /** Returns whether a key is online in any topic. It is false on the server, and until the hub has responded. */
@@ -68,6 +146,88 @@ export function useOnline(keyOrKeys: string | readonly string[]): boolean | Read
   const onlineJson = useSyncExternalStore(store.subscribe, () => JSON.stringify(keys.filter(key => store.isOnline(key))), () => "[]");
   const online = useMemo(() => new Set(JSON.parse(onlineJson) as string[]), [onlineJson]);
   return typeof keyOrKeys === "string" ? online.has(keyOrKeys) : online;
+}
+
+/** Returns when a key was last in any topic. It is undefined while the key is online, and if the time is unknown or has not arrived. */
+export function useLastSeen(key: string): Date | undefined {
+  const store = useStore("useLastSeen");
+  useEffect(() => store.addKeys([key], { withLastSeen: true }), [store, key]);
+  return useSelector(store, () => store.lastSeen?.get(key), undefined);
+}
+
+/** Returns the status of the friends list that `useOnline` and `useLastSeen` share. */
+export function useFriendsStatus(): SubscriptionState {
+  const store = useStore("useFriendsStatus");
+  const error = useSelector(store, () => store.client?.friends.error ?? store.lastSeen?.error, undefined);
+  const status = useSelector(store, () => store.client?.friends.status, "pending");
+  return useMemo(() => ({ status: error ? statusAfter(error) : status, error }), [status, error]);
+}
+
+/** Returns the `status` and `error` of the client. The status is `connecting` on the server and during hydration. */
+export function useConnectionStatus(): { status: ConnectionStatus; error: Error | undefined } {
+  const store = useStore("useConnectionStatus");
+  const error = useSelector(store, () => store.client?.error, undefined);
+  const status = useSelector(store, () => store.client?.status, "connecting");
+  return useMemo(() => ({ status, error }), [status, error]);
+}
+
+/** Returns the provider's client. It is undefined on the server, and until the provider has mounted. */
+export function usePresenceClient(): PresenceClient | undefined {
+  const store = useStore("usePresenceClient");
+  return useSelector(store, () => store.client, undefined);
+}
+
+function createClientFor(url: string | undefined, props: { current: PresenceProviderProps }): PresenceClient {
+  const getToken = async () => (await props.current.getToken?.()) ?? "";
+  if (url) {
+    return new PresenceClient(url, getToken);
+  }
+
+  // A function that does not expect the callback may have an optional parameter of its own.
+  const create = props.current.createClient!;
+  return "getToken" in props.current ? create(getToken) : (create as () => PresenceClient)();
+}
+
+/** Keeps the request in the store while the component is mounted, with the metas that a `MetaFilter` lets through. */
+function useRequest(store: PresenceStore, request: HookRequest, snapshot: TopicSnapshot<any>): void {
+  const { topic, mode, key, metaJson } = request;
+  const probes = useSelector(store, () => store.probes, 0);
+  const mounted = useRef<{ filter: MetaFilter; remove?: () => void; probes?: number; snapshot?: object } | undefined>(undefined);
+  const time = performance.now();
+  useEffect(() => {
+    mounted.current = { filter: new MetaFilter() };
+    return () => mounted.current?.remove?.();
+  }, [store, topic, mode, key]);
+  useEffect(() => {
+    const last = mounted.current!;
+    const isEcho = snapshot !== last.snapshot || time - store.notifiedAt < RENDER_ECHO_MS;
+    const decision = last.filter.decide({ metaJson, time, cause: probes !== last.probes ? "probe" : isEcho ? "presence" : "application" });
+    Object.assign(last, { probes, snapshot });
+    if (decision === "publish") {
+      last.remove?.();
+      last.remove = store.addTopic(request);
+    } else if (decision === "probe") {
+      store.requestProbe();
+    }
+  });
+}
+
+function useSnapshot(store: PresenceStore, topic: string, mode: Mode): TopicSnapshot<any> {
+  return useSelector(store, () => store.snapshotOf(topic, mode), LOADING);
+}
+
+/** @param initial The value on the server, during hydration, and while `select` returns undefined. */
+function useSelector<T>(store: PresenceStore, select: () => T | undefined, initial: T): T {
+  return useSyncExternalStore(store.subscribe, () => select() ?? initial, () => initial);
+}
+
+/** The value of the last committed render. An insertion effect runs before all other effects, and does not warn on the server. */
+function useLatest<T>(value: T): { current: T } {
+  const latest = useRef(value);
+  useInsertionEffect(() => {
+    latest.current = value;
+  });
+  return latest;
 }
 
 function useStore(hook: string): PresenceStore {

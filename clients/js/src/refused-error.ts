@@ -22,6 +22,13 @@ export type PresenceErrorCode =
   | "InternalError"
   | (string & {});
 
+/** Why the server ended a subscription, rejected a key, or is closing the connection. */
+export interface Notice {
+  code: string;
+  reason: string;
+  subscription?: "presence" | "messages" | "keys";
+}
+
 // SignalR reports a failed call as "An unexpected error occurred invoking 'Join' on the server. <type name>: <message>".
 // The server puts the code in the type name, for example BannedHubException.
 const HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
@@ -30,6 +37,7 @@ const HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
 const CODES_BY_TEXT: [RegExp, PresenceErrorCode][] = [
   [/^banned /, "Banned"],
   [/'key' is null: give one, or sign in/, "Unauthenticated"],
+  [/has not joined/, "NotJoined"],
   [/ of this node stays down/, "Unavailable"],
   [/\(option: /, "LimitExceeded"],
 ];
@@ -60,21 +68,20 @@ export class RefusedError extends Error {
     );
   }
 
-  /** Whether only a new token can help. @internal */
-  get needsToken(): boolean {
-    return this.code === "Unauthenticated" || this.code === "TokenExpired";
-  }
-
-  /** Whether the outcome depends on who the user is. An authorizer's rejection has no code before 0.3. @internal */
-  get isAboutAccess(): boolean {
-    return this.needsToken || this.code === "Forbidden" || this.code === undefined;
+  /** Whether the hub lacks the method. SignalR itself reports this, without a code. @internal */
+  get isUnknownMethod(): boolean {
+    return this.cause instanceof Error && /^Failed to invoke .* Method does not exist/.test(this.cause.message);
   }
 
   /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
   namedOf(keys: Iterable<string>): string | undefined {
-    const canName = this.isAboutAccess || this.code === "ReservedName";
-    const named = canName ? [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message)) : [];
+    const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));
     return named.sort((one, other) => other.length - one.length)[0];
+  }
+
+  /** @internal */
+  static fromNotice({ code, reason }: Notice): RefusedError {
+    return new RefusedError(reason, { code });
   }
 
   /** @internal */

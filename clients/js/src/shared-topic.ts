@@ -1,17 +1,16 @@
-import { Presence } from "./presence.js";
-import type { PresenceClient } from "./presence-client.js";
-import { RefusedError } from "./refused-error.js";
-import { retryDelay } from "./retry-delay.js";
-import type { AnyMeta, Entry } from "./types.js";
+import type { RefusedError } from "./refused-error.js";
+import type { Topic } from "./topic.js";
+import { TopicRequest } from "./topic-request.js";
+import type { AnyMeta, Entry, SubscriptionStatus, TopicMessage } from "./types.js";
 
 /** A key in a topic, with one meta for each of its connections. */
 export interface PresenceUser<TMeta extends object = AnyMeta> extends Entry<TMeta> {
   key: string;
 }
 
-/** The result of `usePresence`. Immutable. */
+/** The list of a topic. Immutable. */
 export interface PresenceSnapshot<TMeta extends object = AnyMeta> {
-  /** The users in the topic. The list keeps its last value while the client is disconnected. */
+  /** The users in the topic, sorted by key. The list keeps its last value while the client is disconnected. */
   users: readonly PresenceUser<TMeta>[];
 
   /** True until the first list or error arrives. */
@@ -21,108 +20,94 @@ export interface PresenceSnapshot<TMeta extends object = AnyMeta> {
   error: RefusedError | undefined;
 }
 
-/** What one component needs from a topic. */
-export interface TopicRequest {
+/** The result of `usePresence`. Immutable. */
+export interface TopicSnapshot<TMeta extends object = AnyMeta> extends PresenceSnapshot<TMeta> {
+  /** The number of users in the topic. */
+  count: number;
+  status: SubscriptionStatus;
+}
+
+export const MODES = {
+  join: { isPresent: true, feed: "list" },
+  joinCount: { isPresent: true, feed: "count" },
+  watch: { isPresent: false, feed: "list" },
+  watchCount: { isPresent: false, feed: "count" },
+  listen: { isPresent: false, feed: undefined },
+} as const;
+
+export type Mode = keyof typeof MODES;
+
+/** What one hook needs from a topic. */
+export interface HookRequest {
   topic: string;
-  key: string | undefined;
-  metaJson: string | undefined;
-  watchOnly: boolean;
+  mode: Mode;
+  key?: string | undefined;
+  metaJson?: string | undefined;
+  onMessage?: (message: TopicMessage) => void;
+  onMissed?: () => void;
 }
 
-interface Wanted {
-  key: string | undefined;
-  metaJson: string;
-  watchOnly: boolean;
-}
+export const LOADING: TopicSnapshot<any> = { users: [], count: 0, isLoading: true, error: undefined, status: "pending" };
 
-const TRANSIENT_CODES = new Set<unknown>(["Unavailable", "Overloaded", "RateLimited", "Timeout"]);
-
-export const LOADING: PresenceSnapshot<any> = { users: [], isLoading: true, error: undefined };
-
-/** One `Presence` for all the components that use a topic, because a client can join a topic only once. */
+/** One request and one snapshot for all the hooks that use a topic in the same mode. */
 export class SharedTopic {
   snapshot = LOADING;
-  readonly #presence: Presence;
+  readonly #topic: Topic;
+  readonly #request: TopicRequest;
   readonly #notify: () => void;
-  #sent: Wanted | undefined;
-  #failures = 0;
-  #retryTimer: ReturnType<typeof setTimeout> | undefined;
+  #hooks: readonly HookRequest[] = [];
+  #users = LOADING.users;
+  #isDenied = false;
 
-  // Whether the error is that of an ended subscription, which the next list clears.
-  #isEnded = false;
-
-  constructor(client: PresenceClient, topic: string, notify: () => void) {
+  constructor(topic: Topic, mode: Mode, notify: () => void) {
+    this.#topic = topic;
     this.#notify = notify;
-    this.#presence = new Presence(client, topic);
-    this.#presence.onSync(() => {
-      const error = this.#isEnded ? undefined : this.snapshot.error;
-      this.#isEnded = false;
-      this.#publish({ users: this.#presence.list((key, entry) => ({ ...entry, key })), isLoading: false, error });
-    });
-    this.#presence.onError(error => {
-      this.#isEnded = true;
-      this.#publish({ users: [], isLoading: false, error });
-    });
+    this.#request = new TopicRequest(
+      { ...MODES[mode], isDeclarative: true },
+      {
+        synced: () => this.#synced(),
+        statusChanged: () => {
+          this.#isDenied = this.#request.error !== undefined && !topic.serves(this.#request);
+          this.#publish();
+        },
+        message: message => this.#hooks.forEach(hook => hook.onMessage?.(message)),
+        messagesMissed: () => this.#hooks.forEach(hook => hook.onMissed?.()),
+      },
+    );
+    this.#request.wantsMessages = mode === "listen";
   }
 
-  /** @param requests Oldest first. The last key and the last meta of those that join win. */
-  apply(requests: readonly TopicRequest[]): void {
-    const joins = requests.filter(request => !request.watchOnly).reverse();
-    const key = joins.find(request => request.key !== undefined)?.key;
-    const metaJson = joins.find(request => request.metaJson !== undefined)?.metaJson ?? "{}";
-    const watchOnly = joins.length === 0;
-    const isSameMember = this.#sent !== undefined && this.#sent.key === key && this.#sent.watchOnly === watchOnly;
-    if (!isSameMember) {
-      this.leave();
-    } else if (this.#sent?.metaJson === metaJson) {
-      return;
+  /** @param hooks Newest first. The newest key and the newest meta win. */
+  apply(hooks: readonly HookRequest[]): void {
+    const key = hooks.find(hook => hook.key !== undefined)?.key;
+    const metaJson = hooks.find(hook => hook.metaJson !== undefined)?.metaJson;
+    const isChanged = this.#hooks.length === 0 || key !== this.#request.key || metaJson !== this.#request.metaJson;
+    this.#hooks = hooks;
+    if (isChanged) {
+      this.#topic.put(Object.assign(this.#request, { key, metaJson }));
     }
-
-    this.#sent = { key, metaJson, watchOnly };
-    void this.#send(this.#sent);
   }
 
   leave(): void {
-    this.#sent = undefined;
-    clearTimeout(this.#retryTimer);
-    this.#presence.leave().catch(console.error);
+    this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(console.error);
   }
 
-  async #send(wanted: Wanted): Promise<void> {
-    clearTimeout(this.#retryTimer);
-    const presence = this.#presence;
-    const meta = JSON.parse(wanted.metaJson) as AnyMeta;
-    let error: RefusedError | undefined;
-    try {
-      await (!presence.hasLeft ? presence.update(meta) : wanted.watchOnly ? presence.watch() : presence.join(wanted.key, meta));
-    } catch (failure) {
-      // Any other failure means that the topic was left, or the client was stopped, before the server responded.
-      if (!(failure instanceof RefusedError)) {
-        return;
-      }
-
-      error = failure;
+  #synced(): void {
+    if (this.#request.feed === "list") {
+      const { entries } = this.#topic.data;
+      this.#users = Object.keys(entries).sort().map(key => ({ ...entries[key]!, key }));
     }
 
-    if (wanted !== this.#sent) {
-      return;
-    }
-
-    if (TRANSIENT_CODES.has(error?.code)) {
-      this.#retryTimer = setTimeout(() => void this.#send(wanted), retryDelay(this.#failures++, Math.random()));
-    } else {
-      this.#failures = 0;
-    }
-
-    if (error !== this.snapshot.error) {
-      this.#isEnded = false;
-      const users = presence.hasLeft ? [] : this.snapshot.users;
-      this.#publish({ users, isLoading: error === undefined && this.snapshot.isLoading, error });
-    }
+    this.#publish();
   }
 
-  #publish(snapshot: PresenceSnapshot<any>): void {
-    this.snapshot = snapshot;
-    this.#notify();
+  #publish(): void {
+    const { status, error, hasData } = this.#request;
+    const { users, count } = hasData && !this.#isDenied ? { users: this.#users, count: this.#topic.data.count } : LOADING;
+    const next: TopicSnapshot<any> = { users, count, isLoading: !hasData && !error, error, status };
+    if ((Object.keys(next) as (keyof TopicSnapshot)[]).some(field => next[field] !== this.snapshot[field])) {
+      this.snapshot = next;
+      this.#notify();
+    }
   }
 }

@@ -7,8 +7,8 @@ export type Change<TMeta extends object> =
   | { kind: "leave"; key: string; current: Entry<TMeta>; left: Entry<TMeta> };
 
 /**
- * The presences of a topic. States and diffs are applied like phoenix.js does: joins before leaves, metas identified by `phx_ref`,
- * and new metas after existing ones. The only difference is that an update is one change instead of a join and a leave.
+ * The presences of a topic. States and diffs are applied like phoenix.js does: joins before leaves, and metas identified by `phx_ref`.
+ * Unlike there, an update is one change instead of a join and a leave, and metas are sorted by ref, so that all viewers have one order.
  */
 export class TopicState<TMeta extends object = AnyMeta> {
   /** Has no prototype, so that `__proto__` and `constructor` are ordinary keys. */
@@ -61,7 +61,7 @@ export class TopicState<TMeta extends object = AnyMeta> {
       const current = this.entries[key];
       const updates = current && leaving ? updatesIn(current, joined, refsOf(leaving)) : [];
       const before = except(current?.metas ?? [], refsOf(joined));
-      this.entries[key] = { ...joined, metas: [...before, ...joined.metas] };
+      this.entries[key] = { ...joined, metas: [...before, ...joined.metas].sort(byRef) };
       for (const { previous, meta } of updates) {
         changes.push({ kind: "update", key, previous, meta });
       }
@@ -118,6 +118,8 @@ function updatesIn<TMeta extends object>(current: Entry<TMeta>, joined: Entry<TM
     return previous ? [{ previous, meta }] : [];
   });
 }
+
+const byRef = (one: ListedMeta<object>, other: ListedMeta<object>): number => (one.phx_ref < other.phx_ref ? -1 : 1);
 
 const refsOf = (entry: Entry<object>): Set<string> => new Set(entry.metas.map(meta => meta.phx_ref));
 

@@ -49,6 +49,7 @@ test("who is taken off the list is not online, whatever the server still says", 
 });
 
 test("a list that is refused is asked for again, and another one at once", async t => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
   const { hub, client, friends } = started();
   const refused = () => new Promise(resolve => friends.onError(resolve));
   friends.add("ann");
@@ -56,8 +57,8 @@ test("a list that is refused is asked for again, and another one at once", async
   (await hub.call()).refuse("too fast");
   assert.equal((await error).message, "too fast");
   error = refused();
+  t.mock.timers.tick(500);
   const second = await hub.call();
-  t.mock.timers.enable({ apis: ["setTimeout"] });
   second.refuse("still too fast");
   await error;
 

@@ -75,11 +75,8 @@ test("leaving a topic whose subscription has ended succeeds", async t => {
   const { hub, room } = await joined(t);
   hub.send("presence_ended", "room", { subscription: "presence", code: "Banned", reason: "spam" });
 
-  const left = room.leave();
-  const call = await hub.call();
-  call.refuse("not joined", "NotJoined");
-  await left;
-  assert.deepEqual(call.text, ["Leave", "room"]);
+  await room.leave();
+  assert.deepEqual([room.status, hub.calls], ["ended", []]);
 });
 
 test("an ended friends list is reported with its code, and subscribed again", async t => {

@@ -281,9 +281,9 @@ test("a Presence that is let in after one that was refused hears messages", asyn
   (await hub.call()).refuse("not ann");
   await join;
 
-  const calls = [await hub.answer(), await hub.answer(), await hub.answer("1")];
-  assert.deepEqual(calls.map(([method]) => method), ["UnlistenToTopic", "ListenToTopic", "Join"]);
+  assert.deepEqual(await hub.answer("1"), ["Join", "room", "bob", {}]);
   await nextJoin;
+  assert.deepEqual(hub.calls, [], "the first ListenToTopic stays in effect");
   await client.stop();
 });
 
@@ -619,14 +619,14 @@ test("a stop ends what is joined and what is asked, and no attempt follows", asy
   await client.stop();
 });
 
-test("a server that lets nobody hear messages lets them in all the same, and whoever is refused hears nothing more", async () => {
+test("a rejected join stops listening to the topic", async () => {
   const { hub, client } = await started();
   const { presence } = watched(client, "room");
   presence.on("typing", () => {});
   const join = presence.join("ann");
   const listen = await hub.call();
   assert.deepEqual(listen.text, ["ListenToTopic", "room"]);
-  listen.refuse("the room is private");
+  listen.answer();
   const entry = await hub.call();
   assert.deepEqual(entry.text, ["Join", "room", "ann", {}]);
   entry.refuse("the room is private");

@@ -10,7 +10,7 @@ import { FakeHub } from "./support/fake-hub.js";
 import { App } from "./support/react-app.js";
 
 const entry = ref => ({ metas: [{ phx_ref: ref }] });
-const request = (fields = {}) => ({ topic: "room", key: undefined, metaJson: undefined, watchOnly: false, ...fields });
+const request = (fields = {}) => ({ topic: "room", mode: "join", ...fields });
 
 function open(t) {
   const hub = new FakeHub();
@@ -30,20 +30,22 @@ test("a hook outside a provider throws an error that names the provider", () => 
 
 test("components share a topic, and the last one to join leaves it to the watchers", async t => {
   const { hub, store } = open(t);
-  const removeWatcher = store.addTopic(request({ watchOnly: true }));
+  const removeWatcher = store.addTopic(request({ mode: "watch" }));
   const removeAnn = store.addTopic(request({ key: "ann", metaJson: '{"n":1}' }));
   const removeHeader = store.addTopic(request());
   assert.deepEqual(await hub.answer("1"), ["Join", "room", "ann", { n: 1 }]);
   hub.send("presence_state", "room", { ann: entry("1") });
-  assert.deepEqual(store.snapshotOf("room"), { users: [{ key: "ann", ...entry("1") }], isLoading: false, error: undefined });
+  await settled();
+  const expected = { users: [{ key: "ann", ...entry("1") }], count: 1, isLoading: false, error: undefined, status: "active" };
+  assert.deepEqual([store.snapshotOf("room", "join"), store.snapshotOf("room", "watch")], [expected, expected]);
 
   removeHeader();
   await settled();
   removeAnn();
-  assert.deepEqual([await hub.answer(), await hub.answer()], [["Leave", "room"], ["Watch", "room"]]);
+  assert.deepEqual(await hub.answer(), ["Watch", "room"]);
   removeWatcher();
   assert.deepEqual(await hub.answer(), ["Leave", "room"]);
-  assert.equal(store.snapshotOf("room").isLoading, true);
+  assert.equal(store.snapshotOf("room", "join").isLoading, true);
 });
 
 test("a rejected join is reported, and repeated when the meta changes", async t => {
@@ -51,13 +53,13 @@ test("a rejected join is reported, and repeated when the meta changes", async t 
   const remove = store.addTopic(request({ metaJson: '{"role":"admin"}' }));
   (await hub.call()).refuse("No roles.", "Forbidden");
   await settled();
-  assert.deepEqual([store.snapshotOf("room").error.code, store.snapshotOf("room").isLoading], ["Forbidden", false]);
+  assert.deepEqual([store.snapshotOf("room", "join").error.code, store.snapshotOf("room", "join").isLoading], ["Forbidden", false]);
 
   remove();
   store.addTopic(request());
   assert.deepEqual(await hub.answer("1"), ["Join", "room", null, {}]);
   await settled();
-  assert.equal(store.snapshotOf("room").error, undefined);
+  assert.equal(store.snapshotOf("room", "join").error, undefined);
 });
 
 test("a join that fails temporarily is retried", async t => {
@@ -66,7 +68,7 @@ test("a join that fails temporarily is retried", async t => {
   (await hub.call()).refuse("The shard is restarting.", "Unavailable");
   assert.deepEqual(await hub.answer("1"), ["Join", "room", null, {}]);
   await settled();
-  assert.equal(store.snapshotOf("room").error, undefined);
+  assert.equal(store.snapshotOf("room", "join").error, undefined);
 });
 
 test("an ended subscription is reported until the client has rejoined", async t => {
@@ -76,11 +78,12 @@ test("an ended subscription is reported until the client has rejoined", async t 
   hub.send("presence_state", "room", { ann: entry("1") });
   await settled();
   hub.send("presence_ended", "room", { code: "Banned", reason: "spam" });
-  assert.deepEqual([store.snapshotOf("room").error.code, store.snapshotOf("room").users], ["Banned", []]);
+  assert.deepEqual([store.snapshotOf("room", "join").error.code, store.snapshotOf("room", "join").users], ["Banned", []]);
 
   await hub.answer("2");
   hub.send("presence_state", "room", { ann: entry("2") });
-  assert.equal(store.snapshotOf("room").error, undefined);
+  await settled();
+  assert.equal(store.snapshotOf("room", "join").error, undefined);
 });
 
 test("a key is followed until the last component that needs it unmounts, and the provider stops the client", async t => {

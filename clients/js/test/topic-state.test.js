@@ -87,6 +87,14 @@ test("an update beside another device's join and leave is told apart from them",
   ]);
 });
 
+test("an open page and a new one have the same order of metas, whichever device updated last", () => {
+  const open = holding({ ann: ["a1", "b1"] });
+  open.apply({ joins: { ann: { metas: [meta("a2", "a1")] } }, leaves: entries({ ann: ["a1"] }) });
+  for (const order of [["a2", "b1"], ["b1", "a2"]]) {
+    assert.deepEqual(stateOf(open), stateOf(holding({ ann: order })));
+  }
+});
+
 test("a new state tells only what differs", () => {
   const topic = holding({ ann: ["1", "2"], bob: ["3"], cem: ["4"] });
   const changes = topic.replace(entries({ ann: ["2", "5"], bob: ["3"], dee: ["6"] }));
@@ -182,7 +190,9 @@ function phoenix(state, diffs) {
 function randomHistory(random) {
   const keys = ["ann", "bob", "__proto__", "7"];
   const live = [];
-  let nextRef = 0;
+
+  // Refs of equal length sort in their order of arrival, which is the order of phoenix.js.
+  let nextRef = 100;
   let hasUpdates = false;
   const add = (to, key, one) => {
     to[key] = to[key] ?? { metas: [] };

@@ -1,4 +1,4 @@
-// Writes page.html, which is rendered here, and page.js, which hydrates it.
+// Writes page.html, which is rendered here, page.js, which hydrates it, and scenarios.js, the bundle of react-scenarios.js.
 // node build-react-page.js FOLDER
 
 import { writeFile } from "node:fs/promises";
@@ -26,4 +26,10 @@ await build({
   bundle: true,
   define: { "process.env.NODE_ENV": '"development"' },
   outfile: join(folder, "page.js"),
+});
+await build({
+  entryPoints: [fileURLToPath(new URL("react-scenarios.js", import.meta.url))],
+  bundle: true,
+  define: { "process.env.NODE_ENV": '"development"' },
+  outfile: join(folder, "scenarios.js"),
 });

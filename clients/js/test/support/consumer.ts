@@ -37,10 +37,17 @@ export const use = async (): Promise<string> => {
   return ref;
 };
 
+const chat = new Presence<Meta, { chat: { text: string } }>(new PresenceClient("/hubs/presence", async () => "token"), "room:3");
+chat.addMessageListener("chat", ({ text }) => console.log(text.length))();
+chat.addListener("update", (key, previous) => console.log(key.length, previous.status.length))();
+
+// @ts-expect-error A payload has the type of its message name.
+export const wrongPayload = () => chat.send("chat", { text: 1 });
+
 // @ts-expect-error A meta has the type that the presence was given.
 export const wrongMeta = () => room.update({ state: "away" });
 
 // @ts-expect-error Internal members are not in the types.
-export const internals = () => client.invoke("Join");
+export const internals = () => client.reconciler;
 
 console.log(JSON.stringify({ topic: room.topic, names, diff, untyped }));

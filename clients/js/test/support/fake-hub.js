@@ -1,4 +1,4 @@
-/** A hub whose answers the test gives, one call at a time. */
+/** A hub without the methods added since 0.2. The test gives its replies, one call at a time. */
 export class FakeHub {
   state = "Disconnected";
   calls = [];
@@ -13,7 +13,7 @@ export class FakeHub {
   #arrived = () => {};
 
   on(event, handler) {
-    this.#handlers[event] = handler;
+    (this.#handlers[event] ??= []).push(handler);
   }
 
   onclose(callback) {
@@ -41,8 +41,8 @@ export class FakeHub {
   }
 
   invoke(method, ...args) {
-    if (method === "EnablePresenceNotices") {
-      this.noticesEnabled++;
+    if (method === "EnablePresenceNotices" || method === "WatchPresenceKeys") {
+      this.noticesEnabled += Number(method === "EnablePresenceNotices");
       return Promise.reject(new Error(`Failed to invoke '${method}' due to an error on the server. HubException: Method does not exist.`));
     }
 
@@ -82,7 +82,7 @@ export class FakeHub {
   }
 
   send(event, ...payload) {
-    this.#handlers[event](...payload);
+    this.#handlers[event].forEach(handler => handler(...payload));
   }
 
   /** Ends the connection; calls under way fail as SignalR lets them. */

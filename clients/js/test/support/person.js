@@ -2,15 +2,10 @@
 // node person.js URL ROOM
 
 import { createInterface } from "node:readline";
-import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
 import { Presence, PresenceClient } from "../../dist/index.js";
 
 const [url, topic] = process.argv.slice(2);
-const hub = new HubConnectionBuilder()
-  .withUrl(new URL("hubs/presence", url).href, { skipNegotiation: true, transport: HttpTransportType.WebSockets })
-  .configureLogging(LogLevel.None)
-  .build();
-const client = new PresenceClient(hub);
+const client = new PresenceClient(new URL("hubs/presence", url));
 const presence = new Presence(client, topic);
 const events = [];
 

@@ -1,0 +1,28 @@
+import type { HubConnection } from "@microsoft/signalr";
+import type { Reconciler, Step, Subscription } from "./reconciler.js";
+import { RefusedError } from "./refused-error.js";
+import { Retry } from "./retry.js";
+import type { SubscriptionStatus } from "./types.js";
+export interface KeyObserver {
+    changed(key: string, isOnline: boolean): void;
+    failed(error: RefusedError): void;
+    statusChanged(): void;
+}
+/** The subscription behind the friends list. */
+export declare class KeySubscription implements Subscription {
+    #private;
+    readonly online: Set<string>;
+    readonly retries: readonly Retry[];
+    status: SubscriptionStatus;
+    error: RefusedError | undefined;
+    constructor(reconciler: Reconciler, observer: KeyObserver);
+    /** Whether the server is reporting this key's changes. */
+    serves(key: string): boolean;
+    setKeys(keys: ReadonlySet<string>): void;
+    handleEventsOf(hub: HubConnection): void;
+    reset(): void;
+    nextStep(): Step | undefined;
+    publish(): void;
+}
+/** Splits keys into parts that each fit in a SignalR message. No keys give one empty part. */
+export declare function splitKeys(keys: Iterable<string>): string[][];

@@ -1,0 +1,43 @@
+import type { Connection } from "./connection.js";
+import { RefusedError } from "./refused-error.js";
+import type { Retry, RetryContext } from "./retry.js";
+import type { Session } from "./session.js";
+import type { TokenRenewal } from "./token-renewal.js";
+/** Hub calls that bring a subscription's confirmed state closer to its desired state. */
+export interface Step {
+    /** Removals wait for additions, so that a user who switches rooms is never in neither. Changes wait for nothing. */
+    kind: "add" | "change" | "remove";
+    /** Makes the calls, and records their effect in the confirmed state. */
+    run(session: Session): Promise<void>;
+    rejected(error: RefusedError): void;
+}
+/** State that the client maintains on the server, such as a topic or the friends list. */
+export interface Subscription {
+    readonly retries: readonly Retry[];
+    /** Compares the desired and the confirmed state, without side effects. Returns undefined if no call is due. */
+    nextStep(): Step | undefined;
+    /** Forgets the confirmed state, because the connection has ended. */
+    reset(): void;
+    /** Reports the current state to the application, and settles the promises that were waiting for it. */
+    publish(): void;
+}
+/**
+ * The loop that sends the difference between the desired and the confirmed state. Each subscription has one step in flight at most, so
+ * the server receives its calls in order.
+ */
+export declare class Reconciler implements RetryContext {
+    #private;
+    readonly subscriptions: Set<Subscription>;
+    constructor(connection: Connection, tokens: TokenRenewal);
+    get session(): Session | undefined;
+    /** Whether a subscription has an error that another token could resolve. */
+    get needsCredentials(): boolean;
+    isBusy(subscription: Subscription): boolean;
+    requestToken(wasAllowed: boolean): boolean;
+    /** Applies a change, if any, and then starts the steps that are due. The application's callbacks may call this recursively. */
+    run(change?: () => void): void;
+    sessionEnded(): void;
+    retryAll(): void;
+    /** Starts the due steps of one kind, whatever else is pending. */
+    start(kind: Step["kind"]): void;
+}

@@ -1,0 +1,17 @@
+import type { HubConnection } from "@microsoft/signalr";
+export declare const byteLength: (text: string) => number;
+export declare const asError: (error: unknown) => Error;
+export declare const isOpen: (hub: HubConnection) => boolean;
+/** One established connection. Work that holds a session cannot continue on the next connection by accident. */
+export declare class Session {
+    #private;
+    readonly startedAt: number;
+    /** Aborted when the connection ends. */
+    readonly ended: AbortSignal;
+    /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
+    isStandardHub: boolean;
+    /** @param drop Ends the connection because it has failed. */
+    constructor(hub: HubConnection, ended: AbortSignal, drop: (cause: Error) => void);
+    /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
+    invoke<T>(method: string, ...args: unknown[]): Promise<T>;
+}

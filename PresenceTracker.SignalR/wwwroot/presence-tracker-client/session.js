@@ -1,0 +1,78 @@
+import { ConnectionLostError } from "./connection-lost-error.js";
+import { RefusedError } from "./refused-error.js";
+// SignalR closes the connection if a message exceeds 32 KiB with its envelope, and a retry would close the next one too.
+const CALL_BYTES_MAX = 32_000;
+const REPLY_TIMEOUT_MS = 30_000;
+export const byteLength = (text) => new TextEncoder().encode(text).length;
+// SignalR rejects with strings too.
+export const asError = (error) => (error instanceof Error ? error : new Error(String(error)));
+export const isOpen = (hub) => hub.state === "Connected";
+/** One established connection. Work that holds a session cannot continue on the next connection by accident. */
+export class Session {
+    startedAt = performance.now();
+    /** Aborted when the connection ends. */
+    ended;
+    /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
+    isStandardHub = false;
+    #hub;
+    #drop;
+    // The reject functions of the calls that have no reply yet, oldest first.
+    #pending = new Set();
+    #replyTimer;
+    /** @param drop Ends the connection because it has failed. */
+    constructor(hub, ended, drop) {
+        this.#hub = hub;
+        this.ended = ended;
+        this.#drop = drop;
+        ended.addEventListener("abort", () => {
+            clearTimeout(this.#replyTimer);
+            // Replies that have already arrived settle their calls first.
+            queueMicrotask(() => this.#pending.forEach(reject => reject(new Error("The connection has ended."))));
+        });
+    }
+    /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
+    async invoke(method, ...args) {
+        const bytes = byteLength(JSON.stringify(args));
+        if (bytes > CALL_BYTES_MAX) {
+            throw new RefusedError(`The call has ${bytes} bytes. Allowed: at most ${CALL_BYTES_MAX}.`, { code: "TooLarge" });
+        }
+        if (this.ended.aborted) {
+            throw new ConnectionLostError("The client is not connected.");
+        }
+        try {
+            return await this.#send(method, args);
+        }
+        catch (error) {
+            if (!this.ended.aborted) {
+                if (isOpen(this.#hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error)) {
+                    throw RefusedError.from(error);
+                }
+                // The socket is closing, a request failed, or the node is stopping.
+                this.#drop(asError(error));
+            }
+            throw new ConnectionLostError("The connection was lost before the server responded.", { cause: error });
+        }
+    }
+    #send(method, args) {
+        return new Promise((resolve, reject) => {
+            if (this.#pending.add(reject).size === 1) {
+                this.#restartReplyTimer();
+            }
+            void this.#hub.invoke(method, ...args).then(resolve, reject).then(() => {
+                const [oldest] = this.#pending;
+                this.#pending.delete(reject);
+                if (oldest === reject) {
+                    this.#restartReplyTimer();
+                }
+            });
+        });
+    }
+    /** Times only the oldest call, because the server runs calls in order. Its outcome is unknown after a timeout, so the session ends. */
+    #restartReplyTimer() {
+        clearTimeout(this.#replyTimer);
+        if (this.#pending.size > 0 && !this.ended.aborted) {
+            const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1000} seconds.`;
+            this.#replyTimer = setTimeout(() => this.#drop(new Error(message)), REPLY_TIMEOUT_MS);
+        }
+    }
+}

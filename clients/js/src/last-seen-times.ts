@@ -1,0 +1,75 @@
+import type { FriendsList } from "./friends-list.js";
+import type { Reconciler, Step, Subscription } from "./reconciler.js";
+import type { RefusedError } from "./refused-error.js";
+import { Retry } from "./retry.js";
+
+/** Keeps the last-seen times of offline friends up to date, with one query for all the keys that lack one. */
+export class LastSeenTimes implements Subscription {
+  readonly retries: readonly Retry[];
+  error: RefusedError | undefined;
+  readonly #friends: FriendsList;
+  readonly #reconciler: Reconciler;
+  readonly #notify: () => void;
+  readonly #retry: Retry;
+
+  // An entry is replaced when its time becomes outdated, so a reply that was in flight then has no effect.
+  #entries = new Map<string, { time?: Date | undefined; isConfirmed?: boolean }>();
+
+  constructor(friends: FriendsList, reconciler: Reconciler, notify: () => void) {
+    this.#friends = friends;
+    this.#reconciler = reconciler;
+    this.#notify = notify;
+    this.#retry = new Retry(reconciler);
+    this.retries = [this.#retry];
+    friends.addListener("change", key => this.#entries.has(key) && this.#entries.set(key, {}));
+    reconciler.subscriptions.add(this);
+  }
+
+  get(key: string): Date | undefined {
+    return this.#entries.get(key)?.time;
+  }
+
+  /** @param keys Keys that are also on the friends list. */
+  setKeys(keys: readonly string[]): void {
+    if (keys.some(key => !this.#entries.has(key))) {
+      this.#retry.restart();
+    }
+
+    this.#entries = new Map(keys.map(key => [key, this.#entries.get(key) ?? {}]));
+  }
+
+  reset(): void {
+    this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
+  }
+
+  nextStep(): Step | undefined {
+    const keys = this.#missingKeys;
+    const run = async () => {
+      const entries = new Map(this.#entries);
+      const times = await this.#friends.lastSeen(...keys);
+      keys.forEach(key => Object.assign(entries.get(key)!, { time: times.get(key), isConfirmed: true }));
+      this.#notify();
+    };
+    return keys.length > 0 && this.#retry.isDue ? { kind: "change", run, rejected: error => this.#retry.revoked(error) } : undefined;
+  }
+
+  publish(): void {
+    if (this.#missingKeys.length === 0) {
+      this.#retry.clear();
+    }
+
+    const hasRejections = this.#reconciler.session && this.#friends.error;
+    const denied = hasRejections ? [...this.#entries.keys()].filter(key => this.get(key) && !this.#friends.subscription.serves(key)) : [];
+    denied.forEach(key => this.#entries.set(key, {}));
+    if (denied.length > 0 || this.error !== this.#retry.error) {
+      this.error = this.#retry.error;
+      this.#notify();
+    }
+  }
+
+  /** Omits keys that the server does not let this client watch, because one of them would fail the whole query. */
+  get #missingKeys(): string[] {
+    const { online, subscription } = this.#friends;
+    return [...this.#entries.keys()].filter(key => !this.#entries.get(key)!.isConfirmed && !online.has(key) && subscription.serves(key));
+  }
+}

@@ -1,0 +1,161 @@
+import type { Connection } from "./connection.js";
+import { isAboutCredentials } from "./error-policy.js";
+import { RefusedError } from "./refused-error.js";
+import type { Retry, RetryContext } from "./retry.js";
+import type { Session } from "./session.js";
+import type { TokenRenewal } from "./token-renewal.js";
+
+/** Hub calls that bring a subscription's confirmed state closer to its desired state. */
+export interface Step {
+  /** Removals wait for additions, so that a user who switches rooms is never in neither. Changes wait for nothing. */
+  kind: "add" | "change" | "remove";
+
+  /** Makes the calls, and records their effect in the confirmed state. */
+  run(session: Session): Promise<void>;
+  rejected(error: RefusedError): void;
+}
+
+/** State that the client maintains on the server, such as a topic or the friends list. */
+export interface Subscription {
+  readonly retries: readonly Retry[];
+
+  /** Compares the desired and the confirmed state, without side effects. Returns undefined if no call is due. */
+  nextStep(): Step | undefined;
+
+  /** Forgets the confirmed state, because the connection has ended. */
+  reset(): void;
+
+  /** Reports the current state to the application, and settles the promises that were waiting for it. */
+  publish(): void;
+}
+
+/**
+ * The loop that sends the difference between the desired and the confirmed state. Each subscription has one step in flight at most, so
+ * the server receives its calls in order.
+ */
+export class Reconciler implements RetryContext {
+  readonly subscriptions = new Set<Subscription>();
+  readonly #connection: Connection;
+  readonly #tokens: TokenRenewal;
+  readonly #inFlight = new Map<Subscription, Step>();
+  #isRunning = false;
+  #mustRunAgain = false;
+  #areRemovalsScheduled = false;
+
+  // An addition was rejected while a removal was waiting. The server may allow only so many topics, so the order is reversed for now.
+  #removesFirst = false;
+
+  constructor(connection: Connection, tokens: TokenRenewal) {
+    this.#connection = connection;
+    this.#tokens = tokens;
+  }
+
+  get session(): Session | undefined {
+    return this.#connection.session;
+  }
+
+  /** Whether a subscription has an error that another token could resolve. */
+  get needsCredentials(): boolean {
+    return this.#retries.some(({ error }) => error && isAboutCredentials(error));
+  }
+
+  isBusy(subscription: Subscription): boolean {
+    return this.#inFlight.has(subscription);
+  }
+
+  requestToken(wasAllowed: boolean): boolean {
+    return this.session !== undefined && this.#tokens.request(this.session, wasAllowed);
+  }
+
+  /** Applies a change, if any, and then starts the steps that are due. The application's callbacks may call this recursively. */
+  run(change?: () => void): void {
+    this.#mustRunAgain = true;
+    if (this.#isRunning) {
+      change?.();
+      return;
+    }
+
+    this.#isRunning = true;
+    try {
+      change?.();
+      while (this.#mustRunAgain) {
+        this.#mustRunAgain = false;
+        this.subscriptions.forEach(subscription => subscription.publish());
+        this.#startDueSteps();
+      }
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  sessionEnded(): void {
+    this.#inFlight.clear();
+    this.subscriptions.forEach(subscription => subscription.reset());
+    this.retryAll();
+  }
+
+  retryAll(): void {
+    this.run(() => this.#retries.forEach(retry => retry.restart()));
+  }
+
+  /** Starts the due steps of one kind, whatever else is pending. */
+  start(kind: Step["kind"]): void {
+    for (const subscription of this.subscriptions) {
+      const step = this.isBusy(subscription) ? undefined : subscription.nextStep();
+      if (this.session && step?.kind === kind) {
+        void this.#execute(subscription, step, this.session);
+      }
+    }
+  }
+
+  get #retries(): Retry[] {
+    return [...this.subscriptions].flatMap(subscription => subscription.retries);
+  }
+
+  /** Whether a step of this kind is in flight or due. */
+  #has(kind: Step["kind"]): boolean {
+    return [...this.subscriptions].some(subscription => (this.#inFlight.get(subscription) ?? subscription.nextStep())?.kind === kind);
+  }
+
+  #startDueSteps(): void {
+    const hasRemovals = this.#has("remove");
+    this.#removesFirst &&= hasRemovals;
+    this.start(this.#removesFirst ? "remove" : "add");
+    this.start("change");
+    if (hasRemovals && !this.#areRemovalsScheduled) {
+      // Deferred, because the caller of `leave` may be about to join another topic.
+      this.#areRemovalsScheduled = true;
+      queueMicrotask(() => {
+        this.#areRemovalsScheduled = false;
+        if (!this.#has("add")) {
+          this.start("remove");
+        }
+      });
+    }
+  }
+
+  async #execute(subscription: Subscription, step: Step, session: Session): Promise<void> {
+    this.#inFlight.set(subscription, step);
+    let refusal: RefusedError | undefined;
+    try {
+      await step.run(session);
+    } catch (error) {
+      // Other than a lost connection, only an argument that cannot be serialized fails without the server's verdict.
+      refusal = error instanceof RefusedError ? error : new RefusedError(String(error), { cause: error, code: "InvalidRequest" });
+    }
+
+    if (session.ended.aborted) {
+      return;
+    }
+
+    this.run(() => {
+      const mayLackRoom = refusal && step.kind === "add" && this.#has("remove");
+      this.#inFlight.delete(subscription);
+      if (mayLackRoom) {
+        this.#removesFirst = true;
+      } else if (refusal) {
+        step.rejected(refusal);
+      }
+    });
+  }
+}

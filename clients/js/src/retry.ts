@@ -1,0 +1,79 @@
+import { policyOf } from "./error-policy.js";
+import type { RefusedError } from "./refused-error.js";
+import { retryDelay } from "./retry-delay.js";
+import type { Session } from "./session.js";
+
+// After this many new tokens, the client assumes that the user has no access.
+const TOKEN_REQUESTS_MAX = 4;
+
+/** What a `Retry` needs from the reconciler. */
+export interface RetryContext {
+  readonly session: Session | undefined;
+  run(): void;
+
+  /** See `TokenRenewal.request`. */
+  requestToken(wasAllowed: boolean): boolean;
+}
+
+/** The last error of one kind of call, such as the join of a topic, and when that call may be made again. */
+export class Retry {
+  /** Stays set during later attempts, until one succeeds. */
+  error: RefusedError | undefined;
+  isDue = true;
+  readonly #context: RetryContext;
+  #failures = 0;
+  #tokenRequests = 0;
+  #acceptedOn: Session | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(context: RetryContext) {
+    this.#context = context;
+  }
+
+  /** The server accepted the call. */
+  accepted(): void {
+    this.clear();
+    this.#acceptedOn = this.#context.session;
+  }
+
+  /** The call is no longer needed. */
+  clear(): void {
+    this.restart();
+    this.error = undefined;
+    this.#tokenRequests = 0;
+  }
+
+  /** Allows the call now, because the request, the token or the connection has changed. */
+  restart(): void {
+    clearTimeout(this.#timer);
+    this.isDue = true;
+    this.#failures = 0;
+  }
+
+  /** The server rejected the call. */
+  rejected(error: RefusedError): void {
+    const policy = policyOf(error);
+    clearTimeout(this.#timer);
+    this.error = error;
+    this.isDue = false;
+    if (policy !== "final") {
+      this.#timer = setTimeout(() => {
+        this.isDue = true;
+        this.#context.run();
+      }, retryDelay(this.#failures++, Math.random()));
+    }
+
+    const needsToken = policy === "unauthenticated" || (policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX);
+    if (needsToken && this.#context.requestToken(this.#acceptedOn !== undefined && this.#acceptedOn !== this.#context.session)) {
+      this.#tokenRequests++;
+    }
+  }
+
+  /** The server withdrew access while the token was valid, so only a missing or expired token is a reason to get another. */
+  revoked(error: RefusedError): void {
+    this.#tokenRequests = Infinity;
+    this.rejected(error);
+  }
+}
+
+export const statusAfter = (error: RefusedError): "failed" | "retrying" => (policyOf(error) === "final" ? "failed" : "retrying");

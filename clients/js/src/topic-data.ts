@@ -1,0 +1,81 @@
+import type { Feed, TopicRequest } from "./topic-request.js";
+import { type Change, TopicState } from "./topic-state.js";
+import type { Diff, Entries } from "./types.js";
+
+// Our hub sends the state first. If diffs overtake it anyway, the latest ones are kept, because the state may not include them.
+const PENDING_DIFFS_MAX = 1000;
+
+/** The list or count of a topic, shared by all its requests. It keeps its last value while the server sends nothing. */
+export class TopicData {
+  readonly #getRequests: () => readonly TopicRequest[];
+  #state = new TopicState<any>();
+
+  // Undefined if the count follows from the list.
+  #count: number | undefined;
+
+  // What the server is keeping up to date.
+  #live: Feed | undefined;
+  #pendingDiffs: Diff<any>[] = [];
+
+  constructor(getRequests: () => readonly TopicRequest[]) {
+    this.#getRequests = getRequests;
+  }
+
+  get entries(): Entries<any> {
+    return this.#state.entries;
+  }
+
+  get count(): number {
+    return this.#count ?? Object.keys(this.entries).length;
+  }
+
+  isLiveFor({ feed }: TopicRequest): boolean {
+    return feed === undefined || this.#live === "list" || this.#live === feed;
+  }
+
+  /** The server has stopped sending changes. */
+  suspend(): void {
+    this.#live = undefined;
+    this.#pendingDiffs = [];
+  }
+
+  /** Gives a request its first data, if there is any. To the request, every user has just joined. */
+  attach(request: TopicRequest): void {
+    if (request.feed && !request.hasData && !request.closedBy && this.isLiveFor(request)) {
+      request.hasData = true;
+      request.observer.synced(request.feed === "list" ? new TopicState().replace(this.entries) : []);
+    }
+  }
+
+  takeState(state: Entries<any>): void {
+    this.#live = "list";
+    this.#count = undefined;
+    this.#report([...this.#state.replace(state), ...this.#pendingDiffs.splice(0).flatMap(diff => this.#state.apply(diff))]);
+  }
+
+  takeDiff(diff: Diff<any>): void {
+    if (this.#live === "list") {
+      this.#report(this.#state.apply(diff));
+    } else if (this.#pendingDiffs.push(diff) > PENDING_DIFFS_MAX) {
+      this.#pendingDiffs.shift();
+    }
+  }
+
+  takeCount(count: number): void {
+    this.#live = "count";
+    this.#count = count;
+    this.#pendingDiffs = [];
+    if (!this.#getRequests().some(request => request.feed === "list")) {
+      this.#state = new TopicState();
+    }
+
+    this.#report([]);
+  }
+
+  #report(changes: Change<any>[]): void {
+    // Filtered first, because a callback can attach another request, whose first data already includes these changes.
+    for (const request of this.#getRequests().filter(candidate => candidate.hasData && this.isLiveFor(candidate))) {
+      request.observer.synced(request.feed === "list" ? changes : []);
+    }
+  }
+}

@@ -1,0 +1,98 @@
+// Runs random histories on virtual time. PRESENCE_SEED sets the first seed, and PRESENCE_SEEDS the number of seeds.
+
+import assert from "node:assert/strict";
+import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import fc from "fast-check";
+import { histories, History } from "./support/history.js";
+import { ModelServer, useVirtualTime } from "./support/model-server.js";
+
+const BUILD = fileURLToPath(new URL("../dist", import.meta.url));
+
+// Enough for a lost call, a hung token callback, a socket that does not open, and the backoff after each.
+const RECOVERY_MS = 100_000;
+
+// The fake clock captures a stack trace for each timer.
+Error.stackTraceLimit = 2;
+
+async function convergence(folder) {
+  const load = file => import(pathToFileURL(join(folder, file)));
+  const library = { ...(await load("index.js")), ...(await load("presence-store.js")) };
+  const jitters = fc.noShrink(fc.array(fc.integer({ min: 1, max: 99 }), { minLength: 7, maxLength: 7 }));
+
+  // Most tokens outlast the history, because a renewal or an expiry would repair a client that has diverged.
+  const servers = fc.constantFrom({ isLegacy: true }, {}, { tokenSeconds: 60 });
+  return fc.asyncProperty(histories({ isRealTime: false }), servers, jitters, async (commands, server, percentages) => {
+    const [clock, { random }, { error }, logged] = [useVirtualTime(), Math, console, []];
+    let draws = 0;
+    Math.random = () => percentages[draws++ % percentages.length] / 100;
+    console.error = failure => logged.push(failure);
+    try {
+      await new History(library, {
+        server: new ModelServer(server),
+        prefix: "",
+        tokenSeconds: server.tokenSeconds,
+        wait: milliseconds => clock.tickAsync(milliseconds),
+        idleMs: 20_000,
+        eventually: assertions => clock.tickAsync(RECOVERY_MS).then(assertions),
+      }).run(commands);
+      await clock.tickAsync(3000);
+      assert.equal(clock.countTimers(), 0, "a stopped client leaves no timer");
+      assert.deepEqual(logged.filter(failure => failure.name !== "RefusedError"), []);
+    } finally {
+      clock.uninstall();
+      Math.random = random;
+      console.error = error;
+    }
+  });
+}
+
+test("the client converges once the faults stop", async () => {
+  const property = await convergence(BUILD);
+  const first = Number(process.env.PRESENCE_SEED ?? 1);
+  for (let seed = first; seed < first + Number(process.env.PRESENCE_SEEDS ?? 200); seed++) {
+    const { failed, counterexample, errorInstance } = await fc.check(property, { seed, numRuns: 1, unbiased: true });
+    assert.ok(!failed, `${errorInstance?.stack}\n${JSON.stringify(counterexample)}\nReplay with PRESENCE_SEED=${seed} npm test`);
+  }
+});
+
+const PLANTED_BUGS = [
+  {
+    name: "the token callback has no deadline",
+    file: "token-renewal.js",
+    replace: ["await this.#fetch(this.#connection.phase)", "await callback()"],
+    symptom: /the client is connected/,
+  },
+  {
+    name: "an exception in the authorizer is not retried",
+    file: "error-policy.js",
+    replace: ['["InternalError", "temporary"]', '["InternalError", "final"]'],
+    symptom: /is failed/,
+  },
+  {
+    name: "friends stay online after their subscription has ended",
+    file: "key-subscription.js",
+    replace: ["this.#confirmed.keys = new Set();", ""],
+    symptom: /no friend is wrongly online/,
+  },
+];
+
+for (const { name, file, replace, symptom } of PLANTED_BUGS) {
+  test(`the model finds a planted bug: ${name}`, async t => {
+    const folder = await mkdtemp(join(tmpdir(), "presence-client-"));
+    t.after(() => rm(folder, { recursive: true }));
+    await cp(BUILD, folder, { recursive: true });
+    const source = await readFile(join(folder, file), "utf8");
+    assert.ok(source.includes(replace[0]), `${file} contains the code to replace`);
+    await writeFile(join(folder, file), source.replace(...replace));
+    await writeFile(join(folder, "package.json"), '{ "type": "module" }');
+
+    const result = await fc.check(await convergence(folder), { seed: 1, numRuns: 1000, unbiased: true, endOnFailure: true });
+
+    assert.match(String(result.errorInstance), symptom);
+    t.diagnostic(`Found after ${result.numRuns} histories.`);
+  });
+}

@@ -1,0 +1,231 @@
+// Scenarios with a real SignalR connection to the model server, on virtual time.
+
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { test } from "node:test";
+import { Presence, PresenceClient } from "../dist/index.js";
+import { PresenceStore } from "../dist/presence-store.js";
+import { ModelServer, useVirtualTime } from "./support/model-server.js";
+import { Network, sleep } from "./support/network.js";
+
+const never = () => new Promise(() => {});
+
+function setUp(t, options) {
+  const clock = useVirtualTime();
+  t.after(() => clock.uninstall());
+  t.mock.method(Math, "random", () => 0.5);
+  const server = new ModelServer(options);
+  const wait = milliseconds => clock.tickAsync(milliseconds);
+
+  /** Returns the result of a call that needs no retry. */
+  const done = async call => (await Promise.all([call, wait(100)]))[0];
+
+  /** Connects a user, who joins "room" and records its messages. The test can replace `getToken`. */
+  async function join(name, getToken = () => server.issueToken(name)) {
+    const user = { getToken, network: new Network(server), messages: [] };
+    user.client = new PresenceClient(user.network.buildHub(() => user.getToken()));
+    user.client.start();
+    user.room = new Presence(user.client, "room");
+    user.room.on("chat", payload => user.messages.push(payload));
+    await done(user.room.join());
+    return user;
+  }
+
+  return { server, wait, done, join };
+}
+
+function record(source, event) {
+  const calls = [];
+  source.addListener(event, first => calls.push(first));
+  return calls;
+}
+
+test("a token callback that never returns is abandoned after 15 s, and does not delay stop", async t => {
+  const { server, wait, done, join } = setUp(t);
+  const ann = await join("ann");
+  const errors = record(ann.client, "disconnected");
+  ann.getToken = never;
+  ann.network.drop();
+  await wait(14_000);
+  ann.getToken = () => server.issueToken("ann");
+  assert.deepEqual([ann.client.status, ann.room.status], ["reconnecting", "pending"]);
+  await wait(2000);
+  assert.deepEqual([ann.client.status, ann.room.status], ["connected", "active"]);
+  assert.match(errors[1].message, /token callback did not return within 15 seconds/);
+
+  ann.getToken = never;
+  ann.network.drop();
+  await wait(2000);
+  await done(ann.client.stop());
+  assert.equal(ann.client.status, "stopped");
+});
+
+test("a call without a reply is repeated on a new connection after 30 s", async t => {
+  const { wait, join } = setUp(t);
+  const ann = await join("ann");
+  ann.network.faults.push({});
+  await Promise.all([ann.room.update({ n: 2 }), wait(31_000)]);
+  assert.deepEqual([ann.network.sockets.length, ann.room.state.ann.metas[0].n], [2, 2]);
+});
+
+test("a meta set while disconnected survives a server error at the rejoin", async t => {
+  const { wait, join } = setUp(t);
+  const ann = await join("ann");
+  const statuses = record(ann.room, "status");
+  ann.network.faults.push({ method: "Join", code: "InternalError" });
+  ann.network.drop();
+  await Promise.all([ann.room.update({ n: 2 }), wait(2000)]);
+  assert.deepEqual([statuses, ann.room.state.ann.metas[0].n], [["pending", "retrying", "pending", "active"], 2]);
+});
+
+for (const [topicsMax, changes] of [[2, []], [1, ["ann", "ann"]]]) {
+  test(`a room switch with a limit of ${topicsMax} topics succeeds, and a friend sees ${changes.length} changes`, async t => {
+    const { done, join } = setUp(t, { topicsMax });
+    const [ann, bob] = [await join("ann"), await join("bob")];
+    await done(bob.client.friends.add("ann"));
+    const seen = record(bob.client.friends, "change");
+    await done(Promise.all([ann.room.leave(), new Presence(ann.client, "hall").join()]));
+    assert.deepEqual(seen, changes);
+  });
+}
+
+for (const isLegacy of [false, true]) {
+  test(`a forbidden room is joined when the next token allows it, ${isLegacy ? "with" : "without"} a reconnect`, async t => {
+    const { server, done, join } = setUp(t, { isLegacy });
+    const ann = await join("ann", () => server.issueToken("ann", 3600, ["vip"]));
+    await done(assert.rejects(new Presence(ann.client, "vip").join(), { code: "Forbidden" }));
+    ann.getToken = () => server.issueToken("ann");
+    const store = new PresenceStore(() => ann.client);
+    store.open();
+    await done(store.addTopic({ topic: "vip", mode: "join" }));
+    assert.deepEqual([store.snapshotOf("vip", "join").status, ann.network.sockets.length], ["active", isLegacy ? 2 : 1]);
+  });
+}
+
+test("10 s tokens from an endpoint that takes 4 s are renewed without a lost message or a leave", async t => {
+  const { server, done, join } = setUp(t);
+  const [ann, bob] = [await join("ann", () => server.issueToken("ann", 10)), await join("bob")];
+  const leaves = record(bob.room, "leave");
+  ann.getToken = () => sleep(4000).then(() => server.issueToken("ann", 10));
+  for (let n = 0; n < 600; n++) {
+    await done(bob.room.send("chat", n));
+  }
+
+  assert.deepEqual([ann.messages.length, leaves, ann.network.sockets.length], [600, [], 1]);
+});
+
+test("a failed renewal is reported and retried, and a cached token is not sent again", async t => {
+  const { server, wait, join } = setUp(t);
+  const cached = server.issueToken("ann", 300);
+  const ann = await join("ann", () => cached);
+  await wait(245_000);
+  assert.deepEqual(ann.network.calls.filter(([method]) => method === "RenewPresenceToken"), [["RenewPresenceToken", null]]);
+  ann.getToken = () => Promise.reject(new Error("The endpoint is down."));
+  await wait(30_000);
+  assert.deepEqual([ann.client.status, ann.client.error.message], ["connected", "The endpoint is down."]);
+  ann.getToken = () => server.issueToken("ann");
+  await wait(60_000);
+  assert.deepEqual([ann.client.error, ann.network.sockets.length], [undefined, 1]);
+});
+
+test("a connection that cannot renew reconnects at expiry without a backoff, with a token that it fetched ahead", async t => {
+  const { server, wait, join } = setUp(t);
+  const ann = await join("ann", () => server.issueToken("ann", 10));
+  ann.network.faults.push({ code: "InvalidRequest" });
+  ann.getToken = () => sleep(4000).then(() => server.issueToken("ann", 10));
+  await wait(10_000);
+  assert.deepEqual([ann.room.status, ann.network.sockets.length], ["active", 2]);
+});
+
+test("a token of another user leads to a new connection as that user", async t => {
+  const { server, wait, join } = setUp(t);
+  const user = await join("ann");
+  user.getToken = () => server.issueToken("bob");
+  await Promise.all([user.client.renewToken(), wait(1000)]);
+  assert.deepEqual(Object.keys(user.room.state), ["bob"]);
+});
+
+test("renewToken during a connection attempt replaces the token that the attempt has fetched", async t => {
+  const { server, wait, join } = setUp(t);
+  const ann = await join("ann");
+  ann.network.latency = 1000;
+  ann.network.drop();
+  await wait(500);
+  ann.getToken = () => server.issueToken("ann", 3600, ["room"]);
+  await Promise.all([ann.client.renewToken(), wait(10_000)]);
+  assert.equal(ann.room.error?.code, "Forbidden");
+});
+
+test("1,000 GUID keys can be watched and queried", async t => {
+  const { done, join } = setUp(t);
+  const keys = Array.from({ length: 1000 }, () => randomUUID());
+  const { friends } = (await join(keys[999])).client;
+  await done(friends.add(...keys));
+  assert.deepEqual([[...friends.online], (await done(friends.lastSeen(...keys))).size], [[keys[999]], 1000]);
+});
+
+test("a friend who may no longer be watched goes offline, and the others stay correct", async t => {
+  const { server, wait, done, join } = setUp(t);
+  const [bob, cat] = [await join("bob"), await join("cat"), await join("ann")];
+  const { friends } = bob.client;
+  await done(friends.add("ann", "cat"));
+  await done(server.deny("bob", ["ann"]));
+  assert.deepEqual([[...friends.online], friends.status, friends.error.code], [["cat"], "retrying", "Forbidden"]);
+  await done(cat.room.leave());
+  server.deny("bob", []);
+  await wait(1000);
+  assert.deepEqual([[...friends.online], friends.status], [["ann"], "active"]);
+});
+
+test("a second Presence shares a joined topic without a call, and leaves it without ending the first", async t => {
+  const { done, join } = setUp(t);
+  const ann = await join("ann");
+  ann.network.calls = [];
+  const counter = new Presence(ann.client, "room");
+  await done(counter.watch({ countOnly: true }));
+  await join("bob");
+  assert.deepEqual([counter.count, counter.list(), ann.room.count], [2, [], 2]);
+  await done(counter.leave());
+  assert.deepEqual([ann.room.status, ann.network.calls], ["active", []]);
+});
+
+test("after stop and start, a room has the status ended and the friends list resumes", async t => {
+  const { done, join } = setUp(t);
+  const [ann] = [await join("ann"), await join("bob")];
+  const statuses = record(ann.room, "status");
+  ann.client.friends.add("bob");
+  await done(ann.client.stop());
+  await done(ann.client.start());
+  assert.deepEqual([statuses, ann.room.count, [...ann.client.friends.online]], [["ended"], 0, ["bob"]]);
+});
+
+for (const countOnly of [false, true]) {
+  test(`watch resolves with the first ${countOnly ? "count" : "list"} applied, and a callback set then still receives it`, async t => {
+    const { done, join } = setUp(t);
+    const [ann] = [await join("ann"), await join("bob")];
+    await done(ann.room.leave());
+    const [count, syncs] = await done(ann.room.watch({ countOnly }).then(() => [ann.room.count, record(ann.room, "sync")]));
+    assert.deepEqual([count, syncs.length], [1, 1]);
+  });
+}
+
+test("listeners are independent of each other and of the setter, even if they throw or hang", async t => {
+  const { join } = setUp(t);
+  const logged = t.mock.method(console, "error", () => {});
+  const { room } = await join("ann");
+  const calls = [];
+  room.addListener("join", never);
+  room.addListener("join", () => assert.fail("A listener failed."));
+  room.addListener("join", () => calls.push("removed"))();
+  room.addListener("join", () => calls.push("added"));
+  room.onJoin(() => calls.push("replaced"));
+  room.onJoin(() => calls.push("set"));
+  await join("bob");
+  assert.deepEqual([calls, logged.mock.callCount()], [["added", "set"], 1]);
+  assert.throws(() => room.addListener("joined", never), /Unknown event 'joined'. Expected one of: join,/);
+});
+
+test("a missing URL and a token that is not a function are rejected with the cause", () => {
+  assert.throws(() => PresenceClient.connect(undefined), /Invalid hub 'undefined'/);
+  assert.throws(() => PresenceClient.connect("/hubs/presence", "token"), /Expected a function/);
+});

@@ -1,0 +1,124 @@
+import { createHmac } from "node:crypto";
+import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
+
+const RECORD_END = "\u001e";
+const DAY_MS = 86_400_000;
+
+export const sleep = milliseconds => new Promise(resolve => setTimeout(resolve, milliseconds));
+export const encode = message => JSON.stringify(message) + RECORD_END;
+export const decode = text => String(text).split(RECORD_END).filter(Boolean).map(record => JSON.parse(record));
+export const errorText = (method, code) =>
+  `An unexpected error occurred invoking '${method}' on the server. ${code}HubException: Rejected.`;
+
+export function signToken(secret, claims) {
+  const signed = [{ alg: "HS256" }, claims].map(part => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+  return `${signed}.${createHmac("sha256", secret).update(signed).digest("base64url")}`;
+}
+
+/** The path between a real SignalR client and a server, which records the traffic and injects faults. */
+export class Network {
+  /** The client's calls and the server's events, each as [name, ...arguments]. */
+  calls = [];
+  events = [];
+
+  /** What happens to the next calls: { code } rejects one, and {} loses it. With `method`, other calls pass. */
+  faults = [];
+
+  /** The delay of the server's messages, in milliseconds. They stay in order. */
+  latency = 0;
+
+  /** Whether new sockets never open. */
+  isUnreachable = false;
+  sockets = [];
+
+  /** @param server Has connect(token, { receive, closed }), which returns { send, close }. */
+  constructor(server) {
+    this.server = server;
+  }
+
+  drop() {
+    this.sockets.at(-1)?.close();
+  }
+
+  buildHub(accessTokenFactory) {
+    const WebSocket = Object.assign(Socket.bind(null, this), { OPEN: 1 });
+    return new HubConnectionBuilder()
+      .withUrl("http://hub", { skipNegotiation: true, transport: HttpTransportType.WebSockets, WebSocket, accessTokenFactory })
+      .withServerTimeout(DAY_MS)
+      .withKeepAliveInterval(DAY_MS)
+      .configureLogging(LogLevel.None)
+      .build();
+  }
+}
+
+class Socket {
+  readyState = 0;
+  #network;
+  #peer;
+  #inbox = [];
+
+  constructor(network, _url, _protocols, { headers }) {
+    this.#network = network;
+    network.sockets.push(this);
+    if (!network.isUnreachable) {
+      this.#later(() => {
+        this.readyState = 1;
+        this.onopen({});
+      });
+      this.#peer = network.server.connect(headers.Authorization.slice("Bearer ".length), {
+        receive: message => this.#receive(message),
+        closed: () => this.#later(() => this.close()),
+      });
+    }
+  }
+
+  send(text) {
+    for (const message of decode(text)) {
+      const { target, invocationId } = message;
+      if (target) {
+        this.#network.calls.push([target, ...message.arguments]);
+      }
+
+      const fault = target && this.#takeFault(target);
+      if (!fault) {
+        this.#peer.send(message);
+      } else if (fault.code !== undefined) {
+        this.#receive({ type: 3, invocationId, error: errorText(target, fault.code) });
+      }
+    }
+  }
+
+  close() {
+    if (this.readyState !== 3) {
+      this.readyState = 3;
+      this.#peer?.close();
+      setTimeout(() => this.onclose({ code: 1006, wasClean: false }));
+    }
+  }
+
+  #takeFault(target) {
+    const [fault] = this.#network.faults;
+
+    // The server never rejects the first, and the second would tell the client that it has left.
+    const isImpossible = target === "EnablePresenceNotices" || (target === "Leave" && fault?.code === "NotJoined");
+    return !isImpossible && (fault?.method ?? target) === target && this.#network.faults.shift();
+  }
+
+  #receive(message) {
+    const data = encode(message);
+    this.#later(() => {
+      if (message.target) {
+        this.#network.events.push([message.target, ...message.arguments]);
+      }
+
+      this.onmessage({ data });
+    });
+  }
+
+  /** With latency, messages arrive in batches, so that the client handles several before any of its promises continues. */
+  #later(action) {
+    const { latency } = this.#network;
+    this.#inbox.push(action);
+    setTimeout(() => this.#inbox.splice(0, latency > 0 ? Infinity : 1).forEach(next => this.readyState !== 3 && next()), latency);
+  }
+}
