@@ -4,19 +4,19 @@ using static Microsoft.Playwright.Assertions;
 
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>What people see on pages of Blazor Server: the sample, on real servers.</summary>
+/// <summary>The Blazor Server sample in a real browser, with each server in its own process.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
 {
-    // No test waits for so long: who leaves meanwhile has left at once.
+    // Longer than any test, so a leave that a test observes did not wait for the grace.
     private const string LongGrace = "01:00:00";
 
-    // A death is noticed sooner between nodes of one machine.
-    private static readonly string[] OneMachine = ["--Presence:Hocon", "presence.membership.preset = local"];
+    // This preset detects a failed node sooner.
+    private static readonly string[] LocalPreset = ["--Presence:Hocon", "presence.membership.preset = local"];
 
     [BrowserFact]
-    public async Task Two_people_on_two_servers_see_each_other_over_a_reload_until_one_closes_the_tab()
+    public async Task Users_on_two_servers_stay_listed_during_a_reload_and_leave_when_the_tab_closes()
     {
         await using var first = Start(LongGrace);
         var (serverOfAnn, node) = await StartedAsync(first);
@@ -32,7 +32,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(Row(bob, "ann")).ToContainTextAsync("busy");
         await Screenshots.TakeAsync(bob, "blazor");
 
-        // A page without a circuit lists them, and not who looks at it.
+        // A page without a circuit lists the users, but not its own visitor.
         var visitor = await chromium.NewPageAsync();
         await visitor.GotoAsync(serverOfAnn);
         await Expect(visitor.Locator("li")).ToHaveTextAsync(["ann", "bob"]);
@@ -47,7 +47,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(Row(ann, "bob")).ToBeVisibleAsync();
         Assert.False(await bob.EvaluateAsync<bool>("() => !!window.hasMissedAnn"));
 
-        // Through another server. Whoever is put out is told so, and is back with the next page.
+        // A user who is kicked through another server sees the reason, and rejoins after a reload.
         await using var moderator = await HubApp.StartAsync($"presence.seeds = [\"{node}\"]", add: EdgeServer.UseDefaultAnswerWait);
         await moderator.Presence.DisconnectAsync("bob", "please read the rules");
         await Expect(bob.Locator(".presence-removed")).ToHaveTextAsync("please read the rules");
@@ -61,24 +61,24 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [BrowserFact]
-    public async Task Who_is_cut_off_leaves_and_is_listed_again_and_so_is_a_page_that_the_back_button_shows()
+    public async Task A_user_is_listed_again_after_a_network_outage_and_after_a_back_navigation()
     {
         await using var server = Start(leaveGrace: "00:00:00.5");
         var (address, _) = await StartedAsync(server);
         var bob = await OpenAsync(address, "bob");
         var ann = await chromium.NewPageAsync();
-        var cut = await CutAsync(ann);
+        var outage = await InterceptNetworkAsync(ann);
         await ann.GotoAsync($"{address}?name=ann");
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
 
-        await cut.BeginAsync();
+        await outage.BeginAsync();
         await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
         await ann.EvaluateAsync("() => window.isTheSamePage = true");
-        cut.End();
+        outage.End();
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
         Assert.True(await ann.EvaluateAsync<bool>("() => window.isTheSamePage"));
 
-        // Chromium keeps no page that may not be stored, as those of Blazor. Others do, and tell the page like this.
+        // Chromium keeps Blazor's no-store pages out of its back/forward cache. Other browsers cache them, and raise these events.
         await ann.EvaluateAsync("() => dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }))");
         await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
         await ann.EvaluateAsync("() => dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }))");
@@ -86,12 +86,12 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [BrowserFact]
-    public async Task A_page_whose_server_is_killed_says_so_and_is_listed_again_when_the_server_is_back()
+    public async Task A_page_reports_a_killed_server_and_rejoins_when_the_server_restarts()
     {
-        await using var first = Start("00:00:00.5", OneMachine);
+        await using var first = Start("00:00:00.5", LocalPreset);
         var (serverOfBob, node) = await StartedAsync(first);
         var bob = await OpenAsync(serverOfBob, "bob");
-        string[] second = ["--urls", $"http://127.0.0.1:{FreePorts.Take()}", "--Presence:Seeds:0", node, .. OneMachine];
+        string[] second = ["--urls", $"http://127.0.0.1:{FreePorts.Take()}", "--Presence:Seeds:0", node, .. LocalPreset];
         IPage ann;
         await using (var killed = Start("00:00:00.5", second))
         {
@@ -103,8 +103,8 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(ann.GetByText("Rejoin").Filter(new() { Visible = true })).ToHaveCountAsync(1);
         await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
 
-        // Blazor's own script notices it, and loads the page anew.
-        await using var back = Start("00:00:00.5", second);
+        // Blazor's own script detects the restart and reloads the page.
+        await using var restarted = Start("00:00:00.5", second);
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
         await Expect(Row(ann, "bob")).ToBeVisibleAsync();
     }
@@ -120,13 +120,13 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
 
     private static ILocator Row(IPage page, string name) => page.Locator("li").Filter(new() { HasText = name });
 
-    /// <summary>Lets the page reach its server until it is told not to.</summary>
-    private static async Task<Cut> CutAsync(IPage page)
+    /// <summary>Intercepts the page's connections, so that the test can simulate a network outage.</summary>
+    private static async Task<NetworkOutage> InterceptNetworkAsync(IPage page)
     {
-        var cut = new Cut();
-        await page.RouteWebSocketAsync(url => url.Contains("/_blazor", StringComparison.Ordinal), cut.Connect);
-        await page.RouteAsync("**/_blazor/**", route => cut.IsOn ? route.AbortAsync() : route.ContinueAsync());
-        return cut;
+        var outage = new NetworkOutage();
+        await page.RouteWebSocketAsync(url => url.Contains("/_blazor", StringComparison.Ordinal), outage.Connect);
+        await page.RouteAsync("**/_blazor/**", route => outage.IsOn ? route.AbortAsync() : route.ContinueAsync());
+        return outage;
     }
 
     private async Task<IPage> OpenAsync(string server, string name)
@@ -137,7 +137,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         return page;
     }
 
-    private sealed class Cut
+    private sealed class NetworkOutage
     {
         private IWebSocketRoute? _page;
         private IWebSocketRoute? _server;

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>
-/// A test in a real browser. Where there is none it is skipped and says how to get one, except in continuous integration: there it fails,
-/// because nobody reads what was skipped.
+/// A test in a real browser. If Chromium is missing, the test is skipped with installation instructions. In CI it fails instead,
+/// because a skipped test would go unnoticed.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal class BrowserFactAttribute : FactAttribute
@@ -12,12 +12,12 @@ internal class BrowserFactAttribute : FactAttribute
         if (!File.Exists(Chromium.Path) && !ContinuousIntegration.IsOn)
         {
             Skip =
-                $"There is no {Chromium.Path}. Install it (Debian: apt-get install chromium), or name another by {Chromium.PathVariable}.";
+                $"There is no {Chromium.Path}. Install it (Debian: apt-get install chromium), or set its path in {Chromium.PathVariable}.";
         }
     }
 }
 
-/// <summary>A test of somebody else's client in a real browser: it needs npm too, which installs the client.</summary>
+/// <summary>A browser test that also needs npm, to install a client library.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ForeignPageFactAttribute : BrowserFactAttribute
 {

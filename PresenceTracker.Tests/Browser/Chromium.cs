@@ -2,12 +2,12 @@ using Microsoft.Playwright;
 
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>One headless Chromium for all tests of a class. It is started by the first that wants a page.</summary>
+/// <summary>One headless Chromium for all tests of a class. It starts when the first page is requested.</summary>
 public sealed class Chromium : IAsyncLifetime
 {
     internal const string PathVariable = "PRESENCE_CHROMIUM";
 
-    // Other tests run beside those of the page.
+    // Generous, because other tests run in parallel.
     private const float TimeoutMs = 20_000;
 
     private IPlaywright? _playwright;
@@ -31,13 +31,13 @@ public sealed class Chromium : IAsyncLifetime
         _playwright?.Dispose();
     }
 
-    /// <summary>A page in a profile of its own, as on another person's machine.</summary>
+    /// <summary>Opens a page in a new browser context, which shares no cookies or storage with other pages.</summary>
     internal async Task<IPage> NewPageAsync(BrowserNewContextOptions? options = null)
     {
         _playwright ??= await Playwright.CreateAsync();
 
-        // The sandbox of Chromium refuses to run as root, as containers do. It opens nothing here but pages of this repository.
-        // Playwright turns off the cache of pages behind the Back button, which people's browsers have.
+        // Chromium's sandbox does not run as root, which is the usual user in containers. Only this repository's pages are opened.
+        // Playwright disables the back/forward cache by default, but real browsers have it.
         _browser ??= await _playwright.Chromium.LaunchAsync(
             new()
             {

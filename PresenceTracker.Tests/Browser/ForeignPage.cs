@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Clients;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>
-/// A page of a node with somebody else's client, as it is published, and a script of <c>Clients</c> that answers commands in
+/// A page that runs an unmodified third-party client library, with a script from <c>Clients</c> that exposes commands on
 /// <c>window.person</c>.
 /// </summary>
 internal sealed class ForeignPage
@@ -15,18 +15,18 @@ internal sealed class ForeignPage
 
     public IPage Page { get; }
 
-    /// <param name="script">In the folder of the foreign clients; it finds its library at <c>/library.js</c>.</param>
-    /// <param name="library">In the folder of their packages.</param>
-    /// <param name="query">What the script reads from the address.</param>
-    /// <param name="first">A script that runs before anything else.</param>
+    /// <param name="script">A file in the <c>Clients</c> folder. It loads its library from <c>/library.js</c>.</param>
+    /// <param name="library">The library's path in <c>node_modules</c>.</param>
+    /// <param name="query">The query string with the script's parameters.</param>
+    /// <param name="initScript">A script that runs before anything else.</param>
     public static Task<ForeignPage> OpenAsync(
         Chromium chromium,
         HostProcess host,
         string script,
         string library,
         string query,
-        string? first = null
-    ) => OpenAsync(chromium, host.Url, script, library, query, first);
+        string? initScript = null
+    ) => OpenAsync(chromium, host.Url, script, library, query, initScript);
 
     public static async Task<ForeignPage> OpenAsync(
         Chromium chromium,
@@ -34,34 +34,33 @@ internal sealed class ForeignPage
         string script,
         string library,
         string query,
-        string? first = null
+        string? initScript = null
     )
     {
         await ForeignClients.InstalledAsync();
         var page = await chromium.NewPageAsync();
         await ServeAsync(page, $"/{script}", Path.Combine(ForeignClients.Folder, script));
         await ServeAsync(page, "/library.js", Path.Combine(ForeignClients.Folder, "node_modules", library));
-        await (first is null ? Task.CompletedTask : page.AddInitScriptAsync(first));
+        await (initScript is null ? Task.CompletedTask : page.AddInitScriptAsync(initScript));
 
-        // A document that comes from the node: one that only the test serves is to Chromium of another network, and may not reach this
-        // machine.
+        // The document comes from the node, because Chromium does not let a page that only the test serves connect to loopback.
         await page.GotoAsync($"{host}health/live?{query}");
         var opened = new ForeignPage(page, script);
         await opened.StartAsync();
         return opened;
     }
 
-    /// <summary>As a person does it: what the script knew is gone.</summary>
+    /// <summary>Reloads the page, which discards the script's state.</summary>
     public async Task ReloadAsync()
     {
         await Page.ReloadAsync();
         await StartAsync();
     }
 
-    public async Task<JsonNode?> DoAsync(string command, params string[] arguments) =>
+    public async Task<JsonNode?> InvokeAsync(string command, params string[] arguments) =>
         JsonNode.Parse(
             await Page.EvaluateAsync<string>(
-                    "async ([command, ...words]) => JSON.stringify(await window.person[command](...words) ?? null)",
+                    "async ([command, ...args]) => JSON.stringify(await window.person[command](...args) ?? null)",
                     new[] { command }.Concat(arguments)
                 )
                 .InTime()
@@ -80,7 +79,7 @@ internal sealed class ForeignPage
     {
         await Page.AddScriptTagAsync(new() { Url = $"/{_script}", Type = "module" });
 
-        // A module that waits for something is loaded before it is through.
+        // A module with a top-level await counts as loaded before it has finished running.
         await Page.WaitForFunctionAsync("() => window.person !== undefined");
     }
 }

@@ -5,18 +5,18 @@ using static PresenceTracker.Tests.Browser.PresencePage;
 
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>What people see on the page of a node, in real browsers on real processes.</summary>
+/// <summary>The Host's home page and admin page in a real browser.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed partial class PageTests(Chromium chromium, SharedHostProcess shared)
     : IClassFixture<Chromium>,
         IClassFixture<SharedHostProcess>
 {
-    private const string Phone =
+    private const string PhoneUserAgent =
         "Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.0 "
         + "Mobile/15E148 Safari/604.1";
 
-    private const string Watch = """
+    private const string OpenEventStreamScript = """
         () => {
             window.states = window.refusals = 0;
             window.events = new EventSource('/api/topics/lobby/events');
@@ -25,16 +25,16 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         }
         """;
 
-    // A killed node is down after at most 9 s; the rest is the load of the machine.
-    private static readonly LocatorAssertionsToContainTextOptions WithinDeath = new() { Timeout = 20_000 };
+    // A killed node is marked down within 9 s. The rest is a margin for a busy machine.
+    private static readonly LocatorAssertionsToContainTextOptions WithinFailureDetection = new() { Timeout = 20_000 };
 
     [BrowserFact]
-    public async Task Two_people_on_two_nodes_see_each_other_until_one_node_is_killed()
+    public async Task Two_users_on_two_nodes_see_each_other_until_one_node_is_killed()
     {
         await using var cluster = await HostCluster.StartAsync(2);
         var (nodeOfAnn, nodeOfBob) = (cluster.Hosts[0], cluster.Hosts[1]);
         var ann = await chromium.OpenAsync(nodeOfAnn, "/?room=lobby");
-        var bob = await chromium.OpenAsync(nodeOfBob, "/?room=lobby", new() { UserAgent = Phone });
+        var bob = await chromium.OpenAsync(nodeOfBob, "/?room=lobby", new() { UserAgent = PhoneUserAgent });
 
         await ann.GetByLabel("Your name").FillAsync("ann");
         await ann.GetByLabel("Your name").PressAsync("Enter");
@@ -64,14 +64,14 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
 
         await nodeOfBob.KillAsync();
         await Expect(bob.Locator("#connection")).ToContainTextAsync("Disconnected");
-        await Expect(Node(ann, nodeOfBob)).ToContainTextAsync("down", WithinDeath);
+        await Expect(Node(ann, nodeOfBob)).ToContainTextAsync("down", WithinFailureDetection);
         await Expect(Log(ann)).ToContainTextAsync("bob once more left");
         await Expect(Row(ann, "bob once more")).ToHaveCountAsync(0);
         await Screenshots.TakeAsync(ann, "down");
         await Screenshots.TakeAsync(bob, "disconnected");
 
         await cluster.RestartAsync(nodeOfBob);
-        await Expect(Row(ann, "bob once more")).ToContainTextAsync(nodeOfBob.NodeAddress, WithinDeath);
+        await Expect(Row(ann, "bob once more")).ToContainTextAsync(nodeOfBob.NodeAddress, WithinFailureDetection);
         await Expect(bob.Locator("#connection")).ToBeHiddenAsync();
         await Expect(Log(bob)).ToContainTextAsync("after a restart");
         await Expect(Log(bob)).Not.ToContainTextAsync("While disconnected");
@@ -81,7 +81,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     [BrowserFact]
     public async Task A_reloaded_page_never_leaves_and_a_closed_one_leaves_once_after_the_grace()
     {
-        // Longer than a reload takes on a machine that has much else to do.
+        // Longer than a reload takes on a busy machine.
         using var folder = new TestFolder();
         await using var node = await HostProcess.StartAsync("--config", folder.Write("node.conf", "presence.leave-grace = 8 s"));
         var ann = await chromium.OpenAsync(node, "/?room=lobby&name=ann");
@@ -100,12 +100,12 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     }
 
     [BrowserFact]
-    public async Task A_join_that_takes_its_time_is_one_join_and_ends_with_the_page()
+    public async Task A_slow_join_is_sent_once_and_ends_when_the_page_closes()
     {
         var ann = await chromium.OpenAsync(shared.Host, "/?room=slow");
         var bob = await chromium.NewPageAsync();
         var joins = 0;
-        await LoseAnswersAsync(bob, joined: () => Interlocked.Increment(ref joins));
+        await DropHubRepliesAsync(bob, joined: () => Interlocked.Increment(ref joins));
         await bob.GotoAsync($"{shared.Host.Origin}/?room=slow");
         await Expect(bob.Locator("#health")).ToHaveTextAsync("ready");
 
@@ -119,16 +119,16 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await Expect(Row(ann, "bob")).ToHaveCountAsync(0);
         Assert.Equal(1, joins);
 
-        // Who reloads it meanwhile is not to find that the page has forgotten who joins.
+        // The name stays in the URL while the join is pending, so that a reload joins again.
         var carol = await chromium.NewPageAsync();
-        await LoseAnswersAsync(carol, joined: () => { });
+        await DropHubRepliesAsync(carol, joined: () => { });
         await carol.GotoAsync($"{shared.Host.Origin}/?room=slow&name=carol");
         await Expect(Row(ann, "carol")).ToBeVisibleAsync();
         Assert.EndsWith("/?room=slow&name=carol", carol.Url, StringComparison.Ordinal);
     }
 
     [BrowserFact]
-    public async Task Who_is_refused_goes_on_by_keyboard_where_the_fault_is_or_where_they_were()
+    public async Task A_rejected_join_focuses_the_invalid_field_or_restores_the_previous_focus()
     {
         await using var node = await HostProcess.StartAsync("--api-key", "secret");
         var page = await chromium.NewPageAsync();
@@ -157,7 +157,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await Expect(problem).ToContainTextAsync("256");
         await Expect(name).ToBeFocusedAsync();
 
-        // Slow enough for the page to be painted meanwhile, which is when a browser takes the focus from a button that is disabled.
+        // Delay the join until the page has been painted, which is when a disabled button loses the focus.
         var painted = new TaskCompletionSource();
         beforeJoin = async () =>
         {
@@ -178,12 +178,12 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     }
 
     [BrowserFact]
-    public async Task What_people_write_is_shown_as_text_and_what_the_node_refuses_as_its_reason()
+    public async Task Markup_in_names_stays_text_and_a_rejected_join_shows_the_reason()
     {
         const string Markup = "<img src=x onerror=\"document.title='broken'\"> & 😀/%2F ..";
         var page = await chromium.OpenAsync(shared.Host, "/");
-        var faults = new List<string>();
-        page.Console += (_, message) => faults.Add(message.Text);
+        var consoleMessages = new List<string>();
+        page.Console += (_, message) => consoleMessages.Add(message.Text);
 
         await page.GetByLabel("Room", new() { Exact = true }).FillAsync(Markup);
         await page.GetByLabel("Your name").FillAsync(Markup);
@@ -191,7 +191,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await Expect(Row(page, Markup)).ToBeVisibleAsync();
         await Expect(page.Locator("h2").First).ToHaveTextAsync(Markup);
         Assert.StartsWith(Markup, await page.TitleAsync(), StringComparison.Ordinal);
-        Assert.Equal([], faults);
+        Assert.Equal([], consoleMessages);
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Leave" }).PressAsync("Enter");
         await page.GetByLabel("Your name").FillAsync(new string('n', 257));
@@ -201,7 +201,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     }
 
     [BrowserFact]
-    public async Task Whose_presence_was_ended_is_told_and_joins_again()
+    public async Task A_user_whose_presence_was_ended_is_notified_and_can_join_again()
     {
         var page = await chromium.OpenAsync(shared.Host, "/?room=garden&name=ann");
         await Expect(Row(page, "ann")).ToContainTextAsync("you");
@@ -218,7 +218,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     }
 
     [BrowserFact]
-    public async Task A_room_that_is_only_watched_is_in_the_address()
+    public async Task Watching_a_room_puts_it_in_the_URL()
     {
         var page = await chromium.OpenAsync(shared.Host, "/?room=lobby");
 
@@ -228,7 +228,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await Expect(page).ToHaveURLAsync($"{shared.Host.Origin}/?room=games");
     }
 
-    /// <summary>Safari 17.3, and Chrome before 117.</summary>
+    /// <summary>Simulates Safari 17.3 and Chrome before 117.</summary>
     [BrowserFact]
     public async Task A_browser_without_the_latest_functions_shows_the_node_as_ready()
     {
@@ -260,7 +260,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     }
 
     [BrowserFact]
-    public async Task Why_a_presence_could_not_be_ended_stays_on_the_page_of_operators()
+    public async Task The_admin_page_keeps_showing_why_a_presence_could_not_be_ended()
     {
         await shared.Host.PutAsync("yard", "ann");
         var page = await chromium.NewPageAsync();
@@ -280,8 +280,8 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await page.GetByRole(AriaRole.Button, new() { Name = "End" }).ClickAsync();
         await Expect(page.Locator("#problem")).ToHaveTextAsync("its node is silent");
 
-        // The page looks again and again, and begins when it has ended the look before.
-        for (var looks = 0; looks < 2; looks++)
+        // The page's polls do not overlap, so a second request means that a whole refresh has completed.
+        for (var polls = 0; polls < 2; polls++)
             await page.WaitForRequestAsync("**/data/nodes?*");
         await Expect(page.Locator("#problem")).ToBeVisibleAsync();
     }
@@ -306,39 +306,39 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await page.Locator("#rooms").GetByText("a%20b").ClickAsync();
         await Expect(page.Locator("#presences")).ToContainTextAsync("100%");
 
-        // Browsers ask for the icon of a page that names none at the root.
+        // If a page declares no icon, browsers request one from the root.
         Assert.All(urls.Except([$"{host.Url}favicon.ico"]), url => Assert.StartsWith(prefix, url, StringComparison.Ordinal));
         await page.CloseAsync();
     }
 
     [BrowserFact]
-    public async Task The_page_fetches_nothing_from_elsewhere_and_may_not()
+    public async Task The_page_requests_only_its_own_origin_and_has_a_content_security_policy()
     {
-        var asked = new ConcurrentQueue<string>();
+        var requestedUrls = new ConcurrentQueue<string>();
         var page = await chromium.NewPageAsync();
-        page.Request += (_, request) => asked.Enqueue(request.Url);
-        page.WebSocket += (_, socket) => asked.Enqueue(socket.Url.Replace("ws://", "http://", StringComparison.Ordinal));
+        page.Request += (_, request) => requestedUrls.Enqueue(request.Url);
+        page.WebSocket += (_, socket) => requestedUrls.Enqueue(socket.Url.Replace("ws://", "http://", StringComparison.Ordinal));
         await page.GotoAsync($"{shared.Host.Origin}/?room=alone&name=ann");
         await Expect(Node(page, shared.Host)).ToContainTextAsync("up");
         await Expect(Row(page, "ann")).ToBeVisibleAsync();
 
-        Assert.All(asked, url => Assert.StartsWith(shared.Host.Origin, url, StringComparison.Ordinal));
-        Assert.Contains(asked, url => Hub.IsMatch(url));
-        using var answer = await shared.Host.Http.GetAsync("/");
-        Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
-        Assert.Contains("default-src 'none'", answer.Headers.GetValues("Content-Security-Policy").Single(), StringComparison.Ordinal);
+        Assert.All(requestedUrls, url => Assert.StartsWith(shared.Host.Origin, url, StringComparison.Ordinal));
+        Assert.Contains(requestedUrls, url => Hub.IsMatch(url));
+        using var response = await shared.Host.Http.GetAsync("/");
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        Assert.Contains("default-src 'none'", response.Headers.GetValues("Content-Security-Policy").Single(), StringComparison.Ordinal);
     }
 
-    /// <summary>A browser's <c>EventSource</c> gives up for good on any answer but 200.</summary>
+    /// <summary>A browser's <c>EventSource</c> stops reconnecting after any status other than 200.</summary>
     [BrowserFact]
-    public async Task A_page_that_a_node_has_no_room_for_comes_again_by_itself()
+    public async Task An_EventSource_over_the_stream_limit_retries_until_a_slot_is_free()
     {
         await using var host = await HostProcess.StartAsync("--event-streams-max", "1");
         var page = await chromium.NewPageAsync();
         await page.GotoAsync($"{host.Origin}/health/live");
         using (await host.Http.GetStreamAsync("/api/topics/lobby/events"))
         {
-            await page.EvaluateAsync(Watch);
+            await page.EvaluateAsync(OpenEventStreamScript);
             await page.WaitForFunctionAsync("() => window.refusals > 0");
             Assert.Equal(0, await page.EvaluateAsync<int>("() => window.states"));
         }
@@ -346,7 +346,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await page.WaitForFunctionAsync("() => window.states > 0");
     }
 
-    private static Task LoseAnswersAsync(IPage page, Action joined) => page.RouteWebSocketAsync(Hub, socket =>
+    private static Task DropHubRepliesAsync(IPage page, Action joined) => page.RouteWebSocketAsync(Hub, socket =>
         {
             var server = socket.ConnectToServer();
             server.OnMessage(frame =>
@@ -369,7 +369,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
 
     private static bool IsJoin(IWebSocketFrame frame) => frame.Text?.Contains("\"target\":\"Join\"", StringComparison.Ordinal) == true;
 
-    // The answer to a call, in SignalR's words.
+    // In SignalR's protocol, a message of type 3 is the reply to a call.
     private static bool IsCompletion(IWebSocketFrame frame) => frame.Text?.Contains("\"type\":3", StringComparison.Ordinal) == true;
 
     [GeneratedRegex(@"/hubs/presence(\?|$)")]

@@ -1,17 +1,17 @@
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>A page of a node with the browser build of phoenix.js: <c>Clients/phoenix-page.js</c>.</summary>
+/// <summary>A page that runs <c>Clients/phoenix-page.js</c> with the browser build of phoenix.js.</summary>
 internal sealed class PhoenixPage
 {
     /// <summary>
-    /// A browser whose WebSockets nobody ever answers, as behind some proxies. It comes to poll, as Phoenix's generator has it.
+    /// An init script that keeps WebSockets from opening, as some proxies do, and enables the fallback to long polling.
     /// </summary>
     public const string NoWebSocket = """
         window.WebSocket = class { readyState = 0; bufferedAmount = 0; constructor(url) { this.url = url; } send() {} close() { this.readyState = 3; } };
         window.longPollFallbackMs = 500;
         """;
 
-    /// <summary>A tab in the background.</summary>
+    /// <summary>An init script that makes the page a background tab.</summary>
     public const string Hidden = "Object.defineProperty(document, 'visibilityState', { get: () => 'hidden' })";
 
     private readonly ForeignPage _page;
@@ -20,15 +20,15 @@ internal sealed class PhoenixPage
 
     public string Key { get; }
 
-    /// <param name="package">Which version of phoenix.js it is.</param>
-    /// <param name="first">A script that runs before anything else, such as <see cref="Hidden"/>.</param>
+    /// <param name="package">The npm package name, which selects the version of phoenix.js.</param>
+    /// <param name="initScript">A script that runs before anything else, such as <see cref="Hidden"/>.</param>
     public static async Task<PhoenixPage> OpenAsync(
         Chromium chromium,
         HostProcess host,
         string topic,
         string key,
         string package = "phoenix",
-        string? first = null
+        string? initScript = null
     ) =>
         new(
             await ForeignPage.OpenAsync(
@@ -37,26 +37,26 @@ internal sealed class PhoenixPage
                 "phoenix-page.js",
                 Path.Combine(package, "priv", "static", "phoenix.mjs"),
                 $"topic={Uri.EscapeDataString(topic)}&key={Uri.EscapeDataString(key)}",
-                first
+                initScript
             ),
             key
         );
 
-    /// <summary>As a person does it: the channel is gone, until it is joined again.</summary>
+    /// <summary>Reloads the page. The channel must then be joined again.</summary>
     public Task ReloadAsync() => _page.ReloadAsync();
 
-    public Task JoinAsync(string status) => _page.DoAsync("join", status);
+    public Task JoinAsync(string status) => _page.InvokeAsync("join", status);
 
-    public Task UpdateAsync(string status) => _page.DoAsync("update", status);
+    public Task UpdateAsync(string status) => _page.InvokeAsync("update", status);
 
-    /// <summary>Ends the presence, and not the channel.</summary>
-    public Task UntrackAsync() => _page.DoAsync("untrack");
+    /// <summary>Ends the presence, but stays in the channel.</summary>
+    public Task UntrackAsync() => _page.InvokeAsync("untrack");
 
-    public Task LeaveAsync() => _page.DoAsync("leave");
+    public Task LeaveAsync() => _page.InvokeAsync("leave");
 
-    public async Task<JsonObject> ListAsync() => (await _page.DoAsync("list"))!.AsObject();
+    public async Task<JsonObject> ListAsync() => (await _page.InvokeAsync("list"))!.AsObject();
 
-    /// <summary>What the callbacks were told since they were asked for last.</summary>
+    /// <summary>Returns the events that the callbacks have received since the previous call.</summary>
     public async Task<List<string>> EventsAsync() =>
-        [.. (await _page.DoAsync("events"))!.AsArray().Select(line => line!.GetValue<string>())];
+        [.. (await _page.InvokeAsync("events"))!.AsArray().Select(line => line!.GetValue<string>())];
 }

@@ -3,7 +3,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>The page of a Host, and what is on it.</summary>
+/// <summary>Opens the Host's home page and locates its elements.</summary>
 internal static class PresencePage
 {
     /// <summary>Opens a page and waits until it shows its node as ready.</summary>
@@ -22,13 +22,13 @@ internal static class PresencePage
 
     public static ILocator JoinButton(IPage page) => page.GetByRole(AriaRole.Button, new() { Name = "Join" });
 
-    /// <summary>The line of somebody who is in the room.</summary>
+    /// <summary>A user's row in the room's list.</summary>
     public static ILocator Row(IPage page, string key) =>
         page.Locator("#people > li").Filter(new() { Has = page.GetByText(key, new() { Exact = true }) });
 
     public static ILocator Log(IPage page) => page.Locator("#log");
 
-    /// <summary>The lines of the log of one kind: <c>joined</c>, <c>left</c>, <c>updated</c>, <c>arrived</c> or <c>departed</c>.</summary>
+    /// <summary>The log entries of one kind: <c>joined</c>, <c>left</c>, <c>updated</c>, <c>arrived</c> or <c>departed</c>.</summary>
     public static ILocator Lines(IPage page, string kind) => page.Locator($"#log > li.{kind}");
 
     public static ILocator Node(IPage page, HostProcess host) => page.Locator($"[data-address='{host.NodeAddress}']");

@@ -12,7 +12,7 @@ public sealed class ReactPageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         await JavaScriptClient.BuiltAsync();
         using var folder = new TestFolder();
-        var script = Path.Combine(JavaScriptClient.Folder, "test", "support", "build-react-page.js");
+        var script = JavaScriptClient.SupportFile("build-react-page.js");
         await ConsoleProcess.ExecuteAsync("node", script, folder.FullName);
         await using var host = await HostNode.StartAsync("--leave-grace", "1h");
         await using var lobby = await host.Tracker.SubscribeAsync("lobby");
@@ -27,8 +27,8 @@ public sealed class ReactPageTests(Chromium chromium) : IClassFixture<Chromium>
         page.PageError += (_, error) => errors.Enqueue(error);
         page.Console += (_, message) =>
         {
-            var isOfIcon = message.Location.Contains("favicon", StringComparison.Ordinal);
-            if (message.Type is "error" or "warning" && !isOfIcon)
+            var isAboutFavicon = message.Location.Contains("favicon", StringComparison.Ordinal);
+            if (message.Type is "error" or "warning" && !isAboutFavicon)
                 errors.Enqueue(message.Text);
         };
         await page.AddScriptTagAsync(new() { Path = Path.Combine(folder.FullName, "page.js") });

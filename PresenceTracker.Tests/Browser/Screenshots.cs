@@ -3,7 +3,7 @@ using Microsoft.Playwright;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>
-/// Pictures of the page for people to look at, in <c>artifacts/screenshots</c>; what can be measured of them is checked here.
+/// Saves screenshots to <c>artifacts/screenshots</c> for manual review, and checks that the page fits a narrow phone.
 /// </summary>
 internal static class Screenshots
 {
@@ -15,7 +15,7 @@ internal static class Screenshots
     // The narrowest phone that is still in use.
     private const int NarrowestWidth = 360;
 
-    /// <summary>One picture for each screen and colour scheme. The page is left at the last of them.</summary>
+    /// <summary>Takes a screenshot for each screen size and colour scheme. Does not restore the page's size or scheme.</summary>
     public static async Task TakeAsync(IPage page, string name)
     {
         foreach (var (screen, width, height) in Screens)

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>supabase-js as it is published, by <c>createClient</c> with the address of a Host, in two browsers on two Hosts.</summary>
+/// <summary>Unmodified supabase-js in a real browser, with a Host's URL passed to <c>createClient</c>.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromium>
@@ -8,7 +8,7 @@ public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromiu
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [ForeignPageFact]
-    public async Task People_see_each_other_and_hear_what_the_other_says()
+    public async Task Users_on_two_Hosts_share_presences_and_broadcasts_but_not_with_a_private_channel()
     {
         await using var cluster = await HostCluster.StartAsync(2);
         var ann = await OpenAsync(cluster.Hosts[0], "lobby", "ann");
@@ -16,56 +16,56 @@ public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromiu
         var eve = await OpenAsync(cluster.Hosts[1], "lobby", "eve", "&private=true");
         foreach (var page in (ForeignPage[])[ann, bob, eve])
         {
-            await page.DoAsync("subscribe");
-            Assert.Equal("ok", (string?)await page.DoAsync("track", "online"));
+            await page.InvokeAsync("subscribe");
+            Assert.Equal("ok", (string?)await page.InvokeAsync("track", "online"));
         }
 
-        await SeesAsync(ann, "list", """{"42":["online"],"ann":["online"]}""");
-        await SeesAsync(bob, "list", """{"42":["online"],"ann":["online"]}""");
-        await SeesAsync(eve, "list", """{"eve":["online"]}""");
+        await ExpectResultAsync(ann, "list", """{"42":["online"],"ann":["online"]}""");
+        await ExpectResultAsync(bob, "list", """{"42":["online"],"ann":["online"]}""");
+        await ExpectResultAsync(eve, "list", """{"eve":["online"]}""");
 
-        Assert.Equal("ok", (string?)await ann.DoAsync("say", "hello 😀"));
-        await SeesAsync(bob, "heard", """["hello 😀"]""");
-        Assert.Equal("ok", (string?)await bob.DoAsync("say", "hi"));
-        await SeesAsync(ann, "heard", """["hi"]""");
-        await SeesAsync(eve, "heard", "[]");
+        Assert.Equal("ok", (string?)await ann.InvokeAsync("say", "hello 😀"));
+        await ExpectResultAsync(bob, "heard", """["hello 😀"]""");
+        Assert.Equal("ok", (string?)await bob.InvokeAsync("say", "hi"));
+        await ExpectResultAsync(ann, "heard", """["hi"]""");
+        await ExpectResultAsync(eve, "heard", "[]");
     }
 
     [ForeignPageFact]
-    public async Task A_tab_in_the_background_is_back_after_a_restart()
+    public async Task A_background_tab_reconnects_after_a_Host_restart()
     {
         await using var cluster = await HostCluster.StartAsync(1);
-        var ann = await OpenAsync(cluster.Hosts[0], "lobby", "ann", first: PhoenixPage.Hidden);
-        await ann.DoAsync("subscribe");
-        await ann.DoAsync("track", "online");
-        await SeesAsync(ann, "list", """{"ann":["online"]}""");
+        var ann = await OpenAsync(cluster.Hosts[0], "lobby", "ann", initScript: PhoenixPage.Hidden);
+        await ann.InvokeAsync("subscribe");
+        await ann.InvokeAsync("track", "online");
+        await ExpectResultAsync(ann, "list", """{"ann":["online"]}""");
 
-        // It looks only when it is told.
+        // supabase-js reads the page's visibility only on this event.
         await ann.Page.EvaluateAsync("() => { dispatchEvent(new Event('visibilitychange')); }");
         await cluster.Hosts[0].KillAsync();
         await cluster.RestartAsync(cluster.Hosts[0]);
         await cluster.ReadyAsync();
 
-        // To track again when it is subscribed again is up to the page, whatever the server.
-        await SeesAsync(ann, "list", "{}");
-        Assert.Equal("ok", (string?)await ann.DoAsync("track", "back"));
-        await SeesAsync(ann, "list", """{"ann":["back"]}""");
+        // With any server, the page itself must call track again after it has resubscribed.
+        await ExpectResultAsync(ann, "list", "{}");
+        Assert.Equal("ok", (string?)await ann.InvokeAsync("track", "back"));
+        await ExpectResultAsync(ann, "list", """{"ann":["back"]}""");
     }
 
-    private Task<ForeignPage> OpenAsync(HostProcess host, string room, string key, string more = "", string? first = null) =>
+    private Task<ForeignPage> OpenAsync(HostProcess host, string room, string key, string extraQuery = "", string? initScript = null) =>
         ForeignPage.OpenAsync(
             chromium,
             host,
             "supabase-page.js",
             Path.Combine("@supabase", "supabase-js", "dist", "umd", "supabase.js"),
-            $"room={room}&key={key}{more}",
-            first
+            $"room={room}&key={key}{extraQuery}",
+            initScript
         );
 
-    private static Task SeesAsync(ForeignPage page, string command, string expected) =>
+    private static Task ExpectResultAsync(ForeignPage page, string command, string expected) =>
         Eventually.HoldsAsync(expected, WaitTimeout, async () =>
         {
-            var seen = await page.DoAsync(command);
+            var seen = await page.InvokeAsync(command);
             return JsonNode.DeepEquals(seen, JsonNode.Parse(expected)) ? null : seen?.ToJsonString();
         });
 }

@@ -4,16 +4,16 @@ using static PresenceTracker.Tests.Browser.PresencePage;
 
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>How long the page takes, and how long who has left it is listed.</summary>
+/// <summary>Tests of the Host's page that depend on timing: its responsiveness, and how soon a user leaves.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class TimedPageTests(Chromium chromium) : IClassFixture<Chromium>
 {
-    // Far less than the 30 s for which a server waits for a client that is silent.
+    // Far less than the server's client timeout of 30 s, so that timeout cannot be the cause of the leave.
     private static readonly LocatorAssertionsToHaveCountOptions WithinGrace = new() { Timeout = 12_000 };
 
     [BrowserFact]
-    public async Task Ten_thousand_people_and_their_changes_leave_the_page_quick()
+    public async Task The_page_stays_responsive_while_ten_thousand_users_update()
     {
         await using var node = await HostProcess.StartAsync();
         var page = await chromium.OpenAsync(node, "/?room=lobby");
@@ -40,7 +40,7 @@ public sealed class TimedPageTests(Chromium chromium) : IClassFixture<Chromium>
         );
         await PostAsync(node.Http, Enumerable.Range(0, 10_000), "second");
         var longest = await frames - RunningTime.LongestStandstill(began).TotalMilliseconds;
-        Assert.True(longest < 1000, $"while 10,000 people changed, the page stood still for {longest:F0} ms");
+        Assert.True(longest < 1000, $"While 10,000 users updated, the page froze for {longest:F0} ms");
 
         await page.GetByLabel("Find in this room").FillAsync("user-9999");
         await Expect(page.Locator("#people > li")).ToHaveCountAsync(1);
@@ -52,7 +52,7 @@ public sealed class TimedPageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [BrowserFact]
-    public async Task Who_follows_a_link_is_gone_after_the_grace_and_back_with_the_page()
+    public async Task A_user_who_follows_a_link_leaves_after_the_grace_and_rejoins_on_back_navigation()
     {
         await using var node = await HostProcess.StartAsync();
         var ann = await chromium.OpenAsync(node, "/?room=lobby&name=ann");
@@ -67,7 +67,7 @@ public sealed class TimedPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(Row(ann, "bob")).ToBeVisibleAsync();
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
         await Expect(bob.Locator("#connection")).ToBeHiddenAsync();
-        Assert.True(await bob.EvaluateAsync<bool>("() => window.isKept === true"), "the browser has not kept the page");
+        Assert.True(await bob.EvaluateAsync<bool>("() => window.isKept === true"), "The page was not in the back/forward cache.");
         await Task.WhenAll(ann.CloseAsync(), bob.CloseAsync());
     }
 
@@ -75,7 +75,7 @@ public sealed class TimedPageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         var lines = users.Select(user => $$$"""{"topic":"lobby","key":"user-{{{user}}}","meta":{"round":"{{{round}}}"}}""");
         using var body = new StringContent(string.Join('\n', lines), Encoding.UTF8, "application/x-ndjson");
-        using var answer = await http.PostAsync("/api/presences?lease=5m", body);
-        Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync());
+        using var response = await http.PostAsync("/api/presences?lease=5m", body);
+        Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
     }
 }

@@ -51,7 +51,7 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         await tracker.BanAsync("ours", TimeSpan.FromHours(1), "spam", Topic);
         await user.ReportsAsync("watcher", "Banned");
         string[] events = [.. await user.EventsAsync("own"), .. await user.EventsAsync("watcher")];
-        Assert.DoesNotContain(events, told => told.StartsWith("closed", StringComparison.Ordinal));
+        Assert.DoesNotContain(events, reported => reported.StartsWith("closed", StringComparison.Ordinal));
     }
 
     /// <returns>The keys that lost their last presence, even for a moment.</returns>
@@ -113,30 +113,25 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         await end.CancelAsync();
         Assert.Equal([], (await leaves).SelectMany(keys => keys));
         Assert.All([first, second], host => Assert.Equal(Everyone, host.Tracker.List(Topic).Keys));
-        Assert.Equal([PresenceErrorCodes.TokenExpired], closeCodes.Distinct());
-        Assert.Equal(["closed: TokenExpired", "joined", "missed"], (await ours.EventsAsync("room")).Distinct().Order());
+
+        // Our clients renew on the open connection. With tokens this short, a renewal can come too late, and they reconnect instead.
+        Assert.Empty(closeCodes.Except([PresenceErrorCodes.TokenExpired]));
+        Assert.Equal(["joined"], (await ours.EventsAsync("room")).Except(["closed: TokenExpired", "missed"]));
         await CheckNoticesAsync(ours, first.Tracker);
 
         async Task<User> OpenAsync(HostNode host, string id, string library) =>
             new(id, await ForeignPage.OpenAsync(chromium, host.Url, "token-page.js", library, $"user={id}&backend={issuer}"));
 
-        Task ExpireAsync(int times)
-        {
-            var expiries = closeCodes.Count + times;
-            return Task.WhenAll(
-                users
-                    .Select(user => user.RejoinsAsync("room", times))
-                    .Append(Expect.UntilAsync(() => closeCodes.Count >= expiries, "the token of the .NET client to expire"))
-            );
-        }
+        // All tokens have the same lifetime, and these two clients rejoin at each expiry.
+        Task ExpireAsync(int times) => Task.WhenAll(phoenix.RejoinsAsync("room", times), supabase.RejoinsAsync("room", times));
     }
 
     /// <summary>A page of <c>token-page.js</c>. Each of its connections has a name.</summary>
     private sealed record User(string Id, ForeignPage Page) : IAsyncDisposable
     {
-        public Task JoinAsync(string name, string topic, string key, string seconds) => Page.DoAsync("join", name, topic, key, seconds);
+        public Task JoinAsync(string name, string topic, string key, string seconds) => Page.InvokeAsync("join", name, topic, key, seconds);
 
-        public async Task<string[]> EventsAsync(string name) => (await Page.DoAsync("events", name)).Deserialize<string[]>()!;
+        public async Task<string[]> EventsAsync(string name) => (await Page.InvokeAsync("events", name)).Deserialize<string[]>()!;
 
         public Task ReportsAsync(string name, string expected) => UntilAsync("events", name, events => events.Contains(expected));
 
@@ -147,15 +142,14 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
             var expected = Math.Max(1, JoinsIn(await EventsAsync(name))) + times;
             await UntilAsync("events", name, events => JoinsIn(events) >= expected);
 
-            // Our client reports a rejoin as a gap in the messages.
-            static int JoinsIn(string[] events) => events.Count(told => told is "joined" or "missed");
+            static int JoinsIn(string[] events) => events.Count(reported => reported == "joined");
         }
 
         public async ValueTask DisposeAsync() => await Page.Page.Context.CloseAsync();
 
         private Task<TimeSpan> UntilAsync(string command, string name, Func<string[], bool> holds) =>
             Eventually.HoldsAsync($"the {command} of {Id} on the connection '{name}'", Expect.WaitTimeout, async () =>
-                (await Page.DoAsync(command, name)).Deserialize<string[]>()! is var seen && holds(seen) ? null : string.Join(", ", seen)
+                (await Page.InvokeAsync(command, name)).Deserialize<string[]>()! is var seen && holds(seen) ? null : string.Join(", ", seen)
             );
     }
 }

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>
-/// Clients of others, as they are published, on two Host processes. What each program does and expects is in its file; it asks for a Host
-/// to be killed and started again.
+/// Runs unmodified third-party clients against two Host processes. Each script has its own assertions, and prints RESTART to have a Host
+/// killed and restarted.
 /// </summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
@@ -13,27 +13,27 @@ public sealed class ForeignClientTests(ITestOutputHelper output)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [NodeFact]
-    public Task Clients_of_phoenix_see_what_the_server_lists() => PassesAsync("phoenix.mjs");
+    public Task Phoenix_clients_have_the_same_list_as_the_server() => RunScriptAsync("phoenix.mjs");
 
     [NodeFact]
-    public Task Clients_of_supabase_see_what_the_server_lists() => PassesAsync("supabase.mjs", "@supabase/realtime-js");
+    public Task Supabase_realtime_js_clients_have_the_same_list_as_the_server() => RunScriptAsync("supabase.mjs", "@supabase/realtime-js");
 
     [NodeFact]
-    public Task Present_clients_of_supabase_see_it_too() => PassesAsync("supabase.mjs", "@supabase/supabase-js");
+    public Task Supabase_js_clients_have_the_same_list_as_the_server() => RunScriptAsync("supabase.mjs", "@supabase/supabase-js");
 
     [NodeFact]
-    public Task Clients_of_signalr_with_its_automatic_reconnect_see_what_the_server_lists() => PassesAsync("signalr.mjs");
+    public Task SignalR_clients_with_automatic_reconnect_have_the_same_list_as_the_server() => RunScriptAsync("signalr.mjs");
 
     [NodeFact]
-    public Task Everybody_is_listed_by_each_client_whatever_their_names() => PassesAsync("names.mjs");
+    public Task Every_client_lists_users_with_unusual_keys() => RunScriptAsync("names.mjs");
 
-    private async Task PassesAsync(string program, params string[] arguments)
+    private async Task RunScriptAsync(string program, params string[] arguments)
     {
         await ForeignClients.InstalledAsync();
         await using var cluster = await HostCluster.StartAsync(2);
         try
         {
-            await PassesAsync(program, arguments, cluster);
+            await RunScriptAsync(program, arguments, cluster);
         }
         finally
         {
@@ -41,7 +41,7 @@ public sealed class ForeignClientTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task PassesAsync(string program, string[] arguments, HostCluster cluster)
+    private static async Task RunScriptAsync(string program, string[] arguments, HostCluster cluster)
     {
         await using var client = new ConsoleProcess(
             "node",

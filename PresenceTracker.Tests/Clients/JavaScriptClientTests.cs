@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The client in <c>clients/js</c>: its own tests, and people in Node.js on Hosts of their own.</summary>
+/// <summary>The client in <c>clients/js</c>: its unit tests, its package, and Node.js users on real Hosts.</summary>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class JavaScriptClientTests
@@ -8,14 +8,16 @@ public sealed class JavaScriptClientTests
     private const string Room = "room:js";
 
     [NodeFact]
-    public async Task Its_own_tests_pass()
+    public async Task The_npm_test_suite_passes()
     {
         await JavaScriptClient.BuiltAsync();
-        await JavaScriptClient.NpmAsync("test");
+
+        // Skips the pretest build, which would rewrite files that other tests are loading.
+        await JavaScriptClient.NpmAsync("test", "--ignore-scripts");
     }
 
     [NodeFact]
-    public async Task Two_people_on_two_Hosts_list_what_the_Hosts_list_at_each_step_also_after_one_Host_was_killed()
+    public async Task Clients_on_two_Hosts_match_the_Hosts_at_each_step_and_after_one_Host_is_killed()
     {
         await JavaScriptClient.BuiltAsync();
         await using var cluster = await HostCluster.StartAsync(2);
@@ -49,16 +51,16 @@ public sealed class JavaScriptClientTests
         await cluster.ReadyAsync();
         await ListsEqualAsync(cluster, ["ann back", "constructor online"], ann, bob);
 
-        // Of Bob, whom nothing befell, she is told nothing.
+        // Ann receives no event about Bob, whose presence did not change.
         Assert.Equal(["disconnected", "connected", "ann joins once more", "ann leaves on one device"], await ann.EventsAsync());
-        Assert.DoesNotContain(await bob.EventsAsync(), told => told.StartsWith("constructor", StringComparison.Ordinal));
+        Assert.DoesNotContain(await bob.EventsAsync(), line => line.StartsWith("constructor", StringComparison.Ordinal));
 
         await ann.LeaveAsync();
         await ListsEqualAsync(cluster, ["constructor online"], bob);
     }
 
     [NodeFact]
-    public async Task A_refused_call_rejects_with_the_reason_of_the_Host_and_changes_nothing()
+    public async Task A_rejected_call_reports_the_reason_and_changes_nothing()
     {
         await JavaScriptClient.BuiltAsync();
         await using var cluster = await HostCluster.StartAsync(1);
@@ -84,7 +86,7 @@ public sealed class JavaScriptClientTests
     }
 
     [NodeFact]
-    public async Task The_package_has_what_a_program_needs_and_its_types_allow_no_more()
+    public async Task A_TypeScript_program_runs_with_the_packed_package_and_its_types_reject_misuse()
     {
         await JavaScriptClient.BuiltAsync();
         using var program = await JavaScriptProgram.WithPackageAsync("consumer.ts");
@@ -93,13 +95,13 @@ public sealed class JavaScriptClientTests
             ["LICENSE", "README.md", "dist", "package.json"],
             Directory.EnumerateFileSystemEntries(program.Package).Select(Path.GetFileName).Order(StringComparer.Ordinal)
         );
-        await program.CompilesAsync();
+        await program.CompileAsync();
         Assert.Equal("""{"topic":"room:1","names":[],"diff":{"joins":{},"leaves":{}},"untyped":[]}""", (await program.RunAsync()).Trim());
     }
 
-    /// <summary>The build is committed, so that whoever installs it needs no compiler.</summary>
+    /// <summary>The build is committed, so that installing it needs no compiler.</summary>
     [NodeFact]
-    public async Task Npm_installs_it_from_the_address_of_the_repository()
+    public async Task Npm_installs_the_client_from_the_Git_URL()
     {
         using var folder = new TestFolder();
         await ConsoleProcess.ExecuteAsync(
@@ -126,7 +128,7 @@ public sealed class JavaScriptClientTests
     }
 
     [NodeFact]
-    public async Task Pages_and_npm_get_this_build()
+    public async Task The_committed_copy_in_wwwroot_matches_the_current_build()
     {
         await JavaScriptClient.BuiltAsync();
         var served = Path.Combine(Repository.Root, "PresenceTracker.SignalR", "wwwroot");
@@ -146,7 +148,7 @@ public sealed class JavaScriptClientTests
             );
     }
 
-    /// <summary>Every Host and every person lists this, and all the same.</summary>
+    /// <summary>Waits until every Host and every client has the expected list, with the same refs.</summary>
     private static Task ListsEqualAsync(HostCluster cluster, string[] expected, params JavaScriptPerson[] people) =>
         TopicLists.EqualAsync(
             cluster,

@@ -1,15 +1,17 @@
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The package in <c>clients/js</c>, installed and built once, by the first test that asks.</summary>
+/// <summary>The package in <c>clients/js</c>, installed and built once, by the first test that needs it.</summary>
 internal static class JavaScriptClient
 {
     private static readonly Lazy<Task> Built = new(BuildAsync);
 
     public static string Folder { get; } = Path.Combine(Repository.Root, "clients", "js");
 
+    public static string SupportFile(string name) => Path.Combine(Folder, "test", "support", name);
+
     public static Task BuiltAsync() => Built.Value;
 
-    /// <summary>Runs npm there, and fails with what it has printed if it does.</summary>
+    /// <summary>Runs npm in the package's folder. If npm fails, the test fails with its output.</summary>
     public static Task NpmAsync(params string[] arguments) => ConsoleProcess.ExecuteAsync("npm", ["--prefix", Folder, .. arguments]);
 
     private static async Task BuildAsync()
@@ -25,7 +27,7 @@ internal static class JavaScriptClient
     }
 }
 
-/// <summary>Clients of others as npm has them, installed in the folder of these tests by the first that asks.</summary>
+/// <summary>Third-party clients from npm, installed in this folder by the first test that needs them.</summary>
 internal static class ForeignClients
 {
     private static readonly Lazy<Task> Installed = new(InstallAsync);
@@ -36,7 +38,7 @@ internal static class ForeignClients
 
     private static async Task InstallAsync()
     {
-        // Those of an older checkout lack what has been added since.
+        // An older installation lacks the packages that were added since.
         var wanted = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "package.json")))!["dependencies"]!.AsObject();
         if (!wanted.All(package => Directory.Exists(Path.Combine(Folder, "node_modules", package.Key))))
         {

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>
-/// A program in a folder of its own that has the package of <c>clients/js</c> as npm packs it. Disposing it deletes the folder.
+/// A TypeScript program in a temporary folder, with the packed <c>clients/js</c> installed. Disposing it deletes the folder.
 /// </summary>
 internal sealed class JavaScriptProgram : IDisposable
 {
@@ -13,7 +13,7 @@ internal sealed class JavaScriptProgram : IDisposable
     /// <summary>Where the package is installed.</summary>
     public string Package => Path.Combine(_folder.FullName, "node_modules", "presence-tracker-client");
 
-    /// <param name="source">The program, of those in <c>clients/js/test/support</c>.</param>
+    /// <param name="source">The name of a file in <c>clients/js/test/support</c>.</param>
     public static async Task<JavaScriptProgram> WithPackageAsync(string source)
     {
         var program = new JavaScriptProgram(source);
@@ -29,8 +29,8 @@ internal sealed class JavaScriptProgram : IDisposable
         }
     }
 
-    /// <summary>Compiles it, and fails with what the compiler has against it.</summary>
-    public Task CompilesAsync() =>
+    /// <summary>Compiles the program. Compiler errors fail the test.</summary>
+    public Task CompileAsync() =>
         ConsoleProcess.ExecuteAsync(
             Expect.WaitTimeout,
             "node",
@@ -62,7 +62,7 @@ internal sealed class JavaScriptProgram : IDisposable
             Path.Combine(_folder.FullName, "node_modules", "@microsoft"),
             Path.Combine(JavaScriptClient.Folder, "node_modules", "@microsoft")
         );
-        File.Copy(Path.Combine(JavaScriptClient.Folder, "test", "support", _source), Path.Combine(_folder.FullName, _source));
+        File.Copy(JavaScriptClient.SupportFile(_source), Path.Combine(_folder.FullName, _source));
         _folder.Write("package.json", """{ "type": "module" }""");
         _folder.Write(
             "tsconfig.json",
