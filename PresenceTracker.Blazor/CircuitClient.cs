@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Security.Claims;
 using Microsoft.AspNetCore.Components.Authorization;
+using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Sessions;
@@ -56,6 +57,18 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         return null;
     }
 
+    /// <inheritdoc cref="ConnectionTracker.TrackAsync" path="/exception"/>
+    public Task TrackAsync(CircuitTopic joined) =>
+        sessions.Connections.TrackAsync(
+            Kind,
+            joined.Topic,
+            joined.Key,
+            Owner.Connection(joined.ConnectionId),
+            joined.Meta,
+            leaveGrace: null,
+            CancellationToken.None
+        );
+
     public void Unsubscribe(object holder) => _grants.TryRemove(holder, out _);
 
     public Task CloseAsync(Refusal reason)
@@ -99,7 +112,7 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         }
     }
 
-    private void OnUserChanged(Task<AuthenticationState> state) => _ = ReadUserAsync(state);
+    private void OnUserChanged(Task<AuthenticationState> state) => ReadUserAsync(state).LogIfFailed(sessions.Logger);
 
     private async Task ReadUserAsync(Task<AuthenticationState>? changed = null)
     {
@@ -123,9 +136,9 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         // Not awaited: a revocation waits for the page's current call, which may be this one.
         foreach (var grant in _grants.Values.Where(grant => grant.Key is not null && grant.Key == before.UserId && grant.Key != userId))
         {
-            _ = grant.RevokeAsync(SignedOut);
+            grant.RevokeAsync(SignedOut).LogIfFailed(sessions.Logger);
         }
 
-        _ = Volatile.Read(ref _session)?.IdentityChangedAsync();
+        Volatile.Read(ref _session)?.IdentityChangedAsync().LogIfFailed(sessions.Logger, nameof(ClientSession.IdentityChangedAsync));
     }
 }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using PresenceTracker.Errors;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Presences;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Errors;
 
 namespace PresenceTracker.Blazor;
@@ -60,6 +61,8 @@ public sealed partial class CircuitPresence
     internal event Action<string>? Returned;
 
     internal CircuitClient Client { get; }
+
+    internal ILogger Logger => _logger;
 
     /// <summary>
     /// Returns the default key: the authenticated user's <see cref="ClaimTypes.NameIdentifier"/> claim or, for an anonymous visitor, a name
@@ -133,7 +136,7 @@ public sealed partial class CircuitPresence
             var meta = isOfOther ? joined!.Meta : given ?? Meta.Empty;
 
             // A component is given its parameters again and again; only code asks to come back.
-            var isBack = user == this && joined?.IsRemoved == true;
+            var isBack = user == this && joined is { IsRemoved: true } or { IsUntracked: true };
             var isThere = joined?.Users.Contains(user) == true && joined.Meta.StructurallyEquals(meta) && !isBack;
             joined ??= _topics[topic] = new CircuitTopic(topic, key);
             if (isBack)
@@ -179,7 +182,7 @@ public sealed partial class CircuitPresence
         ExclusiveAsync(async () =>
         {
             _isConnected = true;
-            foreach (var joined in _topics.Values.ToList())
+            foreach (var joined in _topics.Values.Where(joined => !joined.IsUntracked).ToList())
             {
                 var lost = joined.ConnectionId;
                 joined.Reconnected();
@@ -242,9 +245,8 @@ public sealed partial class CircuitPresence
         _circuits.Add(this, joined);
         try
         {
-            await _tracker
-                .TrackOrUpdateAsync(joined.Topic, joined.Key, Owner.Connection(joined.ConnectionId), joined.Meta)
-                .ConfigureAwait(false);
+            joined.IsUntracked = false;
+            await Client.TrackAsync(joined).ConfigureAwait(false);
             _pages.End(joined.Topic, joined.Key);
             if (joined.ReasonTold is not null)
             {
@@ -255,7 +257,12 @@ public sealed partial class CircuitPresence
         catch (Exception fault)
             when (fault is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true })
         {
-            _ = RetryTrackAsync(joined);
+            RetryTrackAsync(joined).LogIfFailed(_logger);
+        }
+        catch (PresenceRefusedException banned)
+        {
+            _circuits.Remove(joined.ConnectionId);
+            Remove(joined, TextOf(Refusal.Of(banned), topic, key));
         }
         catch (PresenceException fault)
         {
@@ -297,7 +304,7 @@ public sealed partial class CircuitPresence
         joined.ReasonTold = reason;
 
         // Not within this turn: who is told may call this page, and wait for its turn.
-        _ = Task.Run(() => Removed?.Invoke(joined.Topic, reason));
+        Task.Run(() => Removed?.Invoke(joined.Topic, reason)).LogIfFailed(_logger);
     }
 
     private async Task UntrackPresenceAsync(CircuitTopic joined, string connectionId)

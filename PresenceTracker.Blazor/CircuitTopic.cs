@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using PresenceTracker.Protocol.Presences;
+using PresenceTracker.SignalR.Errors;
 
 namespace PresenceTracker.Blazor;
 
@@ -23,6 +24,9 @@ internal sealed class CircuitTopic(string topic, string key)
     /// <summary>Whether a moderator has put the page out. It stays out until it asks to come back.</summary>
     public bool IsRemoved { get; set; }
 
+    /// <summary>Whether other code has ended the presence without a kick. A reconnect must not restore it.</summary>
+    public bool IsUntracked { get; set; }
+
     /// <summary>The removal reason that was last reported to the page; null once the page is listed again.</summary>
     public string? ReasonTold { get; set; }
 
@@ -45,12 +49,19 @@ internal sealed class CircuitTable
         StringComparer.Ordinal
     );
 
-    public CircuitTable(Tracker tracker) =>
+    public CircuitTable(Tracker tracker)
+    {
         tracker.ConnectionRemoved += (connectionId, reason) =>
         {
             if (_connections.TryGetValue(connectionId, out var found))
-                _ = found.Circuit.RemovedAsync(found.Joined, reason);
+                found.Circuit.RemovedAsync(found.Joined, reason).LogIfFailed(found.Circuit.Logger);
         };
+        tracker.Events.ConnectionPresenceRemoved += (connectionId, _) =>
+        {
+            if (_connections.TryGetValue(connectionId, out var found) && found.Joined.ConnectionId == connectionId)
+                found.Joined.IsUntracked = true;
+        };
+    }
 
     public void Add(CircuitPresence circuit, CircuitTopic joined) => _connections[joined.ConnectionId] = (circuit, joined);
 

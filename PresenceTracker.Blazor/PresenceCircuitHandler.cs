@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Components.Server.Circuits;
+using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Blazor;
@@ -11,7 +12,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 {
     public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        _ = presence.ConnectedAsync();
+        presence.ConnectedAsync().LogIfFailed(presence.Logger);
         return Task.CompletedTask;
     }
 
@@ -23,7 +24,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 
     public override Task OnCircuitClosedAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        _ = presence.ClosedAsync();
+        presence.ClosedAsync().LogIfFailed(presence.Logger);
         return Task.CompletedTask;
     }
 }

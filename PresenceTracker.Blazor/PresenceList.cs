@@ -4,6 +4,8 @@ using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
 using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
+using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.Blazor;
 
@@ -64,6 +66,9 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     [Inject]
     private Tracker Tracker { get; set; } = null!;
+
+    [Inject]
+    private TopicFeeds Feeds { get; set; } = null!;
 
     [Inject]
     private CircuitPresence Circuit { get; set; } = null!;
@@ -162,7 +167,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
         _room = Tracker.List(watched.Topic);
         if (RendererInfo.IsInteractive)
-            _ = FollowAsync(watched.Topic, end);
+            FollowAsync(watched.Topic, end).LogIfFailed(Circuit.Logger);
     }
 
     private static string TextOf(string reason) => reason.Length == 0 ? "removed" : reason;
@@ -225,11 +230,12 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     {
         try
         {
-            await using var subscription = await SubscribeAsync(topic, end);
+            await using var subscriber = new PageSubscriber(await AcquireFeedAsync(topic, end));
+            subscriber.Start();
             var shown = await ShowAsync(topic, end);
-            await foreach (var diff in subscription.Diffs(end))
+            await foreach (var state in subscriber.States.ReadAllAsync(end))
             {
-                if (diff.After.Version > shown.Version)
+                if (state.Version > shown.Version)
                 {
                     shown = await ShowAsync(topic, end);
                     await Task.Delay(RenderIntervalOf(shown), end);
@@ -250,13 +256,14 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
     }
 
-    private async Task<Subscriptions.Subscription> SubscribeAsync(string topic, CancellationToken end)
+    private async Task<TopicFeed> AcquireFeedAsync(string topic, CancellationToken end)
     {
         while (true)
         {
             try
             {
-                return await Tracker.SubscribeAsync(topic, end);
+                end.ThrowIfCancellationRequested();
+                return await Feeds.AcquireAsync(topic);
             }
             catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
             {
@@ -280,26 +287,28 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     }
 
     private void ShowRemoval(string topic, string reason) =>
-        _ = InvokeAsync(() =>
-        {
-            if (topic == _joined)
+        InvokeAsync(() =>
             {
-                _removal = TextOf(reason);
-                StateHasChanged();
-            }
-        });
+                if (topic == _joined)
+                {
+                    _removal = TextOf(reason);
+                    StateHasChanged();
+                }
+            })
+            .LogIfFailed(Circuit.Logger, nameof(ShowRemoval));
 
     private void HideRemoval(string topic) =>
-        _ = InvokeAsync(async () =>
-        {
-            if (topic == _joined)
+        InvokeAsync(async () =>
             {
-                _removal = null;
-                if (_room is null && _watched is { } watched)
-                    await WatchAsync(watched);
-                StateHasChanged();
-            }
-        });
+                if (topic == _joined)
+                {
+                    _removal = null;
+                    if (_room is null && _watched is { } watched)
+                        await WatchAsync(watched);
+                    StateHasChanged();
+                }
+            })
+            .LogIfFailed(Circuit.Logger, nameof(HideRemoval));
 
     private void Unfollow()
     {

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging.Console;
 using Microsoft.Extensions.Options;
+using PresenceTracker.Configuration;
 using PresenceTracker.Errors;
 using PresenceTracker.Host.Tokens;
 using PresenceTracker.SignalR.Hubs;
@@ -55,6 +56,9 @@ internal static partial class HostApplication
         });
         builder.Services.AddSignalR(signalR => signalR.AddFilter<HubErrorLog>()).AddMessagePackProtocol().AddPresence(settings.ApplyTo);
         builder.Services.AddSingleton(settings);
+
+        // The settings have already merged Presence:Hub with the arguments and the environment.
+        builder.Services.AddSingleton(new HubSection(configuration: null));
         builder.Services.AddSingleton<IConnectionListenerFactory, ListenerFactory>();
 
         // Handle received data on the thread that read it, which saves a thread switch. This is unsafe only for code that blocks.

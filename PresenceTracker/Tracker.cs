@@ -1,5 +1,6 @@
 using PresenceTracker.Actors;
 using PresenceTracker.Configuration;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Leases;
 using PresenceTracker.Owners;
 using PresenceTracker.Reading;
@@ -206,6 +207,10 @@ public sealed partial class Tracker
     }
 
     internal NodeDirectory Directory => _runtime.Directory;
+
+    internal NodeEvents Events => _runtime.Events;
+
+    internal PresenceMetrics Metrics => _runtime.Metrics;
 
     internal TimeProvider Clock => _runtime.Clock;
 

@@ -16,6 +16,9 @@ internal sealed class AccessPolicy(
     IAuthenticationSchemeProvider? schemes = null
 )
 {
+    // A connection's other calls wait for the one that is being authorized.
+    private static readonly TimeSpan AuthorizerTimeout = TimeSpan.FromSeconds(30);
+
     private static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
 
     /// <summary>Whether the application has registered an authorizer.</summary>
@@ -29,8 +32,12 @@ internal sealed class AccessPolicy(
         {
             { Topic: null } => await CheckKeysAsync(requester, grant.Keys!, cancellationToken),
             { Key: null } => await CheckListAsync(requester, grant.Topic, cancellationToken),
-            _ => await CheckJoinAsync(requester, grant.Topic, grant.Key, cancellationToken)
-                ?? (grant.NeedsList ? await CheckListAsync(requester, grant.Topic, cancellationToken) : null),
+            _ => await CheckJoinAsync(
+                grant.IsServerTracking ? requester.ForServerTracking() : requester,
+                grant.Topic,
+                grant.Key,
+                cancellationToken
+            ) ?? (grant.NeedsList ? await CheckListAsync(requester, grant.Topic, cancellationToken) : null),
         };
 
     public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken cancellationToken) =>
@@ -99,7 +106,7 @@ internal sealed class AccessPolicy(
 
     // An authorizer may ignore its token.
     private static ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken) =>
-        answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(cancellationToken));
+        answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, cancellationToken));
 
     // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.
     private async ValueTask<Refusal?> AskAsync(Requester requester, ValueTask<PresenceAccess> answer, CancellationToken cancellationToken)
@@ -119,4 +126,6 @@ internal sealed class AccessPolicy(
 internal readonly record struct Requester(PresenceCaller Caller, bool HasApiKey, string[] UserIds)
 {
     public bool IsAnonymous => Caller.UserId is null && Caller.User?.Identities.Any(identity => identity.IsAuthenticated) != true;
+
+    public Requester ForServerTracking() => this with { Caller = Caller with { IsServerTracking = true } };
 }

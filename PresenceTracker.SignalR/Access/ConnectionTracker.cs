@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Access;
 
-/// <summary>Tracks the presences of client connections, within the per-user and per-room limits. Thread-safe.</summary>
+/// <summary>Tracks the presences of clients on every endpoint, within the per-user and per-room limits. Thread-safe.</summary>
 /// <remarks>
 /// A single node never exceeds a limit. Joins on different nodes within the few milliseconds that replication takes can exceed it by the
 /// number of such joins. Serializing them would require consensus among the nodes, which a partitioned cluster cannot reach.
@@ -22,7 +22,9 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
 
     /// <returns>The ref of the presence.</returns>
     /// <exception cref="LimitExceededException">A limit has been reached; no presence is tracked.</exception>
+    /// <exception cref="PresenceRefusedException">The key is banned from the topic; no presence is tracked.</exception>
     public async Task<string> TrackAsync(
+        ClientKind kind,
         string topic,
         string key,
         Owner owner,
@@ -31,9 +33,28 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         CancellationToken cancellationToken
     )
     {
-        if (!HasLimits)
-            return (await tracker.TrackOrUpdateAsync(topic, key, owner, meta, leaveGrace)).Ref!;
+        // The limits are for clients that choose their own topics. A Blazor page runs the application's code.
+        var tracked =
+            HasLimits && kind != ClientKind.Blazor
+                ? await TrackWithinLimitsAsync(topic, key, owner, meta, leaveGrace, cancellationToken).ConfigureAwait(false)
+                : (await tracker.TrackOrUpdateAsync(topic, key, owner, meta, leaveGrace).ConfigureAwait(false)).Ref!;
+        if (Bans.RefusalOf(tracker, topic, key) is not { } banned)
+            return tracked;
 
+        // A ban that arrived during the join found no presence to remove.
+        await tracker.UntrackAsync(topic, key, owner).ConfigureAwait(false);
+        throw banned.ToException();
+    }
+
+    private async Task<string> TrackWithinLimitsAsync(
+        string topic,
+        string key,
+        Owner owner,
+        Meta meta,
+        TimeSpan? leaveGrace,
+        CancellationToken cancellationToken
+    )
+    {
         var closed = new HashSet<string>(StringComparer.Ordinal);
         for (var waited = TimeSpan.Zero; ; waited += RetryInterval)
         {

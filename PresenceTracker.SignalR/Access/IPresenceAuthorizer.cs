@@ -4,7 +4,7 @@ namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
 /// Decides what clients may do on hubs and sockets, and in HTTP requests without the API key. Register one as a singleton. It must be
-/// thread-safe. If a method throws, the request is rejected.
+/// thread-safe. If a method throws or takes more than 30 seconds, the request is rejected.
 /// </summary>
 /// <remarks>
 /// <para><see cref="MayJoinAsync"/>, <see cref="MayListAsync"/> and <see cref="MayWatchAsync"/> are called again for a client's open
@@ -25,6 +25,7 @@ public interface IPresenceAuthorizer
     /// Decides whether the caller may publish this meta. Called after <see cref="MayJoinAsync"/> and for every update. Metas come from
     /// clients: reject fields that others rely on, such as a role, or set them in <see cref="StampMetaAsync"/>. Allows all by default.
     /// </summary>
+    /// <remarks>If a client keeps updating faster than <c>UpdateInterval</c>, updates that a later one replaces are skipped.</remarks>
     ValueTask<PresenceAccess> MayShowAsync(
         PresenceCaller caller,
         string topic,
@@ -105,7 +106,14 @@ public sealed class PresenceAccess
 /// <param name="ConnectionId">The id of the client's connection.</param>
 /// <param name="UserId">The id of the authenticated user; null if the client is anonymous or the user has no id.</param>
 /// <param name="User">The user's current claims.</param>
-public sealed record PresenceCaller(string ConnectionId, string? UserId, ClaimsPrincipal? User);
+public sealed record PresenceCaller(string ConnectionId, string? UserId, ClaimsPrincipal? User)
+{
+    /// <summary>
+    /// Whether the check is for a presence that your server tracks for this client, with <c>HubPresence.TrackAsync</c> or
+    /// <c>AddPresence&lt;THub&gt;</c>. False for a client's own join, which also lets it read the topic.
+    /// </summary>
+    public bool IsServerTracking { get; init; }
+}
 
 /// <summary>
 /// The exception that rejects a client's request. Throw it from <see cref="IPresenceAuthorizer.StampMetaAsync"/> to reject the metadata

@@ -16,7 +16,11 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
     private Task<NodeChannel>? _channel;
 
     /// <summary>Starts answering other nodes.</summary>
-    public void Start() => _channel = OpenAsync();
+    public void Start()
+    {
+        _channel = OpenAsync();
+        _channel.LogIfFailed(sessions.Logger);
+    }
 
     /// <returns>Those of the presences whose connection has ended, or whose node does not answer.</returns>
     public async Task<IEnumerable<Presence>> ClosedAsync(IEnumerable<Presence> presences, CancellationToken cancellationToken)
@@ -60,7 +64,7 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
 
         // The read loop must not keep the execution context of the first connection.
         using (ExecutionContext.SuppressFlow())
-            _ = Task.Run(() => ReadAsync(channel));
+            Task.Run(() => ReadAsync(channel)).LogIfFailed(sessions.Logger);
         return channel;
     }
 
@@ -74,7 +78,8 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
                     continue;
 
                 if (!query.IsAnswer)
-                    _ = SendAsync(channel, message.From, query with { IsAnswer = true, Ids = OpenHere(query.Ids) }, CancellationToken.None);
+                    SendAsync(channel, message.From, query with { IsAnswer = true, Ids = OpenHere(query.Ids) }, CancellationToken.None)
+                        .LogIfFailed(sessions.Logger);
                 else
                     _requests.Replied(message.From, query.Number, query.Ids);
             }

@@ -16,7 +16,7 @@ internal sealed partial class BackplaneBudget : IDisposable
     private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PaceInterval = TimeSpan.FromMilliseconds(5);
 
-    private readonly ConcurrentDictionary<ClientQueue, bool> _busy = new();
+    private readonly ConcurrentDictionary<BackplaneClient, bool> _clients = new();
     private readonly ConcurrentDictionary<RemoteGroupChanges, bool> _groupChanges = new();
     private readonly Lock _shedding = new();
     private readonly KeyValuePair<string, object?> _node;
@@ -57,6 +57,8 @@ internal sealed partial class BackplaneBudget : IDisposable
         );
     }
 
+    public ILogger Logger => _logger;
+
     public long ClientBytesMax { get; }
 
     /// <summary>Queued messages. A message counts once, however many clients wait for it.</summary>
@@ -68,16 +70,16 @@ internal sealed partial class BackplaneBudget : IDisposable
     /// <summary>The <see cref="Stopwatch"/> timestamp at which the last large message was copied for a client.</summary>
     public long CopyStartedAt { get; set; }
 
-    public void Add(ClientQueue queue) => _busy[queue] = true;
+    public void Add(BackplaneClient client) => _clients[client] = true;
 
-    public void Remove(ClientQueue queue) => _busy.TryRemove(queue, out _);
+    public void Remove(BackplaneClient client) => _clients.TryRemove(client, out _);
 
     /// <summary>Includes a hub's pending group changes in the metrics.</summary>
     public void Add(RemoteGroupChanges changes) => _groupChanges[changes] = true;
 
     /// <summary>
     /// Disconnects the clients that have been stalled the longest if the queued messages exceed their limit. Call this before each new
-    /// message, and not under the lock of a queue.
+    /// message, and not under the lock of an outbox.
     /// </summary>
     public void ShedIfFull()
     {
@@ -90,10 +92,10 @@ internal sealed partial class BackplaneBudget : IDisposable
                 return;
 
             // Frees a quarter, so that the scan is rare.
-            var waiting = _busy.Keys.Where(queue => queue.Bytes > 0).OrderBy(queue => queue.ProgressAt);
-            foreach (var queue in waiting.TakeWhile(_ => Messages.Bytes > Messages.Max / 4 * 3))
+            var waiting = _clients.Keys.Where(client => client.Bytes > 0).OrderBy(client => client.ProgressAt);
+            foreach (var client in waiting.TakeWhile(_ => Messages.Bytes > Messages.Max / 4 * 3))
             {
-                queue.Disconnect(nameof(PresenceHubOptions.NodeQueueBytesMax));
+                client.Disconnect(nameof(PresenceHubOptions.NodeQueueBytesMax));
             }
         }
     }
@@ -105,15 +107,17 @@ internal sealed partial class BackplaneBudget : IDisposable
     /// </summary>
     /// <param name="backlogged">The recipients whose queues are half full.</param>
     /// <param name="areAll">Whether there are no other recipients on this node.</param>
-    public async Task PaceAsync(List<ClientQueue> backlogged, bool areAll)
+    public async Task PaceAsync(List<BackplaneClient> backlogged, bool areAll)
     {
         while (backlogged.Exists(IsWorthWaitingFor))
             await Task.Delay(PaceInterval).ConfigureAwait(false);
 
-        bool IsWorthWaitingFor(ClientQueue queue) =>
-            queue.IsBacklogged
+        bool IsWorthWaitingFor(BackplaneClient client) =>
+            client.IsBacklogged
             && (
-                queue.IsWriting ? areAll && IsRecent(queue.ProgressAt) : queue.IsFull || IsRecent(Math.Max(queue.ProgressAt, CopyStartedAt))
+                client.IsWriting
+                    ? areAll && IsRecent(client.ProgressAt)
+                    : client.IsFull || IsRecent(Math.Max(client.ProgressAt, CopyStartedAt))
             );
 
         static bool IsRecent(long timestamp) => Stopwatch.GetElapsedTime(timestamp) < StalledAfter;

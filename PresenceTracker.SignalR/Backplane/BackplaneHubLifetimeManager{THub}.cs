@@ -44,7 +44,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     public override async Task OnConnectedAsync(HubConnectionContext connection)
     {
         await _nodes.OpenAsync();
-        _connections.Add(new ClientQueue(connection, _budget.Value));
+        _connections.Add(new BackplaneClient(connection, _budget.Value));
     }
 
     public override Task OnDisconnectedAsync(HubConnectionContext connection)
@@ -204,11 +204,11 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     }
 
     /// <returns>The recipients that have a backlog; null if there are none.</returns>
-    private List<ClientQueue>? DeliverHere(Delivery delivery, List<SerializedMessage> encoded, out int recipients)
+    private List<BackplaneClient>? DeliverHere(Delivery delivery, List<SerializedMessage> encoded, out int recipients)
     {
         _budget.Value.ShedIfFull();
         var messages = new OutgoingMessage?[encoded.Count];
-        List<ClientQueue>? backlogged = null;
+        List<BackplaneClient>? backlogged = null;
         recipients = 0;
         foreach (var client in _connections.Of(delivery.Audience, delivery.Names, delivery.ExcludedConnections))
         {
@@ -235,7 +235,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
                 break;
             case BackplaneMessage.BodyOneofCase.GroupChange:
                 _nodes.GroupChanges.Observe(payload.GroupChange);
-                _ = ChangeGroupForAsync(from, payload.GroupChange);
+                ChangeGroupForAsync(from, payload.GroupChange).LogIfFailed(_nodes.Logger);
                 break;
             default:
                 _invocations.Receive(from, payload);

@@ -29,10 +29,11 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
             methodName,
             args
         );
+        var client = connections.Find(connectionId);
         CompletionMessage? completion;
         try
         {
-            completion = connections.Find(connectionId) is { } client
+            completion = client is not null
                 ? await results.WaitAsync(
                     invocation.InvocationId!,
                     connectionId,
@@ -45,6 +46,12 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
+            if (client is null)
+            {
+                var cancellation = new BackplaneMessage { Cancellation = new Cancellation { InvocationId = invocation.InvocationId } };
+                nodes.SendAsync(cancellation, CancellationToken.None).LogIfFailed(nodes.Logger);
+            }
+
             // SignalR's default lifetime manager throws the same exception.
             throw new HubException("Invocation canceled by the server.");
         }
@@ -64,7 +71,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         {
             case BackplaneMessage.BodyOneofCase.Invocation when connections.Find(payload.Invocation.Connection) is { } client:
                 // A user may take long to answer.
-                _ = InvokeForAsync(from, payload.Invocation, client);
+                InvokeForAsync(from, payload.Invocation, client).LogIfFailed(nodes.Logger);
                 break;
             case BackplaneMessage.BodyOneofCase.Invocation:
                 nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Invocation.Question } }, from);
@@ -87,7 +94,6 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
     {
         var asked = new Invocation { Connection = connectionId, InvocationId = invocation.InvocationId! };
         HubMessageCodec.Add(asked.Encoded, codec.Encode(invocation));
-        using var cancelling = cancellationToken.UnsafeRegister(_ => Cancel(asked.InvocationId), null);
         var answer = await nodes.AskAsync(
             question =>
             {
@@ -109,12 +115,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
                 );
     }
 
-    private async void Cancel(string invocationId) =>
-        await nodes
-            .SendAsync(new BackplaneMessage { Cancellation = new Cancellation { InvocationId = invocationId } }, CancellationToken.None)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-    private async Task InvokeForAsync(NodeId from, Invocation asked, ClientQueue client)
+    private async Task InvokeForAsync(NodeId from, Invocation asked, BackplaneClient client)
     {
         _remoteInvocations[asked.InvocationId] = true;
         try
@@ -127,7 +128,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         }
     }
 
-    private async Task<Answer> AnswerOfAsync(Invocation asked, ClientQueue client)
+    private async Task<Answer> AnswerOfAsync(Invocation asked, BackplaneClient client)
     {
         // The result stays raw, because only the calling node knows its type.
         var (connection, encoded) = (client.Connection, HubMessageCodec.FromWire(asked.Encoded));

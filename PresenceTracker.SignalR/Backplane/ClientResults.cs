@@ -29,7 +29,9 @@ internal sealed class ClientResults
                 static state => ((TaskCompletionSource<CompletionMessage?>)state!).TrySetResult(null),
                 answer
             );
-            await invoke().WaitAsync(cancellationToken);
+
+            // Another node can cancel the invocation while it is still queued for a slow client.
+            await Task.WhenAny(invoke(), answer.Task).Unwrap().WaitAsync(cancellationToken);
             return await answer.Task.WaitAsync(cancellationToken);
         }
         finally

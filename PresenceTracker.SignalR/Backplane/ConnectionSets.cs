@@ -7,9 +7,9 @@ namespace PresenceTracker.SignalR.Backplane;
 /// </summary>
 internal sealed class ConnectionSets
 {
-    private readonly ConcurrentDictionary<string, ConcurrentDictionary<string, ClientQueue>> _byName = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, ConcurrentDictionary<string, BackplaneClient>> _byName = new(StringComparer.Ordinal);
 
-    public void Add(string name, ClientQueue client)
+    public void Add(string name, BackplaneClient client)
     {
         lock (_byName)
         {
@@ -17,7 +17,7 @@ internal sealed class ConnectionSets
         }
     }
 
-    public void Remove(string name, ClientQueue client)
+    public void Remove(string name, BackplaneClient client)
     {
         lock (_byName)
         {
@@ -28,5 +28,5 @@ internal sealed class ConnectionSets
         }
     }
 
-    public IEnumerable<ClientQueue> Of(string name) => _byName.TryGetValue(name, out var set) ? set.Select(entry => entry.Value) : [];
+    public IEnumerable<BackplaneClient> Of(string name) => _byName.TryGetValue(name, out var set) ? set.Select(entry => entry.Value) : [];
 }

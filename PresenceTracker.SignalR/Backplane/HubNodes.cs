@@ -38,6 +38,8 @@ internal sealed partial class HubNodes : IDisposable
         GroupChanges = new RemoteGroupChanges(this, tracker, budget);
     }
 
+    public ILogger Logger => _logger;
+
     public RemoteGroupChanges GroupChanges { get; }
 
     public Task<NodeChannel> OpenAsync()
@@ -120,7 +122,7 @@ internal sealed partial class HubNodes : IDisposable
     public void Dispose()
     {
         if (_channel is { IsCompletedSuccessfully: true } open)
-            _ = open.Result.DisposeAsync();
+            open.Result.DisposeAsync().AsTask().LogIfFailed(_logger);
     }
 
     private async Task UnlessStoppedAsync(Func<NodeChannel, Task> call)
@@ -144,7 +146,7 @@ internal sealed partial class HubNodes : IDisposable
         // Not here: what it reads first is answered through this channel, which nobody has yet. Nor in the name of whoever connects first,
         // whose call this may be.
         using (ExecutionContext.SuppressFlow())
-            _ = Task.Run(() => ReadAsync(channel));
+            Task.Run(() => ReadAsync(channel)).LogIfFailed(_logger);
 
         // Once this is done the others reach whoever connects here, and ask this node too.
         await channel.JoinAsync(Servers[0]).ConfigureAwait(false);

@@ -14,7 +14,7 @@ internal sealed class LocalConnections(HubNodes nodes)
     private readonly ConnectionSets _groups = new();
     private readonly ConnectionSets _users = new();
 
-    public void Add(ClientQueue client)
+    public void Add(BackplaneClient client)
     {
         _all[client.Connection.ConnectionId] = new Member(client);
         if (client.Connection.UserIdentifier is { Length: > 0 } user)
@@ -41,7 +41,7 @@ internal sealed class LocalConnections(HubNodes nodes)
         }
     }
 
-    public ClientQueue? Find(string connectionId) => _all.TryGetValue(connectionId, out var member) ? member.Client : null;
+    public BackplaneClient? Find(string connectionId) => _all.TryGetValue(connectionId, out var member) ? member.Client : null;
 
     /// <param name="stamp">0 for a call on this node, and for one on a node of release 0.2. Such a change always applies.</param>
     /// <param name="laterStamp">The stamp for which the change was rejected; 0 if it was applied.</param>
@@ -83,11 +83,11 @@ internal sealed class LocalConnections(HubNodes nodes)
     /// <summary>
     /// The recipients of a message. A connection in two of the named groups receives it twice, as with SignalR's own manager.
     /// </summary>
-    public IEnumerable<ClientQueue> Of(Audience audience, IReadOnlyList<string> names, IReadOnlyList<string> excluded)
+    public IEnumerable<BackplaneClient> Of(Audience audience, IReadOnlyList<string> names, IReadOnlyList<string> excluded)
     {
         var clients = audience switch
         {
-            Audience.Connections => names.Distinct(StringComparer.Ordinal).Select(Find).OfType<ClientQueue>(),
+            Audience.Connections => names.Distinct(StringComparer.Ordinal).Select(Find).OfType<BackplaneClient>(),
             Audience.Groups => names.SelectMany(_groups.Of),
             Audience.Users => names.Distinct(StringComparer.Ordinal).SelectMany(_users.Of),
             _ => _all.Select(entry => entry.Value.Client),
@@ -95,9 +95,9 @@ internal sealed class LocalConnections(HubNodes nodes)
         return excluded.Count == 0 ? clients : clients.Where(client => !excluded.Contains(client.Connection.ConnectionId));
     }
 
-    private sealed class Member(ClientQueue client)
+    private sealed class Member(BackplaneClient client)
     {
-        public ClientQueue Client { get; } = client;
+        public BackplaneClient Client { get; } = client;
 
         public ConnectionGroups Groups { get; } = new();
 

@@ -25,8 +25,7 @@ public static class PresenceBackplaneExtensions
             builder.Services.AddPresenceTracker();
         }
 
-        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<PresenceHubOptions>, PresenceHubOptionsValidator>());
-        builder.Services.AddOptions<PresenceHubOptions>().ValidateOnStart();
+        PresenceHubOptionsSetup.AddTo(builder.Services);
         builder.Services.TryAddSingleton<BackplaneBudget>();
         builder.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(BackplaneHubLifetimeManager<>));
 

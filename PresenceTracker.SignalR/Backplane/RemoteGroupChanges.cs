@@ -108,7 +108,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
             if (_pending.Bytes > 0 && !_isRepeating)
             {
                 _isRepeating = true;
-                ThreadPool.UnsafeQueueUserWorkItem(static changes => _ = changes.RepeatAsync(), this, preferLocal: false);
+                ThreadPool.UnsafeQueueUserWorkItem(changes => changes.RepeatAsync().LogIfFailed(nodes.Logger), this, preferLocal: false);
             }
 
             if (isAccepted)

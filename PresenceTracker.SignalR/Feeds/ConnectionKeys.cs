@@ -1,7 +1,7 @@
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>The keys that one connection watches. Not thread-safe.</summary>
-internal sealed class ConnectionKeys(Tracker tracker, IPresenceClient client) : IAsyncDisposable
+internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, Outbox outbox) : IAsyncDisposable
 {
     private volatile KeyFeed? _feed;
 
@@ -16,22 +16,13 @@ internal sealed class ConnectionKeys(Tracker tracker, IPresenceClient client) : 
         foreach (var key in keys)
             tracker.Settings.CheckKey(key);
 
-        var feed = keys.Count == 0 ? null : new KeyFeed(tracker, keys, client);
+        var feed = keys.Count == 0 ? null : new KeyFeed(tracker, keys, new PresenceSource(client, outbox));
         if (feed is not null && tracker.Ready.IsCompleted)
             await feed.SubscribeAsync();
 
         var before = _feed;
         _feed = null;
-        try
-        {
-            await (before?.DisposeAsync() ?? ValueTask.CompletedTask);
-        }
-        catch
-        {
-            await (feed?.DisposeAsync() ?? ValueTask.CompletedTask);
-            throw;
-        }
-
+        await (before?.DisposeAsync() ?? ValueTask.CompletedTask);
         feed?.Start();
         _feed = feed;
     }

@@ -12,7 +12,17 @@ internal sealed partial class ConnectionPresences
                 Topic = topic,
                 Key = joined.Key,
                 NeedsList = _client.SubscribesFirst(topic),
+                IsServerTracking = joined.IsServerTracked,
             };
+
+            if (joined.IsServerTracked && IsSubscribed(topic, joined))
+            {
+                yield return new Grant(reason => RevokeAsync(SubscriptionKind.Presence, topic, reason, keepsServerTracking: true))
+                {
+                    Topic = topic,
+                    Key = joined.HasClientJoined ? joined.Key : null,
+                };
+            }
         }
 
         // The grant of a joined or watched topic covers its messages.
@@ -22,7 +32,12 @@ internal sealed partial class ConnectionPresences
         }
 
         if (_userFeed is { } feed)
-            yield return new Grant(_ => EndUserFeedAsync()) { Topic = feed.Topic, Key = feed.Key };
+            yield return new Grant(_ => EndUserFeedAsync())
+            {
+                Topic = feed.Topic,
+                Key = feed.Key,
+                IsServerTracking = true,
+            };
 
         if (_keys.Watched is { Count: > 0 } keys)
         {
@@ -43,7 +58,7 @@ internal sealed partial class ConnectionPresences
     }
 
     // Ends whatever the connection has in the topic by now, or a client could escape by replacing its subscription during the check.
-    private Task RevokeAsync(SubscriptionKind kind, string? topic, Refusal reason) =>
+    private Task RevokeAsync(SubscriptionKind kind, string? topic, Refusal reason, bool keepsServerTracking = false) =>
         ExclusiveAsync(async () =>
         {
             Task ending;
@@ -51,8 +66,12 @@ internal sealed partial class ConnectionPresences
             switch (kind)
             {
                 case SubscriptionKind.Presence when _topics.TryGetValue(topic!, out var joined):
-                    isSilent = IsSilent(topic!, joined);
-                    ending = Task.WhenAll(EndListenerAsync(topic!), LeaveAsync(topic!, joined));
+                    // A client that receives nothing from the topic does not know that the server tracks it.
+                    isSilent = joined.IsServerTracked && !IsSubscribed(topic!, joined);
+                    ending =
+                        keepsServerTracking && joined.IsServerTracked
+                            ? UnsubscribeAsync(topic!, joined)
+                            : Task.WhenAll(EndListenerAsync(topic!), LeaveAsync(topic!, joined));
                     break;
                 case SubscriptionKind.Messages when _listeners!.ContainsKey(topic!):
                     ending = EndListenerAsync(topic!);

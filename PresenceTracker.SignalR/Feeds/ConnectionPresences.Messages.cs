@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Feeds;
 // The messages that the connection sends, and those that it listens to.
 internal sealed partial class ConnectionPresences
 {
-    // The subscriptions of a hub client. A socket's channels own theirs. Read by the session out of turn.
+    // The subscriptions of a hub client. A socket's channels own theirs. Also read outside the call lock.
     private volatile ConcurrentDictionary<string, MessageListener>? _listeners;
 
     /// <summary>Publishes a message under the connection's key in the topic.</summary>
@@ -37,36 +37,41 @@ internal sealed partial class ConnectionPresences
     }
 
     /// <summary>Sends the connection the topic's messages from now on, whether it has joined the topic or not.</summary>
-    public Task ListenAsync(string topic, IMessageSink sink) =>
-        ExclusiveAsync(async () =>
+    public async Task ListenAsync(string topic, IMessageSink sink)
+    {
+        var listener = await ExclusiveAsync(async () =>
         {
             var presence = ListedIn(topic);
             var listeners = _listeners ??= new(concurrencyLevel: 1, capacity: 3, StringComparer.Ordinal);
-            if (listeners.ContainsKey(topic))
-                return topic;
+            if (listeners.TryGetValue(topic, out var existing))
+                return existing;
+
+            _tracker.Settings.CheckTopic(topic);
+            Session.CheckTopics(listeners.Count + 1);
 
             // The right to join includes the right to listen.
-            Session.CheckTopics(listeners.Count + 1);
-            if (presence is null)
+            if (presence is not { HasClientJoined: true })
                 await Session.CheckListAsync(topic, _end.Token);
             else if (!presence.TryTakeFirstListen())
                 Session.TakeCall();
 
-            var listener = NewListener(topic, sink);
-            try
-            {
-                await listener.Ready.WaitAsync(_end.Token);
-            }
-            catch
-            {
-                await listener.EndAsync();
-                throw;
-            }
-
-            listeners[topic] = listener;
-            listener.Start();
-            return topic;
+            var added = listeners[topic] = NewListener(topic, sink);
+            added.Start();
+            return added;
         });
+
+        try
+        {
+            // Outside the call lock, because an unresponsive node delays this for a second.
+            await listener.Ready.WaitAsync(_end.Token);
+        }
+        catch
+        {
+            _listeners!.TryRemove(KeyValuePair.Create(topic, listener));
+            await listener.EndAsync();
+            throw;
+        }
+    }
 
     public Task UnlistenAsync(string topic) =>
         ExclusiveAsync(() =>

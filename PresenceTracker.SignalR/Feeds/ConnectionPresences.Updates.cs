@@ -7,6 +7,13 @@ internal sealed partial class ConnectionPresences
 {
     private TimeSpan UpdateInterval => Session.Registry.Options.UpdateInterval;
 
+    /// <summary>Publishes the meta now, or at the end of the update interval if no later update replaces it.</summary>
+    /// <returns>The ref of the presence, which is a new one only if the meta has been published.</returns>
+    public Task<string> UpdateAsync(string topic, Meta meta, CallOrigin origin = CallOrigin.Client) =>
+        ExclusiveAsync(() =>
+            TopicOf(topic) is var joined && IsProtected(joined, origin) ? throw TrackedByServer(topic) : UpdateAsync(topic, joined, meta)
+        );
+
     /// <summary>The client has a new token. Checks its grants again, and applies the token's fields to its metas. Never throws.</summary>
     public async Task IdentityChangedAsync()
     {
@@ -20,9 +27,7 @@ internal sealed partial class ConnectionPresences
         {
             try
             {
-                await ExclusiveAsync(async () =>
-                    ListedIn(topic) is { } joined ? await UpdateAsync(topic, joined, joined.Given, ifChanged: true) : null
-                );
+                await ExclusiveAsync(async () => ListedIn(topic) is { } joined ? await StampAgainAsync(topic, joined) : null);
             }
             catch (Exception failure)
             {
@@ -37,31 +42,40 @@ internal sealed partial class ConnectionPresences
         }
     }
 
-    private async Task<string> UpdateAsync(string topic, JoinedTopic joined, Meta given, bool ifChanged = false)
+    private async Task<string> StampAgainAsync(string topic, JoinedTopic joined)
     {
-        if (joined.Key is null)
+        var meta = await AuthorizeMetaAsync(topic, joined, joined.ClientMeta);
+        if (!meta.Utf8.Span.SequenceEqual((joined.PendingMeta ?? joined.Meta).Utf8.Span))
         {
-            throw NotPresent();
+            // No client would retry this update, so it takes the path that retries by itself.
+            joined.PendingMeta = meta;
+            ScheduleUpdate(topic, joined, joined.UntilNextUpdate(UpdateInterval, _time));
         }
 
-        var caller = _client.Caller;
-        if (caller.UserId is null && joined.EnteredAs?.UserId is not null)
-            caller = joined.EnteredAs;
-        var meta = await Session.CheckMetaAsync(caller, topic, joined.Key, given, _end.Token);
-        _tracker.Settings.CheckMeta(meta);
-        joined.Given = given;
-        if (ifChanged && meta.Utf8.Span.SequenceEqual((joined.Pending ?? joined.Meta).Utf8.Span))
-            return joined.Ref!;
+        return joined.Ref!;
+    }
 
-        // No client would retry an update that a new token caused, so it takes the path that retries by itself.
-        if (joined.UntilNextUpdate(UpdateInterval, _time) is var wait && (wait > TimeSpan.Zero || ifChanged))
+    private async Task<string> UpdateAsync(string topic, JoinedTopic joined, Meta clientMeta)
+    {
+        if (joined.Key is null)
+            throw NotPresent();
+
+        // The limits come before the authorizer, so that a client cannot overload the application.
+        _tracker.Settings.CheckMeta(clientMeta);
+        if (!joined.TryTakeUpdateCheck(UpdateInterval, _time))
         {
-            var isWaiting = joined.Pending is not null;
-            joined.Pending = meta;
-            if (!isWaiting)
-            {
-                _ = PublishLaterAsync(topic, joined, wait > TimeSpan.Zero ? wait : TimeSpan.Zero);
-            }
+            var due = joined.UntilNextUpdate(UpdateInterval, _time);
+            joined.UncheckedMeta = clientMeta;
+            ScheduleUpdate(topic, joined, due > TimeSpan.Zero ? due : UpdateInterval);
+            return joined.Ref!;
+        }
+
+        var meta = await AuthorizeMetaAsync(topic, joined, clientMeta);
+        joined.UncheckedMeta = null;
+        if (joined.UntilNextUpdate(UpdateInterval, _time) is var wait && (wait > TimeSpan.Zero || joined.IsUpdateScheduled))
+        {
+            joined.PendingMeta = meta;
+            ScheduleUpdate(topic, joined, wait);
         }
         else
         {
@@ -69,6 +83,29 @@ internal sealed partial class ConnectionPresences
         }
 
         return joined.Ref!;
+    }
+
+    /// <returns>The meta with the application's fields.</returns>
+    private async ValueTask<Meta> AuthorizeMetaAsync(string topic, JoinedTopic joined, Meta clientMeta)
+    {
+        var caller = _client.Caller;
+        if (caller.UserId is null && joined.JoinedBy?.UserId is not null)
+            caller = joined.JoinedBy;
+        if (joined.IsServerTracked)
+            caller = caller with { IsServerTracking = true };
+        var meta = await Session.CheckMetaAsync(caller, topic, joined.Key!, clientMeta, _end.Token);
+        _tracker.Settings.CheckMeta(meta);
+        joined.ClientMeta = clientMeta;
+        return meta;
+    }
+
+    private void ScheduleUpdate(string topic, JoinedTopic joined, TimeSpan wait)
+    {
+        if (joined.IsUpdateScheduled)
+            return;
+
+        joined.IsUpdateScheduled = true;
+        PublishLaterAsync(topic, joined, wait > TimeSpan.Zero ? wait : TimeSpan.Zero).LogIfFailed(Logger);
     }
 
     private async Task PublishAsync(string topic, JoinedTopic joined, Meta meta)
@@ -79,7 +116,7 @@ internal sealed partial class ConnectionPresences
             throw NotIn(topic);
         }
 
-        joined.Updated(updated.Ref!, meta, _time);
+        joined.OnUpdatePublished(updated.Ref!, meta, _time);
     }
 
     private async Task PublishLaterAsync(string topic, JoinedTopic joined, TimeSpan wait)
@@ -90,11 +127,11 @@ internal sealed partial class ConnectionPresences
             {
                 await Task.Delay(wait, _time, _end.Token);
                 wait = UpdateInterval;
-            } while (!await ExclusiveAsync(() => IsPublishedAsync(topic, joined)));
+            } while (!await ExclusiveAsync(() => TryPublishPendingAsync(topic, joined)));
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)
         {
-            // The connection is over, and the presence lives on as it is for its grace.
+            // The connection has ended. Its presence keeps the published meta for the leave grace.
         }
         catch (PresenceException) when (Session.ClosedFor is not null)
         {
@@ -102,7 +139,7 @@ internal sealed partial class ConnectionPresences
         }
         catch (PresenceException)
         {
-            // Nobody waits for the answer. The client is to begin anew.
+            // No caller would receive the error, so make the client reconnect.
             _client.Abort();
         }
     }
@@ -110,12 +147,12 @@ internal sealed partial class ConnectionPresences
     /// <returns>
     /// False if the update stays pending because the shard is restarting: it was already accepted, and nothing else would retry it.
     /// </returns>
-    private async Task<bool> IsPublishedAsync(string topic, JoinedTopic joined)
+    private async Task<bool> TryPublishPendingAsync(string topic, JoinedTopic joined)
     {
+        await AuthorizeUncheckedAsync(topic, joined);
         try
         {
-            await (joined.Pending is { } meta ? PublishAsync(topic, joined, meta) : Task.CompletedTask);
-            return true;
+            await (joined.PendingMeta is { } meta ? PublishAsync(topic, joined, meta) : Task.CompletedTask);
         }
         catch (Exception failed)
             when (failed is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true })
@@ -124,9 +161,32 @@ internal sealed partial class ConnectionPresences
         }
         catch (PresenceRefusedException)
         {
-            // Somebody has put this connection out of the topic since, and there is nothing to update.
-            joined.Pending = null;
-            return true;
+            // The presence has been removed in the meantime.
+            joined.CancelUpdate();
+        }
+
+        joined.IsUpdateScheduled = false;
+        return true;
+    }
+
+    // The update's call has already returned, so a rejection is only counted, and the previous meta stays.
+    private async Task AuthorizeUncheckedAsync(string topic, JoinedTopic joined)
+    {
+        if (joined.UncheckedMeta is not { } clientMeta)
+            return;
+
+        joined.UncheckedMeta = null;
+        try
+        {
+            joined.PendingMeta = await AuthorizeMetaAsync(topic, joined, clientMeta);
+        }
+        catch (PresenceException rejected)
+        {
+            Session.Registry.Metrics.Refused(rejected.Code);
+        }
+        catch (Exception failure) when (!_end.IsCancellationRequested)
+        {
+            Session.Registry.LogUpdateFailed(failure, LogText.Escape(topic));
         }
     }
 }

@@ -5,81 +5,63 @@ namespace PresenceTracker.SignalR.Feeds;
 /// has changed. It reads the count that the node maintains, so a change in a large room costs nothing here, and a slow client skips to the
 /// current count.
 /// </summary>
-internal sealed class CountFeed(string topic, Tracker tracker, TimeSpan interval, IPresenceClient client) : ITopicFollower
+internal sealed class CountFeed(string topic, Tracker tracker, TimeSpan interval, PresenceSource source) : ITopicFollower
 {
+    // Not disposed: it has no timer, and the feed can be started after it has ended.
     private readonly CancellationTokenSource _end = new();
-    private Task _telling = Task.CompletedTask;
 
-    public void Start() => _telling = Task.Run(TellAsync);
+    public void Start() => _ = Task.Run(SendCountsAsync);
 
-    public async Task EndAsync()
-    {
-        await _end.CancelAsync();
-        await _telling;
-        _end.Dispose();
-    }
+    public Task EndAsync() => Task.WhenAll(source.EndAsync(), _end.CancelAsync());
 
-    /// <summary>
-    /// Whether what the node counts of the topic stays as it is, for it has stopped, or the topic's shard stays down. The shard is asked
-    /// only where the node says that not all is well.
-    /// </summary>
+    /// <summary>Whether the count can no longer change, because the node has stopped or the topic's shard is permanently down.</summary>
     private async Task<bool> HasFailedAsync()
     {
         if (tracker.IsReady)
-        {
             return false;
-        }
 
         try
         {
-            await using var answer = await tracker.SubscribeAsync(topic, _end.Token);
+            await using var probe = await tracker.SubscribeAsync(topic, _end.Token);
             return false;
         }
-        catch (Exception failed) when (failed is TrackerStoppedException or ShardUnavailableException { IsForGood: true })
+        catch (ShardUnavailableException unavailable)
+        {
+            return unavailable.IsForGood;
+        }
+        catch (TrackerStoppedException)
         {
             return true;
         }
-        catch (ShardUnavailableException)
-        {
-            // Its next epoch counts on.
-            return false;
-        }
     }
 
-    private async Task TellAsync()
+    private async Task SendCountsAsync()
     {
         try
         {
             await tracker.Ready.WaitAsync(_end.Token);
-            TopicCount? told = null;
+            TopicCount? sent = null;
             using var timer = new PeriodicTimer(interval);
             do
             {
                 var count = tracker.Count(topic);
-
-                // A count without the client itself, which has left since, is not told.
-                _end.Token.ThrowIfCancellationRequested();
-                if (count != told)
-                {
-                    await client.SendAsync(FeedMessage.Count(topic, count));
-                    told = count;
-                }
+                if (count != sent)
+                    await source.SendAsync(FeedMessage.Count(topic, count));
+                sent = count;
             } while (await timer.WaitForNextTickAsync(_end.Token) && !await HasFailedAsync());
-            client.Abort();
+            source.Abort();
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)
         {
-            // Nobody wants to know any more.
+            // The subscription has ended.
         }
-        catch (TrackerStoppedException)
+        catch (PresenceException)
         {
-            client.Abort();
+            source.Abort();
         }
-        catch
+        catch (Exception failure)
         {
-            // Told when the feed ends, because then it is awaited.
-            client.Abort();
-            throw;
+            source.Outbox.Fail(failure);
         }
     }
 }

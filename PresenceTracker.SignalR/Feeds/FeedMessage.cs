@@ -1,20 +1,18 @@
-using Microsoft.AspNetCore.SignalR;
-using Microsoft.AspNetCore.SignalR.Protocol;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Phoenix;
-using PresenceTracker.SignalR.Socket;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>What is sent to many connections. Encoded once for all that speak the same protocol. Immutable.</summary>
+/// <summary>An event for any number of clients. Each wire format is encoded once. Thread-safe.</summary>
 internal sealed class FeedMessage : SharedPayload
 {
     private const string StateName = "presence_state";
 
     private readonly Func<MetaExtras, bool, PresencePayload>? _encode;
     private readonly bool _hasMarks;
-    private readonly EncodingCache _encodings = new((int)Format.Count, isWeak: false);
+    private readonly EncodingCache _encodings = new((int)FeedFormat.Count, isWeak: false);
+    private bool _isReserved;
 
     // Twice the payload: a connection holds it and its wire format.
     private FeedMessage(string name, string? topic, PresencePayload payload)
@@ -27,7 +25,7 @@ internal sealed class FeedMessage : SharedPayload
 
     public string Name { get; }
 
-    /// <summary>Null if it is of no topic.</summary>
+    /// <summary>Null if the event does not belong to a topic.</summary>
     public string? Topic { get; }
 
     public PresencePayload Payload { get; }
@@ -35,9 +33,21 @@ internal sealed class FeedMessage : SharedPayload
     /// <summary>What a state shows; null for other messages.</summary>
     public TopicView? View { get; private init; }
 
+    /// <summary>The version of the topic after a state or a diff.</summary>
+    public ulong Version { get; private init; }
+
+    /// <summary>Encodes a <see cref="ChunkedState"/>; null for other messages.</summary>
+    public Func<MetaExtras, IEnumerable<ReadOnlyMemory<byte>>>? Chunks { get; private init; }
+
+    /// <summary>The payload with its keys escaped for Phoenix clients.</summary>
+    public PresencePayload MarkedPayload => _hasMarks ? _encode!(MetaExtras.None, true) : Payload;
+
+    /// <summary>Whether it is a state or a diff, to which <see cref="MetaExtras"/> apply.</summary>
+    public bool HasPresences => _encode is not null;
+
     public bool IsState => Name == StateName;
 
-    /// <param name="fields">By key, what stands beside its metas.</param>
+    /// <param name="fields">The enricher's fields, by key.</param>
     public static FeedMessage State(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
         new(
             StateName,
@@ -47,21 +57,34 @@ internal sealed class FeedMessage : SharedPayload
         )
         {
             View = view,
+            Version = view.Version,
         };
 
-    /// <param name="fields">By key, what stands beside its metas.</param>
-    /// <returns>Null if the changes come to nothing.</returns>
-    public static FeedMessage? Diff(string topic, IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
+    /// <summary>A state that is encoded as each client reads it. Its <see cref="Payload"/> is empty.</summary>
+    public static FeedMessage ChunkedState(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
+        new(StateName, view.Topic, PresencePayload.Empty)
+        {
+            View = view,
+            Version = view.Version,
+            Chunks = extras => PhoenixJson.StateChunks(view, extras, fields),
+        };
+
+    /// <param name="fields">The enricher's fields, by key.</param>
+    /// <returns>Null if the changes cancel out.</returns>
+    public static FeedMessage? Diff(TopicView after, IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
     {
         var diff = new PhoenixDiff(changes);
         return diff.IsEmpty
             ? null
             : new FeedMessage(
                 "presence_diff",
-                topic,
+                after.Topic,
                 (extras, withMarks) => PresencePayload.Diff(diff, fields, extras, withMarks),
                 diff.HasKey(PrototypeNames.Has)
-            );
+            )
+            {
+                Version = after.Version,
+            };
     }
 
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));
@@ -73,34 +96,28 @@ internal sealed class FeedMessage : SharedPayload
 
     public static FeedMessage KeysDiff(KeyDiff diff) => new("keys_diff", null, PresencePayload.Keys(diff));
 
-    /// <param name="withSince">Whether the client requested the time at which each presence began.</param>
-    public SerializedHubMessage ForHubs(bool withSince) =>
-        withSince && _encode is not null
-            ? _encodings.GetOrAdd((int)Format.HubWithSince, this, static message =>
-                message.Serialized(message._encode!(MetaExtras.Since, false))
-            )
-            : _encodings.GetOrAdd((int)Format.Hub, this, static message => message.Serialized(message.Payload));
+    public PresencePayload PayloadWith(MetaExtras extras) =>
+        extras == MetaExtras.None || _encode is null ? Payload : _encode(extras, false);
 
-    /// <summary>What follows the start of a push to one channel; all sockets of the version share it.</summary>
-    public ReadOnlyMemory<byte> ForSockets(SocketVersion version) =>
-        version == SocketVersion.V1
-            ? _encodings.GetOrAdd((int)Format.SocketV1, this, static message => message.SocketFrame(SocketVersion.V1))
-            : _encodings.GetOrAdd((int)Format.SocketV2, this, static message => message.SocketFrame(SocketVersion.V2));
+    /// <summary>Returns the message in a wire format, which the first client that needs it encodes.</summary>
+    public T Encoded<T>(FeedFormat format, Func<FeedMessage, FeedFormat, T> encode)
+        where T : class =>
+        _encodings.GetOrAdd((int)format, (Message: this, format, encode), static source => source.encode(source.Message, source.format));
 
-    private byte[] SocketFrame(SocketVersion version) =>
-        SocketFrames.PushRest(version, Name, (_hasMarks ? _encode!(MetaExtras.None, true) : Payload).Utf8);
+    /// <returns>True for the first caller, which reserves memory for the encoding on behalf of all.</returns>
+    public bool TryClaimReservation() => !Interlocked.Exchange(ref _isReserved, true);
+}
 
-    private SerializedHubMessage Serialized(PresencePayload payload) =>
-        new(new InvocationMessage(Name, Topic is null ? [payload] : [Topic, payload]));
+internal enum FeedFormat
+{
+    Hub,
+    HubWithSince,
+    SocketV1,
+    SocketV2,
 
-    private enum Format
-    {
-        Hub,
-        HubWithSince,
-        SocketV1,
-        SocketV2,
+    /// <summary>Add the stream's <see cref="MetaExtras"/>: each combination is a format.</summary>
+    EventStream,
 
-        /// <summary>The number of formats.</summary>
-        Count,
-    }
+    /// <summary>The number of formats.</summary>
+    Count = EventStream + (int)(MetaExtras.Node | MetaExtras.Since) + 1,
 }

@@ -1,7 +1,7 @@
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>The wire format of a connection that joins topics: a hub connection or a socket.</summary>
-internal interface IPresenceClient : ISessionClient
+internal interface IPresenceClient : ISessionClient, IFeedClient
 {
     /// <summary>Whether the client wants to know since when each presence is listed.</summary>
     bool WantsSince => false;
@@ -15,20 +15,14 @@ internal interface IPresenceClient : ISessionClient
     /// <summary>Whether the client subscribes to the topic first and joins later, so that it needs both rights.</summary>
     bool SubscribesFirst(string topic) => false;
 
-    /// <summary>Completes when the connection has room for more.</summary>
-    ValueTask SendAsync(FeedMessage message);
-
     /// <summary>Creates the result of a call, when the node has the memory to send it.</summary>
     /// <param name="bytes">An estimate of its size.</param>
-    ValueTask<PresencePayload> CreateResultAsync(string topic, long bytes, Func<ValueTask<PresencePayload>> create) => create();
+    ValueTask<PresencePayload> CreateResultAsync(string topic, long bytes, Func<PresencePayload> encode) => new(encode());
 
     /// <summary>Reports that the server has ended a subscription.</summary>
     /// <param name="topic">Null for <see cref="SubscriptionKind.Keys"/>.</param>
     /// <returns>False if the protocol cannot say so, and the connection must close.</returns>
     Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason);
-
-    /// <summary>Closes the connection because its feeds have failed. The client reconnects.</summary>
-    void Abort();
 }
 
 internal enum SubscriptionKind

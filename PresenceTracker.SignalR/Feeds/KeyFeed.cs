@@ -2,10 +2,8 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>
-/// Sends one connection which of its keys are online and then what changes of that, each when the one before has been taken.
-/// </summary>
-internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys, IPresenceClient client) : IAsyncDisposable
+/// <summary>Sends one connection which of its keys are online, and then each change once the previous one has been written.</summary>
+internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys, PresenceSource source) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _end = new();
     private KeySubscription? _subscription;
@@ -22,15 +20,8 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
     /// <summary>Nothing is sent any more when this has completed.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync();
-        try
-        {
-            await _sending;
-        }
-        finally
-        {
-            await (_subscription?.DisposeAsync() ?? ValueTask.CompletedTask);
-        }
+        await Task.WhenAll(source.EndAsync(), _end.CancelAsync(), _sending);
+        await (_subscription?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     private async Task SendAsync()
@@ -43,28 +34,26 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
                 await SubscribeAsync();
             }
 
-            await client.SendAsync(FeedMessage.KeysState(_subscription!.TakeSnapshot()));
+            await source.SendAsync(FeedMessage.KeysState(_subscription!.TakeSnapshot()));
             await foreach (var diff in _subscription.Diffs(_end.Token))
             {
                 if (_end.IsCancellationRequested)
                     return;
 
-                await client.SendAsync(FeedMessage.KeysDiff(diff));
+                await source.SendAsync(FeedMessage.KeysDiff(diff));
             }
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)
         {
             // The connection watches other keys now, or has ended.
         }
-        catch (TrackerStoppedException)
+        catch (PresenceException)
         {
-            client.Abort();
+            source.Abort();
         }
-        catch
+        catch (Exception failure)
         {
-            // Told when the feed is disposed, because then it is awaited.
-            client.Abort();
-            throw;
+            source.Outbox.Fail(failure);
         }
     }
 }

@@ -7,8 +7,6 @@ internal sealed class MemberSet<T>
     private readonly HashSet<T> _members = [];
     private volatile T[]? _all;
 
-    public int Count => _all?.Length ?? CountInLock();
-
     /// <summary>A snapshot.</summary>
     public T[] All
     {
@@ -31,18 +29,15 @@ internal sealed class MemberSet<T>
         }
     }
 
-    public void Remove(T member)
+    public bool Remove(T member)
     {
         lock (_members)
         {
-            if (_members.Remove(member))
-                _all = null;
-        }
-    }
+            if (!_members.Remove(member))
+                return false;
 
-    private int CountInLock()
-    {
-        lock (_members)
-            return _members.Count;
+            _all = null;
+            return true;
+        }
     }
 }

@@ -10,11 +10,17 @@ namespace PresenceTracker.SignalR.Feeds;
 [JsonConverter(typeof(PresencePayloadConverter))]
 internal sealed class PresencePayload
 {
-    private readonly byte[] _utf8;
+    private readonly byte[]? _utf8;
+    private readonly Lazy<PresencePayload>? _deferred;
+
+    /// <summary>Creates a payload that is encoded when it is first serialized.</summary>
+    public PresencePayload(Lazy<PresencePayload> deferred) => _deferred = deferred;
 
     private PresencePayload(Action<Utf8JsonWriter> write) => _utf8 = JsonText.Of(write);
 
-    public ReadOnlySpan<byte> Utf8 => _utf8;
+    public static PresencePayload Empty { get; } = new(_ => { });
+
+    public ReadOnlySpan<byte> Utf8 => _deferred is null ? _utf8 : _deferred.Value.Utf8;
 
     /// <param name="fields">By key, what stands beside its metas.</param>
     /// <param name="withMarks">Whether it is for clients of Phoenix.</param>

@@ -1,355 +1,246 @@
+using System.Collections.Frozen;
 using System.Threading.Channels;
-using PresenceTracker.SignalR.Enrichment;
-using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// Follows one topic for all of this node's connections in it. Each diff is encoded once and written to every member. A change in a quiet
-/// topic is sent immediately. Later changes are batched for a window that grows with the number of members, and changes that cancel out
-/// within it are not sent. Members that join within a tenth of the window share one encoded state.
+/// This node's only subscription to a topic on behalf of clients. It gives each <see cref="FeedSubscriber"/> a snapshot, and then the
+/// changes in batches. The first change after a quiet period is delivered immediately. Thread-safe.
 /// </summary>
-internal sealed class TopicFeed(
-    string topic,
-    Tracker tracker,
-    EnricherCalls enricher,
-    PresenceHubOptions options,
-    FeedMetrics metrics,
-    BytePool pool,
-    TimeProvider time
-)
+internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 {
-    // A state costs about a tenth of what it costs to tell all members of a change.
-    private const int StatesPerWindow = 10;
+    // Encoding a state costs about a tenth of sending one diff to all subscribers.
+    private const int SnapshotsPerWindow = 10;
 
-    // Writing to one member takes about ten microseconds. From this many members on, the writes run in parallel.
-    private const int ParallelMembersMin = 100;
+    // Writing to one subscriber takes about ten microseconds. From this many on, the writes run in parallel.
+    private const int ParallelSubscribersMin = 100;
 
-    private readonly MemberSet<TopicMember> _members = new();
-    private readonly Channel<TopicMember> _joining = Channel.CreateUnbounded<TopicMember>(
-        new UnboundedChannelOptions { SingleReader = true }
-    );
+    private readonly MemberSet<FeedSubscriber> _subscribers = new();
+    private readonly Channel<FeedSubscriber> _joining = Channel.CreateUnbounded<FeedSubscriber>(new() { SingleReader = true });
+    private readonly BatchWindow _window = new(feeds.Options);
     private readonly CancellationTokenSource _end = new();
 
-    // Changes are published and members are let in one after the other.
-    private readonly SemaphoreSlim _sendLock = new(1, 1);
+    // Snapshots and batches are delivered one at a time.
+    private readonly SemaphoreSlim _deliveryLock = new(1, 1);
 
-    // By version, what members were sent that is newer than what has been offered: as many as were admitted while the subscription was
-    // behind.
-    private readonly Dictionary<ulong, TopicView> _ahead = [];
+    // The snapshots that are newer than View, because the tracker had listed changes that no batch has contained yet.
+    private readonly List<TopicView> _snapshotsAhead = [];
     private WeakReference<FeedMessage>? _largeState;
     private Subscription? _subscription;
-    private TopicView? _view;
-    private Task _following = Task.CompletedTask;
+    private volatile TopicView? _view;
+    private int _batchedSubscribers;
+    private Task _running = Task.CompletedTask;
 
-    public string Topic { get; } = topic;
+    public string Topic => topic;
 
-    /// <summary>What has been offered to the members.</summary>
-    public TopicView View => Volatile.Read(ref _view)!;
+    /// <summary>The topic after the latest batch.</summary>
+    public TopicView View => _view!;
 
-    public FeedMetrics Metrics => metrics;
+    /// <summary>Counted by <see cref="TopicFeeds"/>, under its lock.</summary>
+    public int References { get; set; }
 
-    /// <summary>How many messages wait for the slowest member.</summary>
-    public int LongestQueue => _members.All.Select(member => member.Queued).DefaultIfEmpty().Max();
+    public FeedMetrics Metrics => feeds.Metrics;
 
-    private TimeSpan Window
-    {
-        get
-        {
-            var window = options.DiffWindowPerConnection * _members.Count;
-            return window < options.DiffWindowMax ? window : options.DiffWindowMax;
-        }
-    }
+    /// <summary>The number of diffs that wait for the slowest client.</summary>
+    public int LongestQueue => _subscribers.All.Select(subscriber => subscriber.Queued).DefaultIfEmpty().Max();
 
-    /// <exception cref="PresenceException">The topic cannot be followed.</exception>
+    /// <exception cref="PresenceException">The topic is invalid, its shard is down, or the node has stopped.</exception>
     public async Task StartAsync()
     {
-        _subscription = await tracker.SubscribeAsync(Topic);
+        _subscription = await feeds.Tracker.SubscribeAsync(topic).ConfigureAwait(false);
         _view = _subscription.TakeSnapshot();
 
-        // Else all that is done for the topic, such as the enricher's calls, would count as done for whoever came first, and be done in
-        // that user's name.
+        // Suppress the execution context, so that the enricher does not run as the first subscriber.
         using (ExecutionContext.SuppressFlow())
-        {
-            _following = Task.WhenAll(Task.Run(() => RunAsync(FollowAsync)), Task.Run(() => RunAsync(LetInAsync)));
-        }
+            _running = Task.WhenAll(Task.Run(() => RunAsync(DeliverBatchesAsync)), Task.Run(() => RunAsync(DeliverSnapshotsAsync)));
     }
 
-    /// <summary>The member is sent a state that has in it what was listed before the call.</summary>
-    public void Add(TopicMember member)
+    public void Add(FeedSubscriber subscriber)
     {
-        if (!_joining.Writer.TryWrite(member))
-        {
-            member.Abort();
-        }
+        if (!_joining.Writer.TryWrite(subscriber))
+            subscriber.OnFeedFailed();
     }
 
-    /// <summary>What leads from what a member has seen to what has been offered to the others.</summary>
-    /// <returns>Null if that comes to nothing.</returns>
-    public async ValueTask<FeedMessage?> DiffAsync(TopicDiff missed) =>
-        Diff(missed.Events, await enricher.FetchAsync(Topic, missed.Events.Select(change => change.Presence.Key)));
-
-    /// <summary>Nothing is sent to the member any more when this has completed.</summary>
-    public Task RemoveAsync(TopicMember member)
+    /// <summary>Removes a subscriber, and releases its reference to the feed.</summary>
+    public Task RemoveAsync(FeedSubscriber subscriber)
     {
-        var closing = member.CloseAsync();
-        _members.Remove(member);
-        return closing;
+        Remove(subscriber);
+        return feeds.ReleaseAsync(this);
     }
 
-    /// <summary>For when it has no members.</summary>
-    public async Task EndAsync()
+    public ValueTask<IReadOnlyDictionary<string, Meta>> EnrichAsync(IEnumerable<string> keys) => feeds.Enricher.FetchAsync(topic, keys);
+
+    /// <summary>Called when the last reference has been released.</summary>
+    public async Task StopAsync()
     {
         if (_subscription is not null)
         {
             await _end.CancelAsync();
             await _subscription.DisposeAsync();
-            await _following;
+            await _running;
         }
 
-        _sendLock.Dispose();
+        _deliveryLock.Dispose();
         _end.Dispose();
     }
 
-    /// <summary>Runs the work until the topic has no more followers.</summary>
-    private async Task RunAsync(Func<Task> work)
+    private static void ForEach(FeedSubscriber[] subscribers, Action<FeedSubscriber> action)
+    {
+        if (subscribers.Length >= ParallelSubscribersMin)
+            Parallel.ForEach(subscribers, action);
+        else
+            Array.ForEach(subscribers, action);
+    }
+
+    private void Remove(FeedSubscriber subscriber)
+    {
+        if (_subscribers.Remove(subscriber) && subscriber.IsBatched)
+            Interlocked.Decrement(ref _batchedSubscribers);
+    }
+
+    private async Task RunAsync(Func<Task> loop)
     {
         try
         {
-            // Members would take the part that a node holds before for all there is, and report leaves that never were.
-            await tracker.Ready.WaitAsync(_end.Token);
-            await work();
+            // Before that, the list is incomplete, and clients would report leaves that never happened.
+            await feeds.Tracker.Ready.WaitAsync(_end.Token);
+            await loop();
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)
         {
-            // Nobody follows it any more.
+            // The last subscriber has ended.
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
-            // The other loop may fail at the same moment, or let somebody in.
-            await _sendLock.WaitAsync();
-            Fail();
-            _sendLock.Release();
-            if (fault is not TrackerStoppedException)
-            {
-                // Told when the feed ends, because then it is awaited.
-                throw;
-            }
+            feeds.OnFailed(this, failure);
+
+            // The other loop may be failing too, or adding a subscriber.
+            await _deliveryLock.WaitAsync();
+            _joining.Writer.TryComplete();
+            FeedSubscriber[] all = [.. TakeJoining(), .. _subscribers.All];
+            _deliveryLock.Release();
+            Array.ForEach(all, subscriber => subscriber.OnFeedFailed());
         }
     }
 
-    private async Task FollowAsync()
+    private async Task DeliverBatchesAsync()
     {
-        // Not disposed: it has nothing to release, and cannot be while it waits.
-        var diffs = _subscription!.Diffs().GetAsyncEnumerator(_end.Token);
-        var next = diffs.MoveNextAsync().AsTask();
-        for (var sentAt = 0L; await next; )
+        // Not disposed: it has nothing to release, and cannot be disposed while it waits.
+        var reader = _subscription!.Diffs().GetAsyncEnumerator(_end.Token);
+        var next = reader.MoveNextAsync().AsTask();
+        List<TopicDiff> diffs = [];
+        for (long? sentAt = null; await next; diffs = [])
         {
-            var changes = new List<TopicDiff>();
-            var window = Window;
-            var waiting = WaitAsync(sentAt, 0.8 * window);
-            if (!waiting.IsCompleted)
+            var window = _window.For(_batchedSubscribers);
+            if (DelayAsync(sentAt, 0.8 * window) is { IsCompleted: false } delay)
             {
-                await waiting;
-                if (!await TakeAsync())
-                    return;
+                await delay;
+                TakeAvailable();
 
                 // A change in the last fifth ends the window early, because it would otherwise wait for almost all of the next one.
-                await Task.WhenAny(next, Task.Delay(0.2 * window, time, _end.Token));
+                await Task.WhenAny(next, DelayAsync(sentAt, window));
             }
 
-            sentAt = time.GetTimestamp();
-            await _sendLock.WaitAsync(_end.Token);
+            var now = feeds.Time.GetTimestamp();
+            await _deliveryLock.WaitAsync(_end.Token);
             try
             {
-                if (!await TakeAsync())
-                    return;
-
-                await PublishAsync(changes);
+                TakeAvailable();
+                _window.Record(diffs.Count, feeds.Time.GetElapsedTime(sentAt ?? now, now));
+                sentAt = now;
+                await DeliverBatchAsync(diffs);
             }
             finally
             {
-                _sendLock.Release();
+                _deliveryLock.Release();
             }
+        }
 
-            async ValueTask<bool> TakeAsync()
+        void TakeAvailable()
+        {
+            while (next.IsCompletedSuccessfully && next.Result && diffs.Count < feeds.Tracker.Settings.SubscriberQueue)
             {
-                for (
-                    ;
-                    next.IsCompletedSuccessfully && changes.Count < tracker.Settings.SubscriberQueue;
-                    next = diffs.MoveNextAsync().AsTask()
-                )
-                {
-                    if (!await next)
-                        return false;
-
-                    changes.Add(diffs.Current);
-                }
-
-                return true;
+                diffs.Add(reader.Current);
+                next = reader.MoveNextAsync().AsTask();
             }
         }
     }
 
-    private async Task LetInAsync()
+    private async Task DeliverBatchAsync(List<TopicDiff> diffs)
     {
-        for (var letInAt = 0L; await _joining.Reader.WaitToReadAsync(_end.Token); letInAt = time.GetTimestamp())
+        var batch = new FeedBatch(View, diffs, _snapshotsAhead, Metrics);
+        _snapshotsAhead.RemoveAll(snapshot => snapshot.Version <= batch.After.Version);
+        if (Array.Exists(_subscribers.All, subscriber => subscriber.NeedsPayloads))
+            batch.Fields = await feeds.Enricher.FetchAsync(topic, batch.Events);
+        _view = batch.After;
+        Metrics.Published();
+        ForEach(_subscribers.All, subscriber => subscriber.OnBatch(batch));
+    }
+
+    private async Task DeliverSnapshotsAsync()
+    {
+        for (long? sentAt = null; await _joining.Reader.WaitToReadAsync(_end.Token); sentAt = feeds.Time.GetTimestamp())
         {
-            await WaitAsync(letInAt, Window / StatesPerWindow);
-            await _sendLock.WaitAsync(_end.Token);
+            // Wait for more subscribers to share the encoded state with.
+            if (_joining.Reader.TryPeek(out var first) && first.NeedsPayloads)
+                await DelayAsync(sentAt, _window.ForSize(_batchedSubscribers) / SnapshotsPerWindow);
+            await _deliveryLock.WaitAsync(_end.Token);
             try
             {
-                await AdmitAsync();
+                await DeliverSnapshotAsync([.. TakeJoining()]);
             }
             finally
             {
-                _sendLock.Release();
+                _deliveryLock.Release();
             }
         }
     }
 
-    /// <summary>Until the window that began then is over.</summary>
-    private Task WaitAsync(long since, TimeSpan window) =>
-        since > 0 && window - time.GetElapsedTime(since) is var left && left > TimeSpan.Zero
-            ? Task.Delay(left, time, _end.Token)
-            : Task.CompletedTask;
-
-    /// <summary>
-    /// Offers each member the diff from the version that it has seen. Usually that is <see cref="View"/>, but a new member may have been
-    /// admitted with a later state.
-    /// </summary>
-    private async Task PublishAsync(List<TopicDiff> changes)
+    private async Task DeliverSnapshotAsync(FeedSubscriber[] joiners)
     {
-        var view = changes[^1].After;
-        List<UnseenChanges> unseen = [new(View.Version, EventsSince(View, changes))];
-
-        // A subscription that fell behind omits changes that cancel out, and a member's state may lie between them.
-        var isGap = changes[0].Before.Version > View.Version;
-        foreach (var (version, seen) in _ahead)
+        foreach (var joiner in joiners)
         {
-            unseen.Add(new(version, isGap && version < view.Version ? TopicDiff.Between(seen, view).Events : EventsSince(seen, changes)));
-            if (version <= view.Version)
-                _ahead.Remove(version);
+            _subscribers.Add(joiner);
+            if (joiner.IsBatched)
+                Interlocked.Increment(ref _batchedSubscribers);
+            if (joiner.IsEnded)
+                Remove(joiner);
         }
 
-        var fields = await enricher.FetchAsync(Topic, unseen.SelectMany(since => since.Events));
-        Volatile.Write(ref _view, view);
-        metrics.Published();
-        Func<ulong, FeedMessage?> diffSince = DiffSince;
-        ForEach(_members.All, member => member.Offer(view, diffSince));
-
-        FeedMessage? DiffSince(ulong version)
-        {
-            var index = 0;
-            while (unseen[index].Version != version)
-                index++;
-            var since = unseen[index];
-            lock (since)
-            {
-                if (!since.IsEncoded)
-                    (since.Diff, since.IsEncoded) = (Diff(since.Events, fields), true);
-                return since.Diff;
-            }
-        }
-    }
-
-    /// <summary>The events that take a member from the state that it has seen to the last of the changes.</summary>
-    private static List<PresenceEvent> EventsSince(TopicView seen, List<TopicDiff> changes)
-    {
-        List<PresenceEvent> events = [];
-        foreach (var change in changes)
-        {
-            // A subscription that fell behind skips several versions in one diff, which may start before the member's state.
-            if (change.After.Version > seen.Version)
-                events.AddRange((change.Before.Version < seen.Version ? TopicDiff.Between(seen, change.After) : change).Events.AsSpan());
-        }
-
-        return events;
-    }
-
-    private FeedMessage? Diff(IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
-    {
-        var message = FeedMessage.Diff(Topic, changes, fields);
-        if (message is not null)
-        {
-            metrics.Encoded(message);
-        }
-
-        return message;
-    }
-
-    private async Task AdmitAsync()
-    {
-        // Only these: who comes while the enricher is asked is sent a state that has in it what was listed then.
-        var joiners = new List<TopicMember>();
-        while (_joining.Reader.TryRead(out var member))
-        {
-            _members.Add(member);
-            joiners.Add(member);
-        }
-
-        // Without memory for another large state, joiners get the last one, which other clients are still receiving, and then a diff.
-        var state = pool.IsFull && _largeState?.TryGetTarget(out var earlier) == true ? earlier : await EncodeStateAsync();
-        ForEach([.. joiners], member =>
-        {
-            member.Begin(state);
-            if (member.IsClosed)
-            {
-                _members.Remove(member);
-            }
-        });
-    }
-
-    private async ValueTask<FeedMessage> EncodeStateAsync()
-    {
-        // A list has in it what the subscription may not have brought yet. Of an empty one nobody knows which changes it covers.
-        var listed = tracker.List(Topic);
+        // The list can be ahead of the subscription. An empty list does not say which changes it covers, so it cannot be used.
+        var listed = feeds.Tracker.List(topic);
         var view = listed.MetaCount > 0 && listed.Version > View.Version ? listed : View;
-        if (view != View)
-        {
-            _ahead[view.Version] = view;
-        }
+        if (view != View && view != _snapshotsAhead.LastOrDefault())
+            _snapshotsAhead.Add(view);
 
-        var state = FeedMessage.State(view, await enricher.FetchAsync(Topic, view.Keys));
-        metrics.Encoded(state);
+        var needsFields = Array.Exists(joiners, joiner => joiner.NeedsPayloads);
+        var fields = needsFields ? await EnrichAsync(view.Keys) : FrozenDictionary<string, Meta>.Empty;
+        var snapshot = new FeedSnapshot(view, fields, () => EncodeState(view, fields));
+        ForEach(joiners, joiner => joiner.OnSnapshot(snapshot));
+    }
+
+    private FeedMessage EncodeState(TopicView view, IReadOnlyDictionary<string, Meta> fields)
+    {
+        // Without memory for another large state, joiners get the last one, which other clients are still receiving, and then a diff.
+        if (feeds.Pool.IsFull && _largeState?.TryGetTarget(out var earlier) == true)
+            return earlier;
+
+        var state = FeedMessage.State(view, fields);
+        Metrics.Encoded(state);
         _largeState = state.IsLarge ? new WeakReference<FeedMessage>(state) : null;
         return state;
     }
 
-    private static void ForEach(TopicMember[] members, Action<TopicMember> action)
+    private IEnumerable<FeedSubscriber> TakeJoining()
     {
-        if (members.Length >= ParallelMembersMin)
-        {
-            Parallel.ForEach(members, action);
-            return;
-        }
-
-        foreach (var member in members)
-        {
-            action(member);
-        }
+        while (_joining.Reader.TryRead(out var subscriber))
+            yield return subscriber;
     }
 
-    private void Fail()
-    {
-        _joining.Writer.TryComplete();
-        while (_joining.Reader.TryRead(out var member))
-        {
-            member.Abort();
-        }
-
-        foreach (var member in _members.All)
-        {
-            member.Abort();
-        }
-    }
-
-    /// <summary>What members that have seen a version still need. Encoded when the first of them is offered it, under a lock.</summary>
-    private sealed record UnseenChanges(ulong Version, IReadOnlyList<PresenceEvent> Events)
-    {
-        public bool IsEncoded { get; set; }
-
-        public FeedMessage? Diff { get; set; }
-    }
+    /// <summary>Waits until the duration has elapsed since a timestamp, if there is one.</summary>
+    private Task DelayAsync(long? since, TimeSpan duration) =>
+        since is { } start && duration - feeds.Time.GetElapsedTime(start) is var left && left > TimeSpan.Zero
+            ? Task.Delay(left, feeds.Time, _end.Token)
+            : Task.CompletedTask;
 }

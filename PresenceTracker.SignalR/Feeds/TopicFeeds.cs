@@ -1,127 +1,107 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>The topics that connections of this node are in, each with one feed for as long as there is one. Thread-safe.</summary>
-internal sealed class TopicFeeds : IDisposable
+/// <summary>The feeds of this node, and the services that they share. A feed runs for as long as it is referenced. Thread-safe.</summary>
+internal sealed partial class TopicFeeds : IDisposable
 {
-    private readonly Tracker _tracker;
-    private readonly EnricherCalls _enricher;
-    private readonly PresenceHubOptions _options;
-    private readonly FeedMetrics _metrics;
+    private readonly ILogger _logger;
     private readonly Lock _gate = new();
 
-    // Changed in the lock, and read by the gauge without it.
+    // Changed under the lock, and read by a gauge without it.
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
-    public TopicFeeds(Tracker tracker, EnricherCalls enricher, SessionRegistry sessions)
+    public TopicFeeds(Tracker tracker, EnricherCalls enricher, PresenceHubOptions options, BytePool pool, ILogger<TopicFeeds> logger)
     {
-        (_tracker, _enricher, _options) = (tracker, enricher, sessions.Options);
-        Sessions = sessions;
-        var connections = new OpenConnections(tracker, sessions);
-        Connections = new ConnectionTracker(tracker, _options, connections);
-        if ((_options.ConnectionsPerKeyMax ?? _options.TopicsPerKeyMax) is not null)
-            connections.Start();
-        _metrics = new FeedMetrics(tracker.Self.Address, longestQueue: () =>
+        (Tracker, Enricher, Options, Pool, _logger) = (tracker, enricher, options, pool, logger);
+        Metrics = new FeedMetrics(tracker.Self.Address, longestQueue: () =>
             _entries.Select(entry => entry.Value.Feed.LongestQueue).DefaultIfEmpty().Max()
         );
     }
 
-    public FeedMetrics Metrics => _metrics;
+    public Tracker Tracker { get; }
 
-    public SessionRegistry Sessions { get; }
+    public EnricherCalls Enricher { get; }
 
-    public ConnectionTracker Connections { get; }
+    public PresenceHubOptions Options { get; }
 
-    /// <summary>The topic as it is now, whether anybody is in it or not.</summary>
-    public ValueTask<PresencePayload> ListAsync(string topic, IPresenceClient client) =>
-        client.CreateResultAsync(topic, PhoenixJson.EstimateBytes(_tracker.List(topic)), async () =>
-        {
-            var view = _tracker.List(topic);
-            var extras = client.WantsSince ? MetaExtras.Since : MetaExtras.None;
-            return PresencePayload.State(view, await _enricher.FetchAsync(topic, view.Keys), extras);
-        });
+    /// <inheritdoc cref="SendBudget.Presence"/>
+    public BytePool Pool { get; }
 
-    /// <summary>The member is sent the topic's state and then its diffs, once it is started.</summary>
-    public async Task<TopicMember> AddAsync(string topic, IPresenceClient client, ClientSession session)
+    public FeedMetrics Metrics { get; }
+
+    /// <summary>The clock for batching. It is not the application's, because a fake clock there must not stop delivery.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Returns a reference to the topic's feed. Pass it to a <see cref="FeedSubscriber"/>, which releases it.</summary>
+    /// <inheritdoc cref="TopicFeed.StartAsync" path="/exception"/>
+    public async Task<TopicFeed> AcquireAsync(string topic)
     {
-        var entry = Take(topic);
+        Entry? entry;
+        lock (_gate)
+        {
+            if (!_entries.TryGetValue(topic, out entry))
+                _entries[topic] = entry = new Entry(new TopicFeed(topic, this));
+            entry.Feed.References++;
+        }
+
         try
         {
             await entry.Started;
+            return entry.Feed;
         }
         catch
         {
-            await ReleaseAsync(entry);
+            Forget(entry.Feed);
+            await ReleaseAsync(entry.Feed);
             throw;
         }
-
-        return new TopicMember(this, entry.Feed, client, session.Outbox);
     }
 
-    /// <summary>The client is sent how many are in the topic, once it is started.</summary>
-    public CountFeed NewCount(string topic, IPresenceClient client) => new(topic, _tracker, _options.CountInterval, client);
-
-    /// <summary>For when a member ends.</summary>
-    public async Task RemoveAsync(TopicMember member)
-    {
-        try
-        {
-            await member.Feed.RemoveAsync(member);
-        }
-        finally
-        {
-            Entry entry;
-            lock (_gate)
-            {
-                entry = _entries[member.Feed.Topic];
-            }
-
-            await ReleaseAsync(entry);
-        }
-    }
-
-    public void Dispose() => _metrics.Dispose();
-
-    private Entry Take(string topic)
+    public Task ReleaseAsync(TopicFeed feed)
     {
         lock (_gate)
         {
-            if (!_entries.TryGetValue(topic, out var entry))
-            {
-                var feed = new TopicFeed(topic, _tracker, _enricher, _options, _metrics, Sessions.Budget.Presence, TimeProvider.System);
-                _entries[topic] = entry = new Entry(feed, feed.StartAsync());
-            }
+            if (--feed.References > 0)
+                return Task.CompletedTask;
 
-            entry.Users++;
-            return entry;
+            Forget(feed);
         }
+
+        return feed.StopAsync();
     }
 
-    private async Task ReleaseAsync(Entry entry)
+    /// <summary>Logs the failure, and makes the topic's next subscriber start a new feed.</summary>
+    public void OnFailed(TopicFeed feed, Exception failure)
+    {
+        Forget(feed);
+
+        // The tracker logs its own failures.
+        if (failure is not PresenceException)
+            LogFeedFailed(failure, LogText.Escape(feed.Topic));
+    }
+
+    public void Dispose() => Metrics.Dispose();
+
+    private void Forget(TopicFeed feed)
     {
         lock (_gate)
         {
-            if (--entry.Users > 0)
-            {
-                return;
-            }
-
-            _entries.TryRemove(entry.Feed.Topic, out _);
+            if (_entries.GetValueOrDefault(feed.Topic)?.Feed == feed)
+                _entries.TryRemove(feed.Topic, out _);
         }
-
-        await entry.Feed.EndAsync();
     }
 
-    private sealed class Entry(TopicFeed feed, Task started)
+    [LoggerMessage(3041, LogLevel.Error, "Failed to deliver the presence changes of topic '{Topic}'. Its clients were disconnected")]
+    private partial void LogFeedFailed(Exception exception, string topic);
+
+    private sealed class Entry(TopicFeed feed)
     {
         public TopicFeed Feed { get; } = feed;
 
-        public Task Started { get; } = started;
-
-        public int Users { get; set; }
+        public Task Started { get; } = feed.StartAsync();
     }
 }

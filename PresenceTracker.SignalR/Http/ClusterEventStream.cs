@@ -66,15 +66,14 @@ internal sealed class ClusterEventStream(
         await writer.WriteAsync(frames.WrittenMemory, end);
     }
 
-    private async Task<bool> WriteEventAsync(EventStreamWriter writer, PresenceEvent change, KeyChange key, CancellationToken end)
+    private async Task WriteEventAsync(EventStreamWriter writer, PresenceEvent change, KeyChange key, CancellationToken end)
     {
         if (!await MayTellAsync(change.Presence.Topic, end))
-            return false;
+            return;
 
         var frame = new ArrayBufferWriter<byte>();
         Write(frame, change, key, name: null);
         await writer.WriteAsync(frame.WrittenMemory, end);
-        return true;
     }
 
     private async ValueTask<bool> MayTellAsync(string topic, CancellationToken end)

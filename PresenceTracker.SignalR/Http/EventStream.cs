@@ -2,64 +2,60 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
-using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
 /// Streams a topic as server-sent events: its state, then every diff. A client that reconnects receives a fresh state, regardless of the
-/// last event id it sends. A slow reader is caught up with a single diff by its subscription; a reader that reads nothing for 30 s is
-/// disconnected.
+/// last event id it sends. A slow reader is caught up with a single diff; a reader that reads nothing for 30 s is disconnected.
 /// </summary>
-/// <param name="begun">Null if the node is not ready yet. The stream then sends comments until the state is available.</param>
+/// <param name="feed">Null if the node is not ready yet. The stream then sends comments until the state is available.</param>
 /// <param name="withMessages">Whether the topic's messages are also sent, as <c>message</c> events.</param>
-/// <param name="frames">Encodes what is sent.</param>
 /// <param name="slots">One slot has been acquired, and is released when the stream ends.</param>
 internal sealed class EventStream(
-    Tracker tracker,
+    TopicFeeds feeds,
     string topic,
-    Subscription? begun,
+    TopicFeed? feed,
     MetaExtras extras,
     bool withMessages,
-    EventFrames frames,
     StreamClient client,
     EventStreamSlots slots
 ) : IResult
 {
-    // Some clients for Python take any text without a charset for Latin-1.
+    // Some Python clients decode text without a charset as Latin-1.
     public const string ContentType = "text/event-stream; charset=utf-8";
 
-    // Six times what a node waits for seeds that do not answer. The client asks again, perhaps another node.
+    // Six times as long as a node waits for unresponsive seeds. The client then reconnects, perhaps to another node.
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     public Task ExecuteAsync(HttpContext httpContext) => ServeAsync(httpContext, client, slots, async (writer, end) =>
         {
-            await using var subscription = begun ?? await SubscribeWhenReadyAsync(writer, end.Token);
-            subscription.LimitQueue(client.TryReserve);
-
-            // A node that was not ready did not know the bans.
             var session = client.Session;
-            if (begun is null)
-                session.EnforceBans();
-
-            // Before the state, so that a client that has read it misses no later message.
-            var sink = new MessageSink(writer, session, end);
-            var listener = withMessages ? session.Registry.Messages.Add(topic, session.Outbox, sink) : null;
+            var sink = new Sink(writer, session, extras, end.Token);
+            var subscriber = new Subscriber(feed ?? await AcquireWhenReadyAsync(writer, end.Token), sink, session.Outbox, feeds.Tracker);
             try
             {
-                await (listener?.Ready.WaitAsync(end.Token) ?? Task.CompletedTask);
-                listener?.Start();
-                await WriteStateAsync(writer, subscription, end.Token);
-                sink.Open();
-                await writer.WriteAllAsync(subscription.Diffs(end.Token), diff => WriteDiffAsync(writer, diff, end.Token), end);
+                // A node that was not ready did not know the bans.
+                if (feed is null)
+                    session.EnforceBans();
+
+                if (withMessages)
+                {
+                    sink.Listener = session.Registry.Messages.Add(topic, session.Outbox, sink);
+                    await sink.Listener.Ready.WaitAsync(end.Token);
+                }
+
+                subscriber.Start();
+                await writer.KeepAliveUntilAsync(sink.Aborted.WaitAsync(end.Token), end.Token);
             }
             finally
             {
                 await end.CancelAsync();
-                await (listener?.EndAsync() ?? Task.CompletedTask);
+                await Task.WhenAll(subscriber.EndAsync(), sink.Listener?.EndAsync() ?? Task.CompletedTask);
             }
         });
 
@@ -96,23 +92,23 @@ internal sealed class EventStream(
         }
     }
 
-    /// <summary>Sets what every answer of this kind has.</summary>
+    /// <summary>Prepares the response for streaming.</summary>
     public static void Begin(HttpContext context)
     {
         context.Response.ContentType = ContentType;
         context.Response.Headers.CacheControl = "no-cache, no-store";
-        // What nginx needs to be told so as not to collect the events.
+        // Stops nginx from buffering the events.
         context.Response.Headers["X-Accel-Buffering"] = "no";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
 
-        // The rule for slow readers is the time-out here, not the server's least rate.
+        // Our write timeout applies to slow readers, instead of Kestrel's minimum data rate.
         context.Features.Get<IHttpMinResponseDataRateFeature>()?.MinDataRate = null;
     }
 
     /// <exception cref="TimeoutException">The node does not become ready.</exception>
-    private async Task<Subscription> SubscribeWhenReadyAsync(EventStreamWriter writer, CancellationToken end)
+    private async Task<TopicFeed> AcquireWhenReadyAsync(EventStreamWriter writer, CancellationToken end)
     {
-        var time = writer.Time;
+        var (tracker, time) = (feeds.Tracker, writer.Time);
         var began = time.GetTimestamp();
         do
         {
@@ -122,69 +118,71 @@ internal sealed class EventStream(
             );
         } while (!tracker.Ready.IsCompleted && !end.IsCancellationRequested && time.GetElapsedTime(began) < ReadyTimeout);
         await tracker.Ready.WaitAsync(TimeSpan.Zero, time, end);
-        return await tracker.SubscribeAsync(topic, end);
-    }
-
-    // On its own, so that nothing of the state is kept for as long as the stream lasts.
-    private async Task WriteStateAsync(EventStreamWriter writer, Subscription subscription, CancellationToken end)
-    {
-        var view = subscription.TakeSnapshot();
-        if (PhoenixJson.EstimateBytes(view) > PhoenixJson.BufferedStateBytesMax)
-        {
-            await writer.WriteAsync(await frames.StateChunksAsync(view, extras), end);
-            return;
-        }
-
-        var frame = frames.StateAsync(view, extras);
-        await writer.WriteAsync(await frame, end);
-
-        // Until here others that begin with this state are given the same bytes.
-        GC.KeepAlive(frame);
-    }
-
-    private async Task<bool> WriteDiffAsync(EventStreamWriter writer, TopicDiff diff, CancellationToken end)
-    {
-        // The diff that catches a slow reader up is not shared, so a large one is not encoded until the node has memory for it.
-        var (session, shared) = (client.Session, SharedDiff.Of(diff));
-        using var reservation =
-            shared.EncodedBytes > SharedPayload.LargeBytes && shared.TryClaim()
-                ? await session.Registry.Budget.CatchUps.ReserveAsync(session.Outbox, topic, shared.EncodedBytes, end)
-                : null;
-        var frame = await frames.DiffAsync(diff, extras);
-        var write = writer.WriteAsync(frame, end);
-        await (write.IsCompleted ? write : session.Outbox.HoldDuringAsync(shared, new ValueTask(write)).AsTask());
-        return frame.Length > 0;
+        return await feeds.AcquireAsync(topic);
     }
 
     private static bool IsEnd(Exception failure) =>
         failure is OperationCanceledException or TimeoutException or IOException or TrackerStoppedException or ShardUnavailableException;
 
-    private sealed class MessageSink(EventStreamWriter writer, ClientSession session, CancellationTokenSource end) : IMessageSink
+    /// <summary>Backends read streams to see every change, so a stream gets what a tracker subscription would, with its limit.</summary>
+    private sealed class Subscriber(TopicFeed feed, Sink sink, Outbox outbox, Tracker tracker) : ListSubscriber(feed, sink, outbox)
     {
-        private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public override bool IsBatched => false;
 
-        /// <summary>The state has been written, and messages can follow.</summary>
-        public void Open() => _opened.SetResult();
+        protected override int QueuedMax => tracker.Settings.SubscriberQueue;
 
-        public async ValueTask SendAsync(SharedMessage message)
+        protected override FeedMessage StateOf(FeedSnapshot snapshot) => snapshot.StreamedState;
+
+        protected override void OnLagged() => tracker.Metrics.SubscriberLagged();
+    }
+
+    private sealed class Sink(EventStreamWriter writer, ClientSession session, MetaExtras extras, CancellationToken end)
+        : IFeedClient,
+            IMessageSink
+    {
+        private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public MessageListener? Listener { get; set; }
+
+        /// <summary>Completes when the feed or a write has failed.</summary>
+        public Task Aborted => _aborted.Task;
+
+        public void Abort() => _aborted.TrySetResult();
+
+        public ValueTask SendAsync(FeedMessage message)
         {
-            try
-            {
-                await _opened.Task.WaitAsync(end.Token);
-                var frame = message.Encoded(WireFormat.EventStream, static (message, _) => EventFrames.Message(message));
-                await writer.WriteAsync(frame, end.Token);
-            }
-            catch (Exception over) when (IsEnd(over))
-            {
-                // Not awaited: the stream waits for this write as it ends.
-                _ = end.CancelAsync();
-            }
+            // Messages queue up after the state, and a client that has read the state misses none.
+            if (message.IsState)
+                Listener?.Start();
+            return WriteAsync(EventFrames.Presence(message, extras));
         }
+
+        public ValueTask SendAsync(SharedMessage message) =>
+            WriteAsync([message.Encoded(WireFormat.EventStream, static (message, _) => EventFrames.Message(message))]);
+
+        // The event of a large diff is not encoded until the node has memory for it.
+        public CopyLimiter.Reservation? ReserveCopy(FeedMessage message) =>
+            message is { IsState: false, Payload.Utf8.Length: > SharedPayload.LargeBytes and var bytes } && message.TryClaimReservation()
+                ? session.Budget.CatchUps.Reserve(session.Outbox, message.Topic!, bytes)
+                : null;
 
         public ValueTask ReportGapAsync(string topic)
         {
             session.Close(Outbox.TooSlow);
             return default;
+        }
+
+        private async ValueTask WriteAsync(IEnumerable<ReadOnlyMemory<byte>> chunks)
+        {
+            try
+            {
+                if (!Aborted.IsCompleted)
+                    await writer.WriteAsync(chunks, end);
+            }
+            catch (Exception failure) when (IsEnd(failure))
+            {
+                Abort();
+            }
         }
     }
 }

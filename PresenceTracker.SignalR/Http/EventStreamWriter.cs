@@ -1,7 +1,7 @@
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
-/// Writes the events of one stream, and comments while there are none. One who reads nothing for 30 s is dropped. Thread-safe.
+/// Writes the events of one stream, and comments while there are none. A client that reads nothing for 30 s is disconnected. Thread-safe.
 /// </summary>
 internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, TimeProvider time)
 {
@@ -9,46 +9,46 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
-    // So much of a long event has to get through within the time-out, so that a large room is no reason to be dropped.
+    // The timeout applies to each part of this size, so that a large event does not disconnect a client that keeps reading.
     private const int WriteBytesMax = 16 * 1024;
 
+    // Keeps a comment out of the middle of an event.
     private readonly SemaphoreSlim _writeLock = new(1, 1);
+    private long _writtenAt = time.GetTimestamp();
 
     public TimeProvider Time => time;
 
     /// <summary>Whether a write has failed in the middle of an event, so that nothing can follow.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>Writes what comes until there is no more.</summary>
-    /// <param name="write">Writes an item. Returns false if it has written nothing.</param>
-    /// <param name="end">Cancelled when this ends.</param>
-    public async Task WriteAllAsync<T>(IAsyncEnumerable<T> items, Func<T, Task<bool>> write, CancellationTokenSource end)
+    /// <summary>Waits for a task to finish in any way. Writes a comment whenever the stream is idle, or proxies would close it.</summary>
+    public async Task KeepAliveUntilAsync(Task task, CancellationToken cancellationToken)
+    {
+        do
+        {
+            var left = KeepAliveInterval - time.GetElapsedTime(Volatile.Read(ref _writtenAt));
+            if (left > TimeSpan.Zero)
+                await task.WaitAsync(left, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            else
+                await WriteAsync(EventFrames.KeepAlive, cancellationToken);
+        } while (!task.IsCompleted);
+    }
+
+    /// <summary>Calls <paramref name="write"/> for each item, and keeps the stream alive in between.</summary>
+    /// <param name="end">Canceled when this method ends.</param>
+    public async Task WriteAllAsync<T>(IAsyncEnumerable<T> items, Func<T, Task> write, CancellationTokenSource end)
     {
         await using var all = items.GetAsyncEnumerator(end.Token);
         var next = all.MoveNextAsync().AsTask();
-        var writtenAt = time.GetTimestamp();
         try
         {
             while (true)
             {
-                // Items of no interest write nothing, and a proxy ends a connection on which nothing comes, however many there are.
-                var left = KeepAliveInterval - time.GetElapsedTime(writtenAt);
-                if (left > TimeSpan.Zero)
-                    await ((Task)next.WaitAsync(left, time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (left <= TimeSpan.Zero || !next.IsCompleted)
-                {
-                    await WriteAsync(EventFrames.KeepAlive, end.Token);
-                    writtenAt = time.GetTimestamp();
-                    continue;
-                }
-
+                await KeepAliveUntilAsync(next, end.Token);
                 if (!await next)
-                {
                     return;
-                }
 
-                if (await write(all.Current))
-                    writtenAt = time.GetTimestamp();
+                await write(all.Current);
                 next = all.MoveNextAsync().AsTask();
             }
         }
@@ -60,48 +60,32 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
         }
     }
 
+    /// <exception cref="TimeoutException">The client does not read.</exception>
+    public Task WriteAsync(ReadOnlyMemory<byte> frame, CancellationToken cancellationToken) => WriteAsync([frame], cancellationToken);
+
     /// <summary>Writes the pieces of one event.</summary>
+    /// <exception cref="TimeoutException">The client does not read.</exception>
     public async Task WriteAsync(IEnumerable<ReadOnlyMemory<byte>> chunks, CancellationToken cancellationToken)
     {
+        await _writeLock.WaitAsync(cancellationToken);
         try
         {
             foreach (var chunk in chunks)
             {
-                await WriteAsync(chunk, cancellationToken);
-            }
-        }
-        catch
-        {
-            // Another event would be appended to the incomplete one.
-            HasFailed = true;
-            throw;
-        }
-    }
-
-    /// <exception cref="TimeoutException">The client does not read.</exception>
-    public async Task WriteAsync(ReadOnlyMemory<byte> frame, CancellationToken cancellationToken)
-    {
-        // Here nothing is under way, and the stream can end as it should.
-        cancellationToken.ThrowIfCancellationRequested();
-
-        // Diffs and messages take turns.
-        await _writeLock.WaitAsync(cancellationToken);
-        try
-        {
-            while (!frame.IsEmpty)
-            {
-                var part = frame[..Math.Min(frame.Length, WriteBytesMax)];
-                frame = frame[part.Length..];
-                var write = context.Response.BodyWriter.WriteAsync(part, cancellationToken);
-                if (!write.IsCompletedSuccessfully)
+                for (var offset = 0; offset < chunk.Length; offset += WriteBytesMax)
                 {
-                    await outbox.WatchAsync(new ValueTask(write.AsTask().WaitAsync(WriteTimeout, time, cancellationToken)));
+                    var part = chunk.Slice(offset, Math.Min(chunk.Length - offset, WriteBytesMax));
+                    var write = context.Response.BodyWriter.WriteAsync(part, cancellationToken);
+                    if (!write.IsCompletedSuccessfully)
+                        await outbox.WatchAsync(new ValueTask(write.AsTask().WaitAsync(WriteTimeout, time, cancellationToken)));
                 }
             }
+
+            Volatile.Write(ref _writtenAt, time.GetTimestamp());
         }
         catch
         {
-            // What is still to be written would keep the connection, and at a stop the process.
+            // Unsent data would keep the connection open, and delay a shutdown.
             HasFailed = true;
             context.Abort();
             throw;

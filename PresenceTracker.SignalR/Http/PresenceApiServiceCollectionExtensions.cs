@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Http;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -22,8 +21,6 @@ public static class PresenceApiServiceCollectionExtensions
         services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, LaterRoutes>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, PathNamesPolicy>());
         services.TryAddSingleton<EventStreamSlots>();
-        services.TryAddSingleton<EnricherCalls>();
-        services.TryAddSingleton<EventFrames>();
         SessionRegistry.AddTo(services);
         services.TryAddSingleton<AuthorizerNotice>();
         services.TryAddSingleton<HttpAccess>();

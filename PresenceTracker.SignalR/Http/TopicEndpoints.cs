@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Hosting;
 using PresenceTracker.SignalR.Enrichment;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Http;
@@ -87,7 +88,7 @@ internal static class TopicEndpoints
         string? since,
         string? messages,
         Tracker tracker,
-        EventFrames frames,
+        TopicFeeds feeds,
         EventStreamSlots slots,
         HttpAccess access,
         IHostApplicationLifetime lifetime,
@@ -105,9 +106,9 @@ internal static class TopicEndpoints
         await access.CheckTopicAsync(context, name);
         return await slots.OpenAsync(async () =>
         {
-            // What can be refused is refused before the stream begins. On a node that is not ready it has to begin, and waits.
-            var subscription = tracker.Ready.IsCompleted ? await tracker.SubscribeAsync(name, context.RequestAborted) : null;
-            return new EventStream(tracker, name, subscription, extras, withMessages, frames, client, slots);
+            // Subscribe before the response starts, so that a failure can be reported. On a node that is not ready, the stream waits.
+            var feed = tracker.Ready.IsCompleted ? await feeds.AcquireAsync(name) : null;
+            return new EventStream(feeds, name, feed, extras, withMessages, client, slots);
         });
     }
 

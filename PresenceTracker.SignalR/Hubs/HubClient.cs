@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Phoenix;
 using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.SignalR.Hubs;
@@ -13,9 +14,6 @@ namespace PresenceTracker.SignalR.Hubs;
 internal sealed class HubClient : IPresenceClient, IMessageSink
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
-
-    // By then SignalR has begun to write the result of a hub method that has returned.
-    private static readonly TimeSpan ResultWrittenWithin = TimeSpan.FromMilliseconds(100);
 
     private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
 
@@ -27,17 +25,23 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
     private readonly Credentials _connected;
     private readonly PresenceCaller _first;
     private PresenceCaller _checked;
-    private SemaphoreSlim? _largeWrite;
     private volatile bool _isClosing;
 
-    public HubClient(HubConnectionContext connection, Credentials credentials, Tracker tracker, TopicFeeds feeds, AccessPolicy policy)
+    public HubClient(
+        HubConnectionContext connection,
+        Credentials credentials,
+        Tracker tracker,
+        SessionRegistry sessions,
+        TopicFeeds feeds,
+        AccessPolicy policy
+    )
     {
         (_connection, _connected, _tracker) = (connection, credentials, tracker);
         _user = connection.Features.Get<IConnectionUserFeature>();
         _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
         _checked = _first = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
         WantsSince = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
-        Presences = new ConnectionPresences(tracker, feeds, policy, this);
+        Presences = new ConnectionPresences(tracker, sessions, feeds, policy, this);
     }
 
     public ConnectionPresences Presences { get; }
@@ -68,7 +72,9 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
 
     public long? WriteProgress => _upgrade?.Writes;
 
-    private ClientSession Session => Presences.Session;
+    public HubConnectionContext Connection => _connection;
+
+    public ClientSession Session => Presences.Session;
 
     // SignalR fixes the user id at connect, and bans go by it. The claims of another user must therefore never count.
     private ClaimsPrincipal? Renewed => _user?.User is { } user && user != _first.User && NameOf(user) == NameOf(_first.User) ? user : null;
@@ -97,35 +103,51 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
         if (NameOf(user) != NameOf(_first.User))
             Session.Close(OtherUser);
         else if (!ClaimsOf(user).SequenceEqual(ClaimsOf(before)))
-            _ = Presences.IdentityChangedAsync();
+            Presences.IdentityChangedAsync().LogIfFailed(Session.Registry.Logger);
 
         static IEnumerable<(string, string)> ClaimsOf(ClaimsPrincipal? user) =>
             user?.Claims.Select(claim => (claim.Type, claim.Value)) ?? [];
     }
 
-    public ValueTask SendAsync(FeedMessage message) => SendAsync(message, mayBeDropped: false);
+    public async ValueTask SendAsync(FeedMessage message)
+    {
+        if (_isClosing)
+            return;
+
+        var format = WantsSince && message.HasPresences ? FeedFormat.HubWithSince : FeedFormat.Hub;
+        await Session.Outbox.WatchAsync(_connection.WriteAsync(message.Encoded(format, Serialize)), message.Payload.Utf8.Length);
+
+        // A topic message holds its encoding weakly, and other clients may still need it.
+        GC.KeepAlive(message);
+    }
 
     public ValueTask SendAsync(SharedMessage message) =>
-        SendAsync(message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message)), mayBeDropped: true);
+        SendAsync(message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message)));
 
-    /// <summary>Calls one of the application's own methods on the client, without waiting for a result.</summary>
-    public ValueTask InvokeAsync(string method, object?[] arguments) => _isClosing ? default : NotifyAsync(method, arguments);
+    public CopyLimiter.Reservation? ReserveCopy(FeedMessage message) => ReserveCopy(message.Topic ?? "", message.Payload.Utf8.Length);
 
-    public async ValueTask<PresencePayload> CreateResultAsync(string topic, long bytes, Func<ValueTask<PresencePayload>> create)
+    public CopyLimiter.Reservation? ReserveCopy(SharedMessage message) =>
+        ReserveCopy(message.Message.Topic, message.Message.Payload.Length);
+
+    // SignalR writes the result, after the application's hub method has returned it. That may never happen, so this only waits until
+    // the node and the connection have room. The result is encoded and counted when SignalR serializes it.
+    public async ValueTask<PresencePayload> CreateResultAsync(string topic, long bytes, Func<PresencePayload> encode)
     {
         if (bytes <= SharedPayload.LargeBytes)
-            return await create();
+            return encode();
 
         // The result, and its copy in the pipe.
-        var reservation = await Session.Registry.Budget.Copies.ReserveAsync(Session.Outbox, topic, 2 * bytes, Aborted);
-        try
-        {
-            return await create();
-        }
-        finally
-        {
-            _ = ReleaseWhenWrittenAsync(reservation, bytes);
-        }
+        var (copies, memoryBytes) = (Session.Budget.Copies, 2 * bytes);
+        using (await copies.ReserveAsync(Session.Outbox, topic, memoryBytes, Aborted))
+            await WaitForEarlierWritesAsync(bytes: 0);
+
+        return new PresencePayload(
+            new Lazy<PresencePayload>(() =>
+            {
+                ReleaseWhenWrittenAsync(copies.ReserveNow(Session.Outbox, topic, memoryBytes), bytes).LogIfFailed(Session.Registry.Logger);
+                return encode();
+            })
+        );
     }
 
     public async ValueTask ReportGapAsync(string topic)
@@ -185,52 +207,24 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
     private ValueTask NotifyAsync(string name, params object?[] arguments) =>
         Session.Outbox.WatchAsync(_connection.WriteAsync(new InvocationMessage(name, arguments)));
 
-    private ValueTask SendAsync(FeedMessage message, bool mayBeDropped) =>
-        _isClosing ? default
-        : message.Payload.Utf8.Length > SharedPayload.LargeBytes ? SendLargeAsync(message, mayBeDropped)
-        : Session.Outbox.WatchAsync(_connection.WriteAsync(message.ForHubs(WantsSince)));
+    private static SerializedHubMessage Serialize(FeedMessage message, FeedFormat format)
+    {
+        var payload = message.PayloadWith(format == FeedFormat.HubWithSince ? MetaExtras.Since : MetaExtras.None);
+        return new(new InvocationMessage(message.Name, message.Topic is null ? [payload] : [message.Topic, payload]));
+    }
 
     // SignalR copies a message into the connection's pipe, and the write completes when the transport has sent it. The message cannot be
     // split, because the JavaScript client expects it in one WebSocket message.
-    private async ValueTask SendLargeAsync(FeedMessage message, bool mayBeDropped)
-    {
-        var (outbox, bytes) = (Session.Outbox, message.Payload.Utf8.Length);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(Aborted, mayBeDropped ? outbox.BeginWait() : default);
+    private CopyLimiter.Reservation? ReserveCopy(string topic, int bytes) =>
+        bytes > SharedPayload.LargeBytes ? Session.Budget.Copies.Reserve(Session.Outbox, topic, bytes) : null;
 
-        // One reservation at a time, or a stalled client would take one for each of its topics.
-        var writeLock = LazyInitializer.EnsureInitialized(ref _largeWrite, static () => new SemaphoreSlim(1, 1));
-        var hasLock = false;
-        try
-        {
-            hasLock = await writeLock.WaitAsync(Timeout.Infinite, end.Token);
-            using var copy = await Session.Registry.Budget.Copies.ReserveAsync(outbox, message.Topic ?? "", bytes, end.Token);
-            if (mayBeDropped)
-                outbox.EndWait();
-            if (!_isClosing)
-                await outbox.WatchAsync(_connection.WriteAsync(message.ForHubs(WantsSince)), bytes);
-            GC.KeepAlive(message);
-        }
-        catch (OperationCanceledException) when (end.IsCancellationRequested || Aborted.IsCancellationRequested)
-        {
-            // The outbox reports a dropped message. Like SignalR, ignore a write to a closed connection.
-        }
-        finally
-        {
-            if (hasLock)
-                writeLock.Release();
-        }
-    }
-
-    // SignalR does not report when it has sent a result. Writes are ordered, so a ping completes after it.
     private async Task ReleaseWhenWrittenAsync(IDisposable reservation, long bytes)
     {
         using (reservation)
-        {
-            await Task.Delay(ResultWrittenWithin);
-            await Session
-                .Outbox.WatchAsync(_connection.WriteAsync(PingMessage.Instance), bytes)
-                .AsTask()
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+            await WaitForEarlierWritesAsync(bytes);
     }
+
+    // SignalR serializes and writes one message at a time, so a ping completes after everything that it has begun.
+    private ValueTask WaitForEarlierWritesAsync(long bytes) =>
+        Session.Outbox.WatchAsync(_connection.WriteAsync(PingMessage.Instance), bytes);
 }

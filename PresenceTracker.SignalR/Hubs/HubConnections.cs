@@ -9,7 +9,13 @@ using PresenceTracker.SignalR.Http;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>The hub connections of this node, of all hubs. Thread-safe.</summary>
-internal sealed class HubConnections(Tracker tracker, TopicFeeds feeds, AccessPolicy policy, IOptions<PresenceApiOptions> api)
+internal sealed class HubConnections(
+    Tracker tracker,
+    SessionRegistry sessions,
+    TopicFeeds feeds,
+    AccessPolicy policy,
+    IOptions<PresenceApiOptions> api
+)
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
 
@@ -17,9 +23,12 @@ internal sealed class HubConnections(Tracker tracker, TopicFeeds feeds, AccessPo
 
     public void Add(HubConnectionContext connection)
     {
-        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), tracker, feeds, policy);
+        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), tracker, sessions, feeds, policy);
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, Unserved(connection.Protocol));
+
+        // The backplane writes through the same outbox.
+        connection.Features.Set(presences.Session.Outbox);
 
         // Even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has a session of its own.
         if (connection.Protocol.Name != "blazorpack")

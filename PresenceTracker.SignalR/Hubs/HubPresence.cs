@@ -35,38 +35,38 @@ public sealed partial class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> JoinAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, meta ?? Meta.Empty));
+        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application));
 
     /// <summary>Joins the topic with a meta that is serialized from an object.</summary>
     /// <inheritdoc cref="JoinAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> JoinAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, Metas.From(meta)));
+        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, Metas.From(meta), CallOrigin.Application));
 
     /// <summary>
     /// Adds the key to the topic's presence list, or replaces its meta, without sending anything to the client. Use it if your client has
     /// its own protocol. Bans, the authorizer and the limits apply as they do to a join.
     /// </summary>
+    /// <remarks>
+    /// The client cannot change or end this presence through the methods of <see cref="PresenceHub"/>, and needs
+    /// <see cref="IPresenceAuthorizer.MayListAsync"/> to read the topic. The authorizer sees <see cref="PresenceCaller.IsServerTracking"/>.
+    /// </remarks>
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> TrackAsync(HubCallerContext connection, string topic, string? key = null, Meta? meta = null) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).TrackSilentlyAsync(topic, key, meta ?? Meta.Empty));
+        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.ServerTracking));
 
     /// <summary>
     /// Adds the key to the topic's presence list without sending anything to the client. The meta is serialized from an object.
     /// </summary>
     /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> TrackAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).TrackSilentlyAsync(topic, key, Metas.From(meta)));
+        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, Metas.From(meta), CallOrigin.ServerTracking));
 
     /// <summary>
     /// Sends the client the topic's presence list and every later change, without adding the client to the list. Ends its presence in the
     /// topic, if it has one.
     /// </summary>
-    public Task WatchAsync(HubCallerContext connection, string topic) => CallAsync(connection, () =>
-        {
-            ArgumentNullException.ThrowIfNull(topic);
-            return Of(connection).ReplaceAsync(topic, key: null, Meta.Empty);
-        });
+    public Task WatchAsync(HubCallerContext connection, string topic) => WatchListAsync(connection, topic, CallOrigin.Application);
 
     /// <summary>
     /// Sends the client the topic's counts, as <c>presence_count(topic, {keys, metas})</c>, instead of its presence list and changes: once
@@ -74,7 +74,7 @@ public sealed partial class HubPresence
     /// or after joining. The connection's presence is not affected. <see cref="WatchAsync"/> switches back.
     /// </summary>
     public Task WatchCountAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => Of(connection).WatchCountAsync(topic));
+        CallAsync(connection, () => Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Count) { KeepsPresence = true }));
 
     /// <summary>
     /// Replaces the meta of the connection's presence. An equal meta changes nothing. Of several updates within
@@ -82,17 +82,17 @@ public sealed partial class HubPresence
     /// </summary>
     /// <returns>The ref of the presence. It is new if a different meta was published.</returns>
     public Task<string> UpdateAsync(HubCallerContext connection, string topic, Meta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, meta));
+        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, meta, CallOrigin.Application));
 
     /// <inheritdoc cref="UpdateAsync(HubCallerContext, string, Meta)"/>
     public Task<string> UpdateAsync<TMeta>(HubCallerContext connection, string topic, TMeta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, Metas.From(meta)));
+        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, Metas.From(meta), CallOrigin.Application));
 
     /// <summary>
     /// Ends the connection's presence in the topic immediately, and stops sending the client the topic's presence changes and messages.
     /// </summary>
     public Task LeaveAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).LeaveAsync(topic));
+        CallAsync(connection, () => OfAnyProtocol(connection).LeaveAsync(topic, CallOrigin.Application));
 
     /// <summary>
     /// Returns the topic's presence list in the format of <c>presence_state</c>. The connection does not need to have joined.
@@ -144,6 +144,20 @@ public sealed partial class HubPresence
     /// </summary>
     public Task EnableNoticesAsync(HubCallerContext connection) =>
         CallAsync(connection, () => Task.FromResult(_connections.Of(connection).WantsNotices = true));
+
+    internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, Meta meta) =>
+        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, meta));
+
+    internal Task WatchAsClientAsync(HubCallerContext connection, string topic) => WatchListAsync(connection, topic, CallOrigin.Client);
+
+    internal Task<string> UpdateAsClientAsync(HubCallerContext connection, string topic, Meta meta) =>
+        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, meta));
+
+    internal Task LeaveAsClientAsync(HubCallerContext connection, string topic) =>
+        CallAsync(connection, () => OfAnyProtocol(connection).LeaveAsync(topic));
+
+    private Task WatchListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>
+        CallAsync(connection, () => Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin }));
 
     private ConnectionPresences Of(HubCallerContext connection) => _connections.Of(connection).Presences;
 

@@ -1,5 +1,7 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
+using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker;
@@ -11,9 +13,14 @@ namespace PresenceTracker;
 public sealed class HubRecipient : IClientProxy
 {
     private readonly HubClient _client;
-    private volatile bool _isEnded;
+    private readonly CallbackSource _source;
+    private readonly IServiceProvider _root;
+    private readonly Lock _gate = new();
+    private AsyncServiceScope? _scope;
+    private volatile bool _isInCallback;
 
-    internal HubRecipient(HubClient client, IServiceProvider services) => (_client, Services) = (client, services);
+    internal HubRecipient(HubClient client, CallbackSource source, IServiceProvider root) =>
+        (_client, _source, _root) = (client, source, root);
 
     /// <summary>The client's SignalR user id; null if it is anonymous.</summary>
     public string? UserId => _client.Caller.UserId;
@@ -21,10 +28,18 @@ public sealed class HubRecipient : IClientProxy
     /// <summary>The client's current claims.</summary>
     public ClaimsPrincipal? User => _client.Caller.User;
 
-    /// <summary>The application's root service provider. Create a scope to use a scoped service.</summary>
-    public IServiceProvider Services { get; }
-
-    internal bool IsEnded => _isEnded;
+    /// <summary>
+    /// The services of the current callback, including scoped ones. The scope is created on first use, and disposed when the callback
+    /// completes. For work that outlives the callback, resolve an <see cref="IServiceScopeFactory"/>.
+    /// </summary>
+    public IServiceProvider Services
+    {
+        get
+        {
+            lock (_gate)
+                return _isInCallback ? (_scope ??= _root.CreateAsyncScope()).ServiceProvider : _root;
+        }
+    }
 
     /// <summary>Calls a method on the client with one argument. Waits if the connection's send buffer is full.</summary>
     public Task SendAsync(string method, object? argument) => SendCoreAsync(method, [argument]);
@@ -32,7 +47,21 @@ public sealed class HubRecipient : IClientProxy
     /// <summary>Calls a method on the client with any number of arguments. Waits if the connection's send buffer is full.</summary>
     /// <param name="cancellationToken">Stops waiting; the message is still sent.</param>
     public Task SendCoreAsync(string method, object?[] args, CancellationToken cancellationToken = default) =>
-        _isEnded ? Task.CompletedTask : _client.InvokeAsync(method, args).AsTask().WaitAsync(cancellationToken);
+        _source.SendAsync(new InvocationMessage(method, args)).WaitAsync(cancellationToken);
 
-    internal void End() => _isEnded = true;
+    internal async Task RunInScopeAsync<T>(Func<HubRecipient, T, Task> callback, T argument)
+    {
+        _isInCallback = true;
+        try
+        {
+            await callback(this, argument);
+        }
+        finally
+        {
+            AsyncServiceScope? scope;
+            lock (_gate)
+                (scope, _scope, _isInCallback) = (_scope, null, false);
+            await (scope?.DisposeAsync() ?? default);
+        }
+    }
 }

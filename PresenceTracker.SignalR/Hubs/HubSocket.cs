@@ -12,10 +12,12 @@ namespace PresenceTracker.SignalR.Hubs;
 /// </summary>
 internal static class HubSocket
 {
+#pragma warning disable CA2252 // The feature is marked as a preview, but has been unchanged since .NET 8.
+    public static bool HasStatefulReconnect(HubConnectionContext connection) =>
+        connection.Features.Get<IStatefulReconnectFeature>() is not null;
+
     public static void Watch(HubConnectionContext connection, ConnectionPresences presences)
     {
-        // SignalR's own way to hear of it, and a preview only in name: .NET has had it since version 8.
-#pragma warning disable CA2252
         if (connection.Features.Get<IStatefulReconnectFeature>() is { } reconnects)
         {
             var watch = WatchSocket();
@@ -28,9 +30,9 @@ internal static class HubSocket
                 return Task.CompletedTask;
             });
         }
-#pragma warning restore CA2252
 
         IDisposable? WatchSocket() =>
             connection.Features.Get<IHttpContextFeature>()?.HttpContext?.RequestAborted.Register(presences.SocketLost);
     }
+#pragma warning restore CA2252
 }

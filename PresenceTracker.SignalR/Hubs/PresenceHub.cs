@@ -20,19 +20,19 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <param name="meta">A JSON object; null for an empty one.</param>
     /// <returns>The ref of the presence.</returns>
     public virtual Task<string> Join(string topic, string? key, JsonElement? meta) =>
-        presence.JoinAsync(Context, topic, key, Accepted(meta));
+        presence.JoinAsClientAsync(Context, topic, key, Accepted(meta));
 
     /// <inheritdoc cref="HubPresence.WatchAsync"/>
-    public virtual Task Watch(string topic) => presence.WatchAsync(Context, topic);
+    public virtual Task Watch(string topic) => presence.WatchAsClientAsync(Context, topic);
 
     /// <inheritdoc cref="HubPresence.WatchCountAsync"/>
     public virtual Task WatchCount(string topic) => presence.WatchCountAsync(Context, topic);
 
     /// <inheritdoc cref="HubPresence.UpdateAsync(HubCallerContext, string, Meta)"/>
-    public virtual Task<string> Update(string topic, JsonElement? meta) => presence.UpdateAsync(Context, topic, Accepted(meta));
+    public virtual Task<string> Update(string topic, JsonElement? meta) => presence.UpdateAsClientAsync(Context, topic, Accepted(meta));
 
     /// <inheritdoc cref="HubPresence.LeaveAsync"/>
-    public virtual Task Leave(string topic) => presence.LeaveAsync(Context, topic);
+    public virtual Task Leave(string topic) => presence.LeaveAsClientAsync(Context, topic);
 
     /// <inheritdoc cref="HubPresence.ListAsync"/>
     public virtual Task<object> List(string topic) => presence.ListAsync(Context, topic);

@@ -1,8 +1,11 @@
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Access rules, limits and intervals for clients: hub connections, sockets and, where noted, HTTP requests.</summary>
+/// <remarks>They are read from the <c>Presence:Hub</c> configuration section at startup. Values that you set in code win.</remarks>
 public sealed class PresenceHubOptions
 {
+    private static readonly TimeSpan DefaultDiffWindowPerConnection = TimeSpan.FromMicroseconds(100);
+
     /// <summary>
     /// Whether connections of <c>MapPresenceHub</c> and <c>MapPresenceSocket</c>, and event streams, close when their authentication
     /// expires. Default: true. For a hub that you map with <c>MapHub</c>, set SignalR's option of the same name.
@@ -50,9 +53,10 @@ public sealed class PresenceHubOptions
     /// <summary>
     /// Sets how long a topic's presence changes are batched into one diff: this value times the number of this node's connections in the
     /// topic. The first change after a quiet period is sent at once. Zero disables batching. Default: 100 µs, so a room of 300 gets a diff
-    /// every 30 ms.
+    /// every 30 ms. With the default, a topic that changes more than about 40 times per second is batched for up to 50 ms, however small it
+    /// is. Any other value turns that off.
     /// </summary>
-    public TimeSpan DiffWindowPerConnection { get; set; } = TimeSpan.FromMicroseconds(100);
+    public TimeSpan DiffWindowPerConnection { get; set; } = DefaultDiffWindowPerConnection;
 
     /// <summary>
     /// The longest time for which presence changes are batched before they are sent to clients, however large the topic. Default: 500 ms.
@@ -132,6 +136,9 @@ public sealed class PresenceHubOptions
     /// cache. Default: 30 s.
     /// </summary>
     public TimeSpan EnricherCacheTime { get; set; } = TimeSpan.FromSeconds(30);
+
+    // Compares the value, because .NET's configuration binder also calls the setters of options that are not configured.
+    internal bool HasDefaultDiffWindow => DiffWindowPerConnection == DefaultDiffWindowPerConnection;
 
     /// <summary>How long a join waits for another node to report which of its connections are open. Only tests change it.</summary>
     /// <remarks>

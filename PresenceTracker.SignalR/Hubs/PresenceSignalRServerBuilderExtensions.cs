@@ -1,8 +1,6 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
-using PresenceTracker.SignalR.Enrichment;
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -15,6 +13,7 @@ public static class PresenceSignalRServerBuilderExtensions
     /// the <c>Presence</c> configuration section, unless you call <c>WithPresenceTracker</c> or have already registered a
     /// <see cref="Tracker"/>. To set the node's options in code, call <c>AddPresenceTracker</c>. Works with or without a backplane.
     /// </summary>
+    /// <param name="configure">Overrides the values of the <c>Presence:Hub</c> configuration section.</param>
     /// <remarks>An invalid option throws <see cref="Options.OptionsValidationException"/> at startup.</remarks>
     public static ISignalRServerBuilder AddPresence(this ISignalRServerBuilder builder, Action<PresenceHubOptions>? configure = null)
     {
@@ -27,8 +26,6 @@ public static class PresenceSignalRServerBuilderExtensions
         SessionRegistry.AddTo(builder.Services);
         builder.Services.TryAddSingleton<AuthorizerNotice>();
         builder.Services.AddHostedService<ClientTimeoutNotice>();
-        builder.Services.TryAddSingleton<EnricherCalls>();
-        builder.Services.AddSingleton<TopicFeeds>();
         builder.Services.AddSingleton<HubConnections>();
         builder.Services.AddSingleton(services => new HubPresence(
             services.GetRequiredService<Tracker>(),

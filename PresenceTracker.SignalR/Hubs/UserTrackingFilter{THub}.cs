@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>
-/// Lists each connection of a hub under its user id, and starts its <see cref="UserEventFeed"/>. The hub has other jobs too, so a
+/// Lists each connection of a hub under its user id, and starts its <see cref="UserEventSubscriber"/>. The hub has other jobs too, so a
 /// connection that cannot be listed stays open, unless the user is banned or this node cannot recover. Thread-safe.
 /// </summary>
 internal sealed class UserTrackingFilter<THub>(
@@ -22,11 +22,11 @@ internal sealed class UserTrackingFilter<THub>(
 
     private readonly UserTrackingOptions _options = options.Get(OptionsName);
     private readonly UserTrackingLog _log = new(logger, typeof(THub).Name);
+    private readonly ILogger _logger = logger;
 
     private enum Outcome
     {
         Done,
-        Banned,
         Retry,
         Reconnect,
     }
@@ -42,17 +42,34 @@ internal sealed class UserTrackingFilter<THub>(
         }
 
         var client = connections.OfAnyProtocol(context.Context);
-        var attempt = await TryTrackAsync(client);
-        if (attempt.Outcome == Outcome.Banned)
-            throw attempt.Reason!.ToHubException();
+        if (
+            client.Caller.UserId is { } userId
+            && Bans.KeepOutOfAll(tracker, userId)
+            && Bans.RefusalOf(tracker, _options.Topic, userId) is { } ban
+        )
+        {
+            client.Session.Registry.Metrics.Refused(ban.Code);
+            throw ban.ToHubException();
+        }
 
-        await next(context);
+        var attempt = _options.TrackAfterConnected ? null : await TryTrackAsync(client);
+        try
+        {
+            await next(context);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException || !client.IsClosed)
+        {
+            // With the leave grace, a rejected user who keeps retrying would stay online.
+            await client.Presences.LeaveAllAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
 
-        // Only now, so that a client that the hub rejects receives nothing.
-        _ = FinishAsync(client, attempt);
+        // The callbacks start only now, so that a client that the hub rejects receives nothing.
+        attempt ??= await TryTrackAsync(client);
+        Task.Run(() => RetryAndRunCallbacksAsync(client, attempt)).LogIfFailed(_logger);
     }
 
-    private async Task FinishAsync(HubClient client, Attempt attempt)
+    private async Task RetryAndRunCallbacksAsync(HubClient client, Attempt attempt)
     {
         for (var delay = RetryDelayMin; attempt.Outcome != Outcome.Done; delay = 2 * delay < RetryDelayMax ? 2 * delay : RetryDelayMax)
         {
@@ -71,7 +88,7 @@ internal sealed class UserTrackingFilter<THub>(
             attempt = await TryTrackAsync(client);
         }
 
-        attempt.Events?.Start();
+        await (attempt.Events?.RunCallbacksAsync() ?? Task.CompletedTask);
     }
 
     private async Task<Attempt> TryTrackAsync(HubClient client)
@@ -90,11 +107,7 @@ internal sealed class UserTrackingFilter<THub>(
         }
         catch (PresenceException failure)
         {
-            client.Presences.Session.Registry.Metrics.Refused(failure.Code);
-            var isBanned = client.Caller.UserId is { } userId && Bans.KeepOutOfAll(tracker, userId);
-            if (isBanned)
-                return new(Outcome.Banned, Reason: Refusal.Of(failure));
-
+            client.Session.Registry.Metrics.Refused(failure.Code);
             _log.NotListed($"{failure.Code}", _options.Topic, failure.Message);
             var isTransient = failure.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.Overloaded or PresenceErrorCode.Timeout;
             return new(isTransient ? Outcome.Retry : Outcome.Done);
@@ -106,30 +119,26 @@ internal sealed class UserTrackingFilter<THub>(
         }
     }
 
-    private async Task<UserEventFeed?> TrackAsync(HubClient client)
+    private async Task<UserEventSubscriber?> TrackAsync(HubClient client)
     {
         var topic = _options.Topic;
-        if (client.Caller.UserId is null && !client.Presences.Session.Requester.IsAnonymous)
+        if (client.Caller.UserId is null && !client.Session.Requester.IsAnonymous)
         {
             _log.NotListed("NoUserId", topic, "The user has no id. Add a NameIdentifier claim, or register an IUserIdProvider.");
         }
 
-        UserEventFeed? events = null;
+        UserEventSubscriber? events = null;
         await client.Presences.TrackUserAsync(
             topic,
-            !_options.HasCallbacks
-                ? null
-                : async cancellationToken =>
-                {
-                    // Subscribes before the hub's OnConnectedAsync, so that no change falls between a list that the hub sends and the first
-                    // event.
-                    await tracker.Ready.WaitAsync(cancellationToken);
-                    var subscription = await tracker.SubscribeAsync(topic, cancellationToken);
-                    return events = new UserEventFeed(subscription, client, new HubRecipient(client, services), _options, _log);
-                }
+            _options.HasCallbacks
+                ? feed => events = new UserEventSubscriber(feed, client, services, _options, _log, tracker.Settings.SubscriberQueue)
+                : null
         );
+
+        // Wait, so that no change falls between a list that the hub's OnConnectedAsync sends and the first event.
+        await (events?.Started.WaitAsync(client.Aborted) ?? Task.CompletedTask);
         return events;
     }
 
-    private sealed record Attempt(Outcome Outcome, UserEventFeed? Events = null, Refusal? Reason = null);
+    private sealed record Attempt(Outcome Outcome, UserEventSubscriber? Events = null);
 }

@@ -20,6 +20,9 @@ internal sealed partial class UserTrackingLog(ILogger logger, string hub)
 
     public void CallbackFailed(Exception failure) => LogCallbackFailed(LevelOf(nameof(CallbackFailed), LogLevel.Error), failure, hub);
 
+    public void CallbackTimedOut(TimeSpan timeout) =>
+        LogCallbackTimedOut(LevelOf(nameof(CallbackTimedOut), LogLevel.Error), hub, timeout.TotalSeconds);
+
     public void AuthorizerFailed(Exception failure) => LogAuthorizerFailed(LevelOf(nameof(AuthorizerFailed), LogLevel.Error), failure, hub);
 
     private LogLevel LevelOf(string kind, LogLevel level)
@@ -36,6 +39,12 @@ internal sealed partial class UserTrackingLog(ILogger logger, string hub)
 
     [LoggerMessage(EventId = 3022, Message = "A presence callback of hub {Hub} threw an exception, so a client missed an event")]
     private partial void LogCallbackFailed(LogLevel level, Exception exception, string hub);
+
+    [LoggerMessage(
+        EventId = 3042,
+        Message = "A presence callback of hub {Hub} did not complete within {Seconds} s, so its client was disconnected"
+    )]
+    private partial void LogCallbackTimedOut(LogLevel level, string hub, double seconds);
 
     [LoggerMessage(
         EventId = 3023,

@@ -6,7 +6,8 @@ namespace PresenceTracker;
 /// <remarks>
 /// <para>Each callback runs once for each client of the hub, on that client's server, so send only to the client that you are given. The
 /// calls for one client run one at a time and in order, starting after the hub's <c>OnConnectedAsync</c>. If a callback throws, the
-/// exception is logged and the client misses that event.</para>
+/// exception is logged and the client misses that event. If a callback hangs for 30 seconds, its client is disconnected, and can
+/// reconnect.</para>
 /// <para>A slow client delays no other client. If it falls <c>presence.subscriber-queue</c> batches of changes behind, it receives only
 /// the net change.</para>
 /// </remarks>
@@ -14,6 +15,12 @@ public sealed class UserTrackingOptions
 {
     /// <summary>The topic that lists the users. Hubs with the same topic share one list. Default: <c>online</c>.</summary>
     public string Topic { get; set; } = "online";
+
+    /// <summary>
+    /// Whether a connection is listed only after the hub's <c>OnConnectedAsync</c> has succeeded, so that other clients never see a user
+    /// that it rejects. Default: false, which lists the connection before that method runs, and removes it at once if the method throws.
+    /// </summary>
+    public bool TrackAfterConnected { get; set; }
 
     /// <summary>
     /// Called first for each new connection, with the ids of all online users in ordinal order, including the client's own. The other

@@ -23,8 +23,8 @@ internal sealed class CopyLimiter(long bytesMax)
         }
     }
 
-    /// <returns>Dispose it when the copy has been sent.</returns>
-    public async Task<IDisposable> ReserveAsync(object owner, string topic, long bytes, CancellationToken cancellationToken)
+    /// <returns>Its task completes when it is granted. Dispose it when the copy has been sent, or to stop waiting.</returns>
+    public Reservation Reserve(object owner, string topic, long bytes)
     {
         var reservation = new Reservation(this, owner, topic, bytes);
         lock (_lanes)
@@ -35,6 +35,25 @@ internal sealed class CopyLimiter(long bytesMax)
             Admit();
         }
 
+        return reservation;
+    }
+
+    /// <summary>Counts a copy that cannot wait, even if it exceeds the limits.</summary>
+    public Reservation ReserveNow(object owner, string topic, long bytes)
+    {
+        lock (_lanes)
+        {
+            var reservation = Reserve(owner, topic, bytes);
+            if (!reservation.Task.IsCompleted)
+                Admit(_lanes[topic], reservation);
+            return reservation;
+        }
+    }
+
+    /// <returns>Dispose it when the copy has been sent.</returns>
+    public async Task<IDisposable> ReserveAsync(object owner, string topic, long bytes, CancellationToken cancellationToken)
+    {
+        var reservation = Reserve(owner, topic, bytes);
         try
         {
             await reservation.Task.WaitAsync(cancellationToken);
@@ -69,12 +88,16 @@ internal sealed class CopyLimiter(long bytesMax)
             && _lanes.Values.Where(lane => lane.Waiting.Count > 0 && lane.Bytes < bytesMax / 2).MinBy(lane => lane.Bytes) is { } next
         )
         {
-            var reservation = next.Waiting.First!.Value;
-            next.Waiting.RemoveFirst();
-            next.InFlight.AddLast(reservation.Node);
-            Add(next, reservation.Bytes);
-            reservation.SetResult();
+            Admit(next, next.Waiting.First!.Value);
         }
+    }
+
+    private void Admit(Lane lane, Reservation reservation)
+    {
+        lane.Waiting.Remove(reservation.Node);
+        lane.InFlight.AddLast(reservation.Node);
+        Add(lane, reservation.Bytes);
+        reservation.SetResult();
     }
 
     private void Add(Lane lane, long bytes)

@@ -3,295 +3,311 @@ using System.Diagnostics;
 namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>
-/// The messages that wait for one connection, over all its topics, and the byte budget that they share with its queued diffs. When the
-/// budget is exceeded, the queued messages are dropped and each affected topic gets a gap notice in their place. Thread-safe.
+/// The writer of one connection: queues its presence changes, topic messages and backplane messages, and writes them one at a time.
+/// Thread-safe.
 /// </summary>
-internal sealed class Outbox(SendBudget budget, long bytesMax, ClientSession session) : IThreadPoolWorkItem
+/// <remarks>
+/// Payloads with the same <see cref="Overflow"/> policy share a lane and keep their order. The lanes are served round-robin, so that a
+/// backlog of messages does not delay presence.
+/// </remarks>
+/// <param name="owner">Null in an application that uses only the backplane, whose connections have no session.</param>
+internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThreadPoolWorkItem
 {
-    // A queue that has grown beyond this is released when it is empty.
+    private const int LaneCount = (int)Overflow.Disconnect + 1;
+
+    // A lane that has grown larger is trimmed when it is empty.
     private const int KeptEntriesMax = 64;
 
-    private static readonly Refusal Evicted = new(
-        PresenceErrorCode.SlowConsumer,
-        "The client read too slowly while the node's send queues were full (option: NodeQueueBytesMax)."
-    );
-
     private readonly Lock _gate = new();
+    private readonly Lane?[] _lanes = new Lane?[LaneCount];
+    private volatile OutboxEntry? _current;
+    private int _lastLane;
 
-    // An entry without a message is a gap notice.
-    private Queue<(MessageListener Listener, SharedMessage? Message)>? _queue;
-
-    // The write in progress. Its message counts until the write ends.
-    private (MessageListener? Listener, SharedMessage? Message) _current;
-    private TaskCompletionSource? _written;
-    private CancellationTokenSource? _wait;
-    private long _messageBytes;
-    private long _diffBytes;
-    private long _waitingSince;
-    private int _presenceWrites;
-    private bool _isSending;
+    // Whether the write loop is running or scheduled.
+    private bool _isRunning;
     private bool _isClosed;
 
-    public static Refusal TooSlow { get; } =
-        new(
-            PresenceErrorCode.SlowConsumer,
-            "The client did not read fast enough and has missed messages (option: ConnectionQueueBytesMax)."
-        );
+    /// <summary>Whether a write is in progress. If not, anything that is queued waits for this node and not for the client.</summary>
+    public bool IsWriting => _current is not null;
 
-    public long Bytes => Volatile.Read(ref _messageBytes) + Volatile.Read(ref _diffBytes);
+    public SendBudget Budget => owner!.Budget;
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp of the connection's last progress.</summary>
-    public long WaitingSince => Volatile.Read(ref _waitingSince);
+    /// <inheritdoc cref="IOutboxOwner.WriteProgress"/>
+    public long? Progress => owner!.WriteProgress;
 
-    /// <summary>The message that is being written, or is about to be; null if there is none.</summary>
-    public SharedMessage? Writing
-    {
-        get
-        {
-            lock (_gate)
-                return _current.Listener is null && _queue?.TryPeek(out var next) == true ? next.Message : _current.Message;
-        }
-    }
-
-    /// <inheritdoc cref="ISessionClient.WriteProgress"/>
-    public long? Progress => session.WriteProgress;
-
-    /// <summary>Whether states or diffs wait for this connection.</summary>
-    public bool HoldsPresence => Volatile.Read(ref _diffBytes) > 0 || Volatile.Read(ref _presenceWrites) > 0;
-
-    // Diffs collapse without loss, so they get a small part of the budget. Those of an event stream are not batched, and need more.
-    private long DiffBytesMax => bytesMax / (session.Kind == ClientKind.EventStream ? 4 : 8);
-
-    public void Enqueue(MessageListener listener, SharedMessage message)
+    /// <summary>Writes or queues a payload. It is discarded if its source or the connection has ended.</summary>
+    /// <param name="finished">Completed when the payload has been written, discarded or rejected.</param>
+    /// <returns>False if the source's <see cref="Overflow"/> policy rejected it.</returns>
+    public bool TrySend(OutboxSource source, SharedPayload payload, TaskCompletionSource? finished = null)
     {
         lock (_gate)
         {
-            if (_isClosed || listener.IsEnded)
-                return;
+            // A source of presence can always send one payload, and one that awaits each payload needs no limit.
+            var isCounted = source.Overflow != Overflow.Collapse || (source.Pending > 0 && finished is null);
+            var isDiscarded = source.IsEnded || (_isClosed && source.Overflow != Overflow.Disconnect);
+            if (isDiscarded || (isCounted && !TryMakeRoom(source, payload)))
+            {
+                finished?.SetResult();
+                return isDiscarded;
+            }
 
-            // A connection with nothing queued accepts a message of any size.
-            if (_messageBytes > 0 && Bytes + message.Bytes > bytesMax)
-                DropMessages();
+            var entry = new OutboxEntry(source) { IsCounted = isCounted, Finished = finished };
+            var lane = Append(entry);
+            Hold(entry, payload);
+            if (_isRunning || lane.Count > 1 || !MayWriteInline(source, payload))
+            {
+                Schedule();
+                return true;
+            }
 
-            _messageBytes += message.Bytes;
-            message.Hold(budget.Messages);
-            (_queue ??= new()).Enqueue((listener, message));
-            if (_isSending)
-                return;
+            if (!TryTake(lane))
+                return true;
 
-            (_isSending, _waitingSince) = (true, Stopwatch.GetTimestamp());
+            _isRunning = true;
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-    }
-
-    /// <summary>Counts a diff that has to wait behind another write.</summary>
-    /// <returns>False if there is no room: the diff must collapse into a later one.</returns>
-    public bool TryHoldDiff(SharedPayload diff)
-    {
-        lock (_gate)
-        {
-            if (_diffBytes + diff.Bytes > DiffBytesMax || Bytes + diff.Bytes > bytesMax || budget.Presence.IsFull)
-                return false;
-
-            _diffBytes += diff.Bytes;
-        }
-
-        diff.Hold(budget.Presence);
+        _ = WriteAsync(payload, isInline: true);
         return true;
     }
 
-    public void ReleaseDiff(SharedPayload diff)
+    /// <summary>Sends presence that must not collapse. The caller awaits the task before it sends more.</summary>
+    /// <returns>Completes when the payload has been written or discarded.</returns>
+    public Task SendAsync(OutboxSource source, SharedPayload payload)
     {
-        lock (_gate)
-            _diffBytes -= diff.Bytes;
-        diff.Release(budget.Presence);
+        var finished = NewSignal();
+        TrySend(source, payload, finished);
+        return finished.Task;
     }
 
-    /// <summary>Counts a state or a diff against the node's budget until its write has completed.</summary>
-    public async ValueTask HoldDuringAsync(SharedPayload presence, ValueTask write)
-    {
-        presence.Hold(budget.Presence);
-        Interlocked.Increment(ref _presenceWrites);
-        try
-        {
-            await write;
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _presenceWrites);
-            presence.Release(budget.Presence);
-        }
-    }
-
-    /// <summary>Awaits a write to the transport. The endpoint passes each one through here, so that a stall is noticed.</summary>
-    /// <param name="bytes">Its size, if it is large and written in one piece.</param>
-    public ValueTask WatchAsync(ValueTask write, long bytes = 0) =>
-        write.IsCompleted ? write : budget.Stalls.WatchAsync(this, write, bytes);
-
-    /// <summary>The sink has to wait before it can write the current message. Until <see cref="EndWait"/>, that can be dropped.</summary>
-    /// <returns>Canceled if it is dropped.</returns>
-    public CancellationToken BeginWait()
-    {
-        lock (_gate)
-            return (_wait = new()).Token;
-    }
-
-    public void EndWait()
-    {
-        lock (_gate)
-            _wait = null;
-    }
-
-    /// <summary>Drops all messages, unless one is partly written.</summary>
-    public bool TryDropUnwritten()
+    /// <summary>Queues a write whose payload is created once the client is ready for it. Its lane waits for <see cref="Fill"/>.</summary>
+    /// <returns>Null if the source or the connection has ended.</returns>
+    public OutboxEntry? AddPlaceholder(OutboxSource source)
     {
         lock (_gate)
         {
-            if (_current is ({ } listener, not null))
-            {
-                if (_wait is null)
-                    return false;
+            if (_isClosed || source.IsEnded)
+                return null;
 
-                // Back into the queue, where it becomes a gap notice like the others.
-                if (_isClosed || listener.IsEnded)
-                    Release(_current.Message);
-                else
-                    _queue!.Enqueue((listener, _current.Message));
-                _current.Message = null;
-                _ = _wait.CancelAsync();
-            }
-
-            DropMessages();
-            return true;
+            var placeholder = new OutboxEntry(source) { Reached = NewSignal(), Finished = NewSignal() };
+            Append(placeholder);
+            Schedule();
+            return placeholder;
         }
     }
 
-    /// <summary>Discards the messages of a listener that has ended.</summary>
-    /// <returns>Completes when no write for the listener is in progress.</returns>
-    public Task RemoveAsync(MessageListener listener)
+    /// <param name="payload">Null if there is nothing to write after all.</param>
+    public void Fill(OutboxEntry placeholder, SharedPayload? payload)
     {
         lock (_gate)
         {
-            for (var left = _queue?.Count ?? 0; left > 0; left--)
-            {
-                var entry = _queue!.Dequeue();
-                if (entry.Listener == listener)
-                    Release(entry.Message);
-                else
-                    _queue.Enqueue(entry);
-            }
-
-            return _current.Listener == listener
-                ? (_written ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task
-                : Task.CompletedTask;
+            if (payload is null)
+                Discard(placeholder.Source.Overflow, entry => entry == placeholder);
+            else if (!placeholder.Finished!.Task.IsCompleted)
+                Hold(placeholder, payload);
+            Schedule();
         }
     }
 
-    /// <summary>Gives up a backlog because the node is over its budget. A connection that keeps up has none.</summary>
-    public void Shed()
+    /// <summary>Discards the queued payloads of a source, and all later ones.</summary>
+    /// <returns>Completes when no write for the source is in progress. Never fails.</returns>
+    public Task EndAsync(OutboxSource source)
     {
-        var isStalled = budget.Stalls.IsStalled(this);
         lock (_gate)
         {
-            if (isStalled || _messageBytes - (Writing?.Bytes ?? 0) > SharedPayload.LargeBytes)
-                DropMessages();
+            source.IsEnded = true;
+            if (source.Pending > 0)
+                Discard(source.Overflow, entry => entry.Source == source);
+            return _current is { } current && current.Source == source ? (current.Finished ??= NewSignal()).Task : Task.CompletedTask;
         }
     }
 
-    /// <summary>Disconnects the client without waiting for it, because it holds memory that other clients need.</summary>
-    public void Evict()
-    {
-        Close();
-        lock (_gate)
-        {
-            // At once, or further clients would be evicted for the same bytes while this write is being aborted.
-            Release(_current.Message);
-            _current.Message = null;
-        }
-
-        ThreadPool.UnsafeQueueUserWorkItem(static session => session.Drop(Evicted), session, preferLocal: false);
-    }
-
-    /// <summary>Discards everything, now and later.</summary>
+    /// <summary>Discards presence and topic messages, now and later. The backplane's messages do not depend on the session.</summary>
     public void Close()
     {
         lock (_gate)
         {
             _isClosed = true;
-            while (_queue?.TryDequeue(out var entry) == true)
-                Release(entry.Message);
+            Discard(Overflow.Collapse, _ => true);
+            Discard(Overflow.ReportGap, _ => true);
         }
     }
 
-    void IThreadPoolWorkItem.Execute() => _ = SendAsync();
+    /// <inheritdoc cref="IOutboxOwner.OnSendFailed"/>
+    public void Fail(Exception failure) => owner!.OnSendFailed(failure);
 
-    private async Task SendAsync()
+    /// <summary>Awaits a write to the transport. The endpoint passes each one through here, so that a stall is noticed.</summary>
+    /// <param name="bytes">Its size, if it is written in one piece.</param>
+    public ValueTask WatchAsync(ValueTask write, long bytes = 0) =>
+        write.IsCompleted || owner is null ? write : Budget.Stalls.WatchAsync(this, write, bytes);
+
+    void IThreadPoolWorkItem.Execute()
     {
-        while (Next() is ({ } listener, var message))
+        if (Advance(isInline: false, out var payload))
+            _ = WriteAsync(payload, isInline: false);
+    }
+
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Topic messages arrive on the tracker's delivery thread, which must not do the writing. A large write completes later, and must not
+    // continue in the context of an actor or a Blazor circuit, which may end first.
+    private static bool MayWriteInline(OutboxSource source, SharedPayload payload) =>
+        source.Overflow != Overflow.ReportGap
+        && (!payload.IsLarge || (SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default));
+
+    /// <summary>The write loop. Never fails.</summary>
+    /// <param name="isInline">Whether it was started by a sender, which writes only its own payload.</param>
+    private async Task WriteAsync(SharedPayload? payload, bool isInline)
+    {
+        do
         {
             try
             {
-                await (message is null ? listener.Sink.ReportGapAsync(listener.Topic) : listener.Sink.SendAsync(message));
+                var source = _current!.Source;
+                await (payload is null ? source.ReportGapAsync() : source.WriteAsync(payload)).ConfigureAwait(false);
             }
             catch (Exception failure)
             {
-                if (session.ClosedFor is null && !session.IsAborted)
-                    session.Registry.LogSendFailed(failure);
-                session.Close(Refusal.Internal);
+                Fail(failure);
             }
-        }
+        } while (Advance(isInline, out payload));
     }
 
-    /// <summary>Completes the current write, and takes the next entry.</summary>
-    private (MessageListener? Listener, SharedMessage? Message) Next()
+    /// <summary>Finishes the current entry, and makes the next one current.</summary>
+    /// <returns>False if the write loop must end.</returns>
+    private bool Advance(bool isInline, out SharedPayload? payload)
     {
         lock (_gate)
         {
-            Release(_current.Message);
-            _written?.SetResult();
-            (_current, _written, _wait) = (default, null, null);
-            if (_queue!.TryDequeue(out var next))
+            if (_current is { } written)
+                Finish(written);
+            _current = null;
+            for (var step = 1; step <= LaneCount && !isInline; step++)
             {
-                (_current, _waitingSince) = (next, Stopwatch.GetTimestamp());
-                if (next.Message is null)
-                    next.Listener.HasGap = false;
-            }
-            else
-            {
-                _isSending = false;
-                if (_queue.Capacity > KeptEntriesMax)
-                    _queue = null;
+                if (_lanes[(_lastLane + step) % LaneCount] is not { Count: > 0 } lane)
+                    continue;
+
+                payload = lane.Peek().Payload;
+                if (TryTake(lane))
+                    return true;
             }
 
-            return _current;
+            (_isRunning, payload) = (false, null);
+            if (isInline)
+                Schedule();
+            return false;
         }
     }
 
-    private void DropMessages()
+    /// <summary>Makes the lane's first entry current, unless it waits for its payload or for memory.</summary>
+    private bool TryTake(Lane lane)
     {
-        var dropped = 0;
-        for (var left = _queue?.Count ?? 0; left > 0; left--)
+        var entry = lane.Peek();
+        if (entry is { Reached: { } reached, Payload: null })
         {
-            var (listener, message) = _queue!.Dequeue();
-            if (message is null || !listener.HasGap)
-                _queue.Enqueue((listener, null));
-            listener.HasGap = true;
-            if (message is not null)
-                dropped++;
-            Release(message);
+            reached.TrySetResult();
+            return false;
         }
 
-        if (dropped > 0)
-            session.Registry.Metrics.Missed(dropped);
+        if (entry is { Payload.IsLarge: true, Copy: null })
+        {
+            entry.Copy = entry.Source.ReserveCopy(entry.Payload);
+            if (entry.Copy is { Task.IsCompleted: false })
+                entry.Copy.Task.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(Schedule);
+        }
+
+        if (entry.Copy is { Task.IsCompleted: false })
+            return false;
+
+        (_current, _lastLane, lane.ProgressAt) = (lane.Dequeue(), (int)entry.Source.Overflow, Stopwatch.GetTimestamp());
+        if (lane is { Count: 0, Capacity: > KeptEntriesMax })
+            lane.TrimExcess();
+        if (entry.Payload is null)
+            entry.Source.HasGap = false;
+
+        // A backplane message can be larger than the queue's limit. From here on, only its copy counts.
+        if (entry.Source.Overflow == Overflow.Disconnect)
+            ReleasePayload(entry);
+        return true;
     }
 
-    private void Release(SharedMessage? message)
+    private void Schedule()
     {
-        if (message is null)
+        lock (_gate)
+        {
+            if (_isRunning || !Array.Exists(_lanes, static lane => lane?.Count > 0))
+                return;
+
+            _isRunning = true;
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
+    }
+
+    private Lane LaneOf(Overflow overflow) => _lanes[(int)overflow] ??= new Lane();
+
+    private Lane Append(OutboxEntry entry)
+    {
+        var lane = LaneOf(entry.Source.Overflow);
+        if (lane.Pending++ == 0)
+            lane.ProgressAt = Stopwatch.GetTimestamp();
+        entry.Source.Pending++;
+        lane.Enqueue(entry);
+        return lane;
+    }
+
+    private void Discard(Overflow overflow, Func<OutboxEntry, bool> isDiscarded)
+    {
+        var lane = _lanes[(int)overflow];
+        for (var left = lane?.Count ?? 0; left > 0; left--)
+        {
+            var entry = lane!.Dequeue();
+            if (isDiscarded(entry))
+                Finish(entry);
+            else
+                lane.Enqueue(entry);
+        }
+
+        // The lane may have been waiting for a discarded entry.
+        Schedule();
+    }
+
+    private void Finish(OutboxEntry entry)
+    {
+        ReleasePayload(entry);
+        entry.Copy?.Dispose();
+        entry.Source.Pending--;
+        LaneOf(entry.Source.Overflow).Pending--;
+        entry.Finished?.SetResult();
+        entry.Reached?.TrySetResult();
+    }
+
+    private void Hold(OutboxEntry entry, SharedPayload payload)
+    {
+        entry.Payload = payload;
+        payload.Hold(entry.Source.Pool);
+        if (entry.IsCounted)
+            LaneOf(entry.Source.Overflow).Bytes += payload.Bytes;
+    }
+
+    private void ReleasePayload(OutboxEntry entry)
+    {
+        if (entry.Payload is not { } payload)
             return;
 
-        _messageBytes -= message.Bytes;
-        message.Release(budget.Messages);
+        entry.Payload = null;
+        payload.Release(entry.Source.Pool);
+        if (entry.IsCounted)
+            LaneOf(entry.Source.Overflow).Bytes -= payload.Bytes;
+    }
+
+    private sealed class Lane() : Queue<OutboxEntry>(capacity: 1)
+    {
+        /// <summary>The number of entries that are queued or being written.</summary>
+        public int Pending { get; set; }
+
+        /// <summary>The size of the payloads that count against the connection's limit.</summary>
+        public long Bytes { get; set; }
+
+        /// <summary>The <see cref="Stopwatch"/> timestamp at which its last write began, or at which it stopped being idle.</summary>
+        public long ProgressAt { get; set; }
     }
 }

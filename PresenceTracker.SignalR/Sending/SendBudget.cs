@@ -63,11 +63,11 @@ internal sealed class SendBudget : IDisposable
     // The newest writes keep up to three quarters of the pool, and those of stalled clients only half.
     private void FreeOldestWrites(List<Outbox> waiting)
     {
-        HashSet<SharedMessage> kept = [];
+        HashSet<SharedPayload> kept = [];
         var bytes = 0L;
         foreach (var outbox in Enumerable.Reverse(waiting))
         {
-            if (outbox.Writing is not { } message || kept.Contains(message))
+            if (outbox.FirstMessage is not { } message || kept.Contains(message))
                 continue;
 
             var isStalled = Stalls.IsStalled(outbox);

@@ -69,7 +69,7 @@ internal sealed class StallMonitor : IDisposable
 
         try
         {
-            await write;
+            await write.ConfigureAwait(false);
         }
         finally
         {

@@ -33,11 +33,12 @@ internal sealed partial class ClientSession
         CheckCount("topics of a connection", count, _options.TopicsMax, nameof(PresenceHubOptions.TopicsMax));
 
     /// <returns>The meta with the application's fields.</returns>
-    public async Task<Meta> CheckJoinAsync(string topic, string key, Meta meta, CancellationToken cancellationToken)
+    public async Task<Meta> CheckJoinAsync(string topic, string key, Meta meta, bool isServerTracking, CancellationToken cancellationToken)
     {
         TakeCall();
-        (await _policy.CheckJoinAsync(Requester, topic, key, cancellationToken))?.Throw();
-        return await CheckMetaAsync(_client.Caller, topic, key, meta, cancellationToken);
+        var requester = isServerTracking ? Requester.ForServerTracking() : Requester;
+        (await _policy.CheckJoinAsync(requester, topic, key, cancellationToken))?.Throw();
+        return await CheckMetaAsync(requester.Caller, topic, key, meta, cancellationToken);
     }
 
     /// <returns>The meta with the application's fields.</returns>

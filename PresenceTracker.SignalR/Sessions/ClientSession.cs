@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Sessions;
 /// One connected client, on any endpoint: its identity, its grants and its budgets. A new token, a ban and a request to reauthorize all
 /// check the grants again and revoke those that fail. Expiry and a kick close the session. Thread-safe.
 /// </summary>
-internal sealed partial class ClientSession : IDisposable
+internal sealed partial class ClientSession : IOutboxOwner, IDisposable
 {
     // A Supabase client can switch users on one connection, and each of them is remembered.
     private const int UsersMax = 16;
@@ -49,7 +49,7 @@ internal sealed partial class ClientSession : IDisposable
     {
         (_registry, Id, _client, _policy, _options, _grants) = (registry, id, client, policy, registry.Options, grants);
         _began = registry.Time.GetTimestamp();
-        Outbox = new Outbox(registry.Budget, _options.ConnectionQueueBytesMax, this);
+        Outbox = new Outbox(_options.ConnectionQueueBytesMax, this);
     }
 
     public string Id { get; }
@@ -59,6 +59,14 @@ internal sealed partial class ClientSession : IDisposable
     public Outbox Outbox { get; }
 
     public SessionRegistry Registry => _registry;
+
+    public SendBudget Budget => _registry.Budget;
+
+    // Diffs collapse without loss, so they get a small part of the queue. Those of an event stream are not merged, and need more.
+    public long DiffBytesMax => _options.ConnectionQueueBytesMax / (Kind == ClientKind.EventStream ? 4 : 8);
+
+    /// <summary>Called with the topic when a presence of this connection has been untracked or removed. Must not block.</summary>
+    public Action<string>? PresenceRemoved { get; init; }
 
     /// <summary>Why the session was closed; null while it is open.</summary>
     public Refusal? ClosedFor => Volatile.Read(ref _closedFor);
@@ -174,7 +182,7 @@ internal sealed partial class ClientSession : IDisposable
     public void CheckAgainIfChanged(int epoch)
     {
         if (Epoch != epoch)
-            _ = CheckAgainAsync(_grants());
+            CheckAgainAsync(_grants()).LogIfFailed(_registry.Logger);
     }
 
     /// <summary>Stops all delivery, rejects further calls and closes the connection. The first reason counts.</summary>
@@ -200,6 +208,15 @@ internal sealed partial class ClientSession : IDisposable
         {
             // The connection ended by itself at the same moment.
         }
+    }
+
+    public void OnMessagesDropped(int count) => _registry.Metrics.Missed(count);
+
+    public void OnSendFailed(Exception failure)
+    {
+        if (ClosedFor is null && !IsAborted)
+            _registry.LogSendFailed(failure);
+        Close(Refusal.Internal);
     }
 
     /// <summary>The connection has ended.</summary>
@@ -297,7 +314,7 @@ internal sealed partial class ClientSession : IDisposable
         else
         {
             _client.DropExpiredToken();
-            _ = ReauthorizeAsync();
+            ReauthorizeAsync().LogIfFailed(_registry.Logger);
         }
     }
 

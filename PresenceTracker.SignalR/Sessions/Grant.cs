@@ -13,6 +13,9 @@ internal sealed record Grant(Func<Refusal, Task> RevokeAsync)
     /// <summary>Whether a client with a <see cref="Key"/> must also be allowed to list the topic. A reader always must.</summary>
     public bool NeedsList { get; init; }
 
+    /// <inheritdoc cref="PresenceCaller.IsServerTracking"/>
+    public bool IsServerTracking { get; init; }
+
     /// <summary>The keys of a friends list.</summary>
     public IReadOnlyCollection<string>? Keys { get; init; }
 }

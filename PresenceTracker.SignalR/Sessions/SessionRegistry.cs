@@ -3,6 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Enrichment;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 
@@ -30,18 +32,27 @@ internal sealed partial class SessionRegistry : IDisposable
         PolledFrames = new BytePool(Options.NodeQueueBytesMax / 4);
         Unauthenticated = new UnauthenticatedSessions(Options.NodeQueueBytesMax);
         Senders = new HttpSenders(Options, Time);
-        Messages = new MessageFeeds(tracker, Budget);
+        Messages = new MessageFeeds(tracker, Budget, logger);
         Metrics = new SessionMetrics(tracker.Self.Address, this);
+        var open = new OpenConnections(tracker, this);
+        Connections = new ConnectionTracker(tracker, Options, open);
+        if ((Options.ConnectionsPerKeyMax ?? Options.TopicsPerKeyMax) is not null)
+            open.Start();
 
+        tracker.Events.ConnectionPresenceRemoved += (id, topic) => _sessions.GetValueOrDefault(id)?.PresenceRemoved?.Invoke(topic);
         tracker.ConnectionRemoved += (id, reason) => _sessions.GetValueOrDefault(id)?.Close(Kicked(reason));
         tracker.UserRemoved += (userId, reason) => Array.ForEach(Of(userId), session => session.Close(Kicked(reason)));
         tracker.BanChanged += (key, _) => Array.ForEach(Of(key), session => session.EnforceBans());
-        tracker.ReauthorizationRequested += userId => Array.ForEach(Of(userId), session => _ = session.ReauthorizeAsync());
+        tracker.ReauthorizationRequested += userId => Array.ForEach(Of(userId), session => session.ReauthorizeAsync().LogIfFailed(logger));
     }
 
     public PresenceHubOptions Options { get; }
 
     public TimeProvider Time { get; }
+
+    public ILogger Logger => _logger;
+
+    public ConnectionTracker Connections { get; }
 
     public SendBudget Budget { get; }
 
@@ -66,11 +77,16 @@ internal sealed partial class SessionRegistry : IDisposable
     /// <summary>Adds the services that every endpoint needs.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        services.AddOptions();
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<PresenceHubOptions>, PresenceHubOptionsValidator>());
+        PresenceHubOptionsSetup.AddTo(services);
         services.TryAddSingleton<IPresenceAuthorizer, UserIdAuthorizer>();
         services.TryAddSingleton<AccessPolicy>();
         services.TryAddSingleton<SessionRegistry>();
+        services.TryAddSingleton<EnricherCalls>();
+        services.TryAddSingleton(provider =>
+        {
+            var sessions = provider.GetRequiredService<SessionRegistry>();
+            return ActivatorUtilities.CreateInstance<TopicFeeds>(provider, sessions.Options, sessions.Budget.Presence);
+        });
     }
 
     /// <summary>The reason for a kick, with the moderator's text.</summary>
@@ -130,6 +146,9 @@ internal sealed partial class SessionRegistry : IDisposable
         "A client sent a new token, but updating the trusted fields of its meta in '{Topic}' failed. The connection was closed"
     )]
     public partial void LogStampFailed(Exception exception, string topic);
+
+    [LoggerMessage(3043, LogLevel.Error, "The authorizer failed to check a delayed meta update in '{Topic}'. The update was dropped")]
+    public partial void LogUpdateFailed(Exception exception, string topic);
 
     private ClientSession[] Of(string userId)
     {

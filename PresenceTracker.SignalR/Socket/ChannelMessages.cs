@@ -17,16 +17,16 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     private readonly TaskCompletionSource _replied = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _wrapsPayloads;
 
-    /// <summary>Null until <see cref="StartAsync"/>.</summary>
+    /// <summary>Null until <see cref="SubscribeAsync"/>.</summary>
     public MessageListener? Listener { get; private set; }
 
     /// <summary>Whether the protocol itself uses this name.</summary>
     public static bool IsReserved(string name) =>
         name.Length == 0 || ReservedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
-    /// <summary>Starts to queue the topic's messages. They are sent after <see cref="Replied"/>.</summary>
+    /// <summary>Creates the listener, and waits until the other nodes send the topic's messages here.</summary>
     /// <exception cref="PresenceException">The topic is invalid, or the node has stopped.</exception>
-    public async Task StartAsync(ConnectionPresences presences)
+    public async Task SubscribeAsync(ConnectionPresences presences)
     {
         _wrapsPayloads = presences.Session.Registry.Options.WrapSocketPayloads;
         Listener = presences.NewListener(channel.Room, this);
@@ -38,11 +38,9 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         {
             // Messages from this node and from the nodes that did answer already arrive.
         }
-
-        Listener.Start();
     }
 
-    /// <summary>The reply to the join has been sent.</summary>
+    /// <summary>The reply to the join has been sent, so messages can follow.</summary>
     public void Replied() => _replied.TrySetResult();
 
     /// <summary>Nothing is sent after the task has completed.</summary>

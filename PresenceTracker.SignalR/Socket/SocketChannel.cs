@@ -20,6 +20,9 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
 
     public SocketJoin Join { get; } = join;
 
+    /// <summary>Sends the reply to the join, once. Null after it has been sent.</summary>
+    public Lazy<Task>? PendingReply { get; set; }
+
     public ChannelMessages Messages => field ??= new(connection, this);
 
     /// <summary>Of a client of Supabase that names no key: its key, unless it has signed in.</summary>

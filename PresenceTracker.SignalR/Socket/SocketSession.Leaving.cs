@@ -91,9 +91,15 @@ internal sealed partial class SocketSession
         await _connection.SendAsync(SocketFrames.Closed(_connection.Version, joinRef, topic, reason));
     }
 
-    private Task SendClosedAsync(SocketChannel channel, Refusal? reason = null) =>
-        _connection.SendAsync(SocketFrames.Closed(_connection.Version, channel.JoinRef, channel.Topic, reason));
+    private async Task SendClosedAsync(SocketChannel channel, Refusal? reason = null)
+    {
+        await ConfirmJoinAsync(channel);
+        await _connection.SendAsync(SocketFrames.Closed(_connection.Version, channel.JoinRef, channel.Topic, reason));
+    }
 
-    private Task SendFailedAsync(SocketChannel channel, Refusal reason) =>
-        _connection.SendAsync(SocketFrames.Crashed(_connection.Version, channel.JoinRef, channel.Topic, _user.Explain(reason)));
+    private async Task SendFailedAsync(SocketChannel channel, Refusal reason)
+    {
+        await ConfirmJoinAsync(channel);
+        await _connection.SendAsync(SocketFrames.Crashed(_connection.Version, channel.JoinRef, channel.Topic, _user.Explain(reason)));
+    }
 }

@@ -36,7 +36,7 @@ internal sealed partial class SocketSession
                 await _connection.SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, unsupported));
                 break;
             case "presence" when IsCalled(SocketJoin.TextIn(frame.Payload, "event"), "track"):
-                await _presences.TrackAsync(channel.Room, KeyOf(channel), SocketJoin.MetaIn(frame.Payload, "payload"));
+                await _presences.JoinOrUpdateAsync(channel.Room, KeyOf(channel), SocketJoin.MetaIn(frame.Payload, "payload"));
                 await ReplyAsync(frame);
                 break;
             case "presence" when IsCalled(SocketJoin.TextIn(frame.Payload, "event"), "untrack"):

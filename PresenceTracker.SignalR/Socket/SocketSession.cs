@@ -38,6 +38,7 @@ internal sealed partial class SocketSession : IPresenceClient
         SocketConnection connection,
         SocketUser user,
         Tracker tracker,
+        SessionRegistry sessions,
         TopicFeeds feeds,
         AccessPolicy policy,
         ILogger<SocketSession> logger,
@@ -45,7 +46,7 @@ internal sealed partial class SocketSession : IPresenceClient
     )
     {
         (_connection, _user, _metrics, _tracker, _logger, Aborted) = (connection, user, feeds.Metrics, tracker, logger, aborted);
-        _presences = new ConnectionPresences(tracker, feeds, policy, this);
+        _presences = new ConnectionPresences(tracker, sessions, feeds, policy, this);
         connection.Outbox = Session.Outbox;
     }
 
@@ -58,6 +59,8 @@ internal sealed partial class SocketSession : IPresenceClient
     public Credentials Credentials => _user.Credentials;
 
     public CancellationToken Aborted { get; }
+
+    private FeedFormat Format => _connection.Version == SocketVersion.V1 ? FeedFormat.SocketV1 : FeedFormat.SocketV2;
 
     /// <summary>Serves the connection until it ends, or the node stops.</summary>
     /// <param name="aborted">Cancelled when the connection has broken.</param>
@@ -116,8 +119,16 @@ internal sealed partial class SocketSession : IPresenceClient
 
     public ValueTask SendAsync(FeedMessage message) =>
         _closedFor is null && ChannelOf(message.Topic!) is { } channel
-            ? new ValueTask(_connection.SendAsync(message.ForSockets(_connection.Version), channel.PushStart))
+            ? new ValueTask(_connection.SendAsync(message.Encoded(Format, EncodePush), channel.PushStart))
             : default;
+
+    /// <summary>Encodes the part of a push that is the same for all channels.</summary>
+    private static byte[] EncodePush(FeedMessage message, FeedFormat format) =>
+        SocketFrames.PushRest(
+            format == FeedFormat.SocketV1 ? SocketVersion.V1 : SocketVersion.V2,
+            message.Name,
+            message.MarkedPayload.Utf8
+        );
 
     // A Supabase channel that changes between public and private keeps its name, and the feed of its former room ends a little later.
     private SocketChannel? ChannelOf(string room) =>
@@ -154,6 +165,7 @@ internal sealed partial class SocketSession : IPresenceClient
         var channel = _channels.GetValueOrDefault(frame.Topic);
         try
         {
+            await ConfirmJoinAsync(channel);
             await HandleAsync(frame, channel);
         }
         catch (TrackerStoppedException)
@@ -223,105 +235,6 @@ internal sealed partial class SocketSession : IPresenceClient
                 await ReplyAsync(frame);
                 break;
         }
-    }
-
-    private async Task JoinAsync(SocketFrame frame, SocketChannel? before)
-    {
-        try
-        {
-            await EnterAsync(frame, before);
-        }
-        catch (Exception refused) when (before is not null && refused is not LimitExceededException { IsTemporary: true })
-        {
-            // As Phoenix has it, the join before is over though this one is refused: the client takes itself to be in neither. Of one that
-            // only comes too fast, for which Phoenix has no rule, the client tries again, and nobody else is to see it go and come.
-            await EndAsync(before);
-            throw;
-        }
-        catch (LimitExceededException) when (before is not null)
-        {
-            before.RefusedJoinRef = frame.JoinRef;
-            throw;
-        }
-    }
-
-    private async Task EnterAsync(SocketFrame frame, SocketChannel? before)
-    {
-        if (frame.Fault is not null)
-        {
-            throw frame.Fault.ToException();
-        }
-
-        if (before is null && _channels.Count >= Session.Registry.Options.TopicsMax)
-        {
-            throw new PresenceRefusedException("too many channels joined", PresenceErrorCode.LimitExceeded);
-        }
-
-        var join = SocketJoin.Of(frame.Topic, frame.Payload);
-        if (join.IsRealtime && SocketJoin.TextIn(frame.Payload, "access_token") is { } token)
-        {
-            await SignInAsync(token);
-            before = _channels.GetValueOrDefault(frame.Topic);
-        }
-
-        if (join.Key is not null)
-        {
-            // Also of who tracks later, so that it is told when it names the key.
-            _tracker.Settings.CheckKey(join.Key);
-        }
-
-        var channel = new SocketChannel(_connection, frame.Topic, frame.JoinRef ?? frame.Ref, join)
-        {
-            IsNamedByClient = frame.JoinRef is not null,
-        };
-        _joining = channel;
-        try
-        {
-            await _presences.ReplaceAsync(
-                join.Room,
-                join.Meta is null ? null : join.Key,
-                join.Meta ?? Meta.Empty,
-                join.WantsPresence ? FeedKind.Members : FeedKind.None,
-                accepted: () => AcceptAsync(frame, channel, before)
-            );
-        }
-        catch
-        {
-            await channel.Messages.EndAsync();
-            throw;
-        }
-        finally
-        {
-            _joining = null;
-        }
-
-        if (before is not null && before.Room != join.Room)
-        {
-            await _presences.LeaveIfJoinedAsync(before.Room);
-        }
-    }
-
-    private async Task AcceptAsync(SocketFrame frame, SocketChannel channel, SocketChannel? before)
-    {
-        await channel.Messages.StartAsync(_presences);
-
-        // Nothing of the join before is sent behind the reply to this one.
-        await (before?.Messages.EndAsync() ?? Task.CompletedTask);
-        _latest = _channels[channel.Topic] = channel;
-        await _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
-            {
-                if (channel.IsRealtime)
-                {
-                    json.WriteStartArray("postgres_changes");
-                    json.WriteEndArray();
-                }
-            }));
-        if (before is not null)
-        {
-            await SendClosedAsync(before);
-        }
-
-        channel.Messages.Replied();
     }
 
     private async Task LeaveAsync(SocketFrame frame, SocketChannel channel)

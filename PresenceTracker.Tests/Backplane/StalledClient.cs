@@ -28,5 +28,14 @@ internal sealed class StalledClient(RawHubSocket socket, string id) : IDisposabl
         }
     }
 
+    public async Task<string> ReadInvocationIdAsync()
+    {
+        while (true)
+        {
+            if ((string?)JsonNode.Parse((await socket.ReadRecordAsync())!)!["invocationId"] is { } invocationId)
+                return invocationId;
+        }
+    }
+
     public void Dispose() => socket.Dispose();
 }

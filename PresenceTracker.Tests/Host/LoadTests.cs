@@ -87,7 +87,7 @@ public sealed class LoadTests(ITestOutputHelper output)
         }
 
         Assert.Equal(2, await host.MetricAsync("presence_subscriptions_lagged_total"));
-        Assert.Equal(QueueDiffsMax, await host.MetricAsync("presence_subscriptions_queued_max"));
+        Assert.Equal(QueueDiffsMax, await host.MetricAsync("presence_feeds_queued_max"));
         var diffs = await CatchUpAsync(host, stalled);
         Assert.InRange(diffs, QueueDiffsMax, FloodChanges / 2);
         Figures.Print(
@@ -129,7 +129,7 @@ public sealed class LoadTests(ITestOutputHelper output)
                 + $"{Summarize(after)}, and before after {Summarize(baseline)}, with {grown:F1} MB more in use"
         );
         Assert.Equal(1, await host.MetricAsync("presence_subscriptions_lagged_total"));
-        Assert.Equal(ShortQueueDiffsMax, await host.MetricAsync("presence_subscriptions_queued_max"));
+        Assert.Equal(ShortQueueDiffsMax, await host.MetricAsync("presence_feeds_queued_max"));
         Assert.True(Median(after) <= 2 * Median(baseline), $"a median of {Median(after)}, and before of {Median(baseline)}");
         Assert.True(grown <= UsedMegabytesMax, $"{grown} MB more");
 

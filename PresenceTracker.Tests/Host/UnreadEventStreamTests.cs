@@ -69,6 +69,6 @@ public sealed class UnreadEventStreamTests
             fullSamples = Queued() == QueueDiffsMax ? fullSamples + 1 : 0;
         }
 
-        double Queued() => probe.Read("presence.subscriptions.queued.max");
+        double Queued() => probe.Read("presence.feeds.queued.max");
     }
 }

@@ -3,13 +3,15 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>A feed that fails is told, and leaves nothing behind.</summary>
+/// <summary>A failed write closes the connection, which leaves no subscription behind.</summary>
 public sealed class BrokenFeedTests : IAsyncLifetime
 {
     private const string Broken = "broken";
     private const string Fine = "fine";
 
-    private readonly PresenceNode _node = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Hocon = "akka.loglevel = OFF" });
+    private readonly PresenceNode _node = PresenceNode.Start(
+        new PresenceTrackerOptions { NodePort = 0, Hocon = "akka.loglevel = OFF, presence.leave-grace = 0 s" }
+    );
     private LoneConnections _connections = null!;
     private ConnectionPresences _presences = null!;
     private MeterProbe _probe = null!;
@@ -21,8 +23,8 @@ public sealed class BrokenFeedTests : IAsyncLifetime
         _connections = new LoneConnections(_node.Tracker);
         var client = ClientThatFailsAt(Broken);
         _presences = _connections.Open(client);
-        await _presences.JoinAsync(Broken, "alice", Meta.Empty);
         await _presences.JoinAsync(Fine, "alice", Meta.Empty);
+        await _presences.JoinAsync(Broken, "alice", Meta.Empty);
         await Expect.UntilAsync(() => client.IsAborted, "the connection is aborted");
     }
 
@@ -34,33 +36,26 @@ public sealed class BrokenFeedTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_end_of_the_connection_ends_the_other_feeds_too()
+    public async Task Closing_the_connection_ends_all_its_feeds_and_presences()
     {
-        await Assert.ThrowsAsync<InvalidOperationException>(_presences.CloseAsync);
+        await _presences.CloseAsync();
 
         await SubscriptionsAsync(0);
+        await Expect.UntilAsync(() => !_node.Tracker.IsOnline("alice"), "alice to leave");
     }
 
     [Fact]
-    public async Task Whoever_leaves_is_gone_all_the_same()
+    public async Task A_later_join_is_rejected_and_subscribes_to_nothing()
     {
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _presences.LeaveAsync(Broken));
+        var rejected = await Assert.ThrowsAnyAsync<PresenceException>(() => _presences.JoinAsync("later", "alice", Meta.Empty));
 
-        Assert.Empty(_node.Tracker.List(Broken));
-        await SubscriptionsAsync(1);
+        Assert.Equal(PresenceErrorCode.InternalError, rejected.Code);
+        Assert.Empty(_node.Tracker.List("later"));
+        await SubscriptionsAsync(2);
     }
 
     [Fact]
-    public async Task Whoever_joins_in_vain_is_not_listed_and_follows_nothing()
-    {
-        await Assert.ThrowsAsync<InvalidOperationException>(() => _presences.JoinAsync(Broken, "alice", Meta.Empty));
-
-        Assert.Empty(_node.Tracker.List(Broken));
-        await SubscriptionsAsync(1);
-    }
-
-    [Fact]
-    public async Task Whoever_watches_other_keys_when_the_feed_of_the_first_has_failed_watches_none()
+    public async Task A_failed_write_of_a_friends_list_closes_the_connection_too()
     {
         var client = ClientThatFailsAt(topic: null);
         var presences = _connections.Open(client);
@@ -68,7 +63,7 @@ public sealed class BrokenFeedTests : IAsyncLifetime
         await Expect.UntilAsync(() => client.IsAborted, "the connection is aborted");
         await SubscriptionsAsync(3);
 
-        await Assert.ThrowsAsync<InvalidOperationException>(() => presences.WatchAsync(["bob"]));
+        await presences.CloseAsync();
 
         await SubscriptionsAsync(2);
     }

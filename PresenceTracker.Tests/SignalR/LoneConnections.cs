@@ -18,19 +18,31 @@ internal sealed class LoneConnections : IDisposable
     private readonly EnricherCalls _enricher;
 
     /// <param name="ofFeeds">Of the node whose changes they are told, if that is another one.</param>
-    public LoneConnections(Tracker tracker, Tracker? ofFeeds = null)
+    public LoneConnections(Tracker tracker, Tracker? ofFeeds = null, PresenceHubOptions? feedOptions = null, TimeProvider? feedTime = null)
     {
         _tracker = tracker;
         _enricher = new EnricherCalls(ofFeeds ?? tracker, Defaults, NullLogger<EnricherCalls>.Instance);
-        Feeds = new TopicFeeds(ofFeeds ?? tracker, _enricher, new SessionRegistry(tracker, Defaults, NullLogger<SessionRegistry>.Instance));
+        Sessions = new SessionRegistry(tracker, Defaults, NullLogger<SessionRegistry>.Instance);
+        Feeds = new TopicFeeds(
+            ofFeeds ?? tracker,
+            _enricher,
+            feedOptions ?? Defaults.Value,
+            Sessions.Budget.Presence,
+            NullLogger<TopicFeeds>.Instance
+        )
+        {
+            Time = feedTime ?? TimeProvider.System,
+        };
     }
+
+    public SessionRegistry Sessions { get; }
 
     public TopicFeeds Feeds { get; }
 
     public ConnectionPresences Open(IPresenceClient client, IPresenceAuthorizer? authorizer = null, TimeProvider? time = null)
     {
         var policy = new AccessPolicy(_tracker, authorizer ?? new OpenAuthorizer(), Defaults);
-        var presences = new ConnectionPresences(_tracker, Feeds, policy, client, time);
+        var presences = new ConnectionPresences(_tracker, Sessions, Feeds, policy, client, time);
         presences.Session.Start();
         return presences;
     }
@@ -38,7 +50,7 @@ internal sealed class LoneConnections : IDisposable
     public void Dispose()
     {
         Feeds.Dispose();
-        Feeds.Sessions.Dispose();
+        Sessions.Dispose();
         _enricher.Dispose();
     }
 }

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Tests.SignalR;
 
@@ -39,6 +40,37 @@ public sealed class ReconnectTests
         await ann.InvokeAsync<JsonElement>("Update", Room, new { n = 2 }).InTime();
         Assert.Equal("""{"n":2}""", (await told.NextEventAsync()).Presence.Meta.ToString());
         Assert.False(ended);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_removed_presence_stays_removed_after_a_stateful_reconnect(bool isRemovedWhileDisconnected)
+    {
+        await using var app = await HubApp.StartAsync("presence.leave-grace = 1 h", map: app =>
+            app.MapPresenceHub("/stateful", options => options.AllowStatefulReconnects = true)
+        );
+        await using var balancer = new Balancer(app.Url);
+        await using var ann = new HubConnectionBuilder().WithUrl(new Uri(balancer.Url, "/stateful")).WithStatefulReconnect().Build();
+        await ann.StartAsync().InTime();
+        await ann.InvokeAsync("Join", Room, "ann", null).InTime();
+        await using var room = await app.Tracker.SubscribeAsync(Room);
+        var session = Assert.Single(app.Services.GetRequiredService<SessionRegistry>().All);
+
+        await (isRemovedWhileDisconnected ? DisconnectAsync() : RemoveAsync());
+        await (isRemovedWhileDisconnected ? RemoveAsync() : DisconnectAsync());
+        balancer.Heal();
+        await Expect.UntilAsync(() => !session.HasLostSocket, "the connection to resume");
+
+        Assert.Empty((await ann.InvokeAsync<JsonElement>("List", Room).InTime()).EnumerateObject());
+
+        Task RemoveAsync() => Task.WhenAll(app.Tracker.UntrackKeyAsync(Room, "ann"), room.NextAsync());
+
+        Task DisconnectAsync()
+        {
+            balancer.Cut();
+            return Expect.UntilAsync(() => session.HasLostSocket, "the socket to break");
+        }
     }
 
     [Fact]

@@ -12,7 +12,7 @@ public sealed class ReturnedSocketTests
         var client = new LoneClient();
         var presences = connections.Open(client);
         presences.SocketLost();
-        Assert.False(connections.Feeds.Sessions.IsOpen(client.ConnectionId));
+        Assert.False(connections.Sessions.IsOpen(client.ConnectionId));
 
         // The call has found that the socket is lost, and is about to say so.
         client.Asked = presences.SocketReturned;
@@ -20,7 +20,7 @@ public sealed class ReturnedSocketTests
         Assert.Null(client.Asked);
 
         await AskAsync();
-        Assert.True(connections.Feeds.Sessions.IsOpen(client.ConnectionId));
+        Assert.True(connections.Sessions.IsOpen(client.ConnectionId));
 
         Task AskAsync() => presences.AskAsync(["ann"], _ => true).InTime();
     }
@@ -39,7 +39,7 @@ public sealed class ReturnedSocketTests
         presences.SocketLost();
         presences.SocketReturned();
 
-        Assert.True(connections.Feeds.Sessions.IsOpen(client.ConnectionId));
+        Assert.True(connections.Sessions.IsOpen(client.ConnectionId));
         authorizer.Answer.SetResult();
         await joining.InTime();
     }

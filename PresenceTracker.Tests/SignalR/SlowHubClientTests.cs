@@ -1,11 +1,33 @@
 using Microsoft.AspNetCore.Builder;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.Tests.Overuse;
 
 namespace PresenceTracker.Tests.SignalR;
 
 public sealed class SlowHubClientTests
 {
     private const string Room = "room:1";
+
+    [Fact]
+    public async Task A_large_list_result_counts_against_the_budget_until_the_client_has_read_it()
+    {
+        await using var app = await HubApp.StartAsync();
+        var copies = app.Services.GetRequiredService<SessionRegistry>().Budget.Copies;
+        var meta = Metas.From(new { text = new string('x', 2_000) });
+        await app.Tracker.TrackManyAsync([
+            .. Enumerable.Range(0, 500).Select(n => new TrackRequest(Room, $"u{n}", Owner.Connection("c"), meta)),
+        ]);
+        using var slow = await Listener.OpenAsync(app.Url, Overuse.Transport.Hub, ["other"], isNarrow: true);
+
+        await slow.CallAsync("List", Room);
+
+        Assert.True(await slow.ReadUntilAsync("xxxx"));
+        Assert.InRange(copies.Bytes, 2_000_000, 2_200_000);
+        await slow.EchoAsync("the end");
+        Assert.True(await slow.ReadUntilAsync("the end"));
+        await Expect.UntilAsync(() => copies.Bytes == 0, "the memory to be released");
+    }
 
     [Fact]
     public async Task A_client_that_does_not_read_holds_up_nobody_and_is_led_to_the_present_state()

@@ -1,11 +1,7 @@
 using System.Threading.Channels;
-using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.SignalR.Sending;
 
 namespace PresenceTracker.Tests.SignalR;
 
@@ -15,20 +11,11 @@ public sealed class TopicFeedTests : IAsyncLifetime
 
     private readonly PresenceNode _node = PresenceNode.Start(new PresenceTrackerOptions { InMemory = true, Hocon = "akka.loglevel = OFF" });
     private LoneConnections _connections = null!;
-    private EnricherCalls _enricher = null!;
-    private TopicFeed _feed = null!;
 
-    public async Task InitializeAsync()
-    {
-        await _node.Tracker.Ready.InTime();
-        _connections = new LoneConnections(_node.Tracker);
-        _enricher = new EnricherCalls(_node.Tracker, Options.Create(new PresenceHubOptions()), NullLogger<EnricherCalls>.Instance);
-    }
+    public Task InitializeAsync() => _node.Tracker.Ready.InTime();
 
     public async Task DisposeAsync()
     {
-        await _feed.EndAsync();
-        _enricher.Dispose();
         _connections.Dispose();
         await _node.DisposeAsync();
     }
@@ -76,8 +63,7 @@ public sealed class TopicFeedTests : IAsyncLifetime
 
     private async Task StartAsync(int members, PresenceHubOptions options, TimeProvider time, Action<FeedMessage> writeDiff)
     {
-        _feed = new TopicFeed(Room, _node.Tracker, _enricher, options, _connections.Feeds.Metrics, new BytePool(long.MaxValue), time);
-        await _feed.StartAsync().InTime();
+        _connections = new LoneConnections(_node.Tracker, feedOptions: options, feedTime: time);
         var states = 0;
         var client = new LoneClient(message =>
         {
@@ -87,10 +73,9 @@ public sealed class TopicFeedTests : IAsyncLifetime
                 writeDiff(message);
             return ValueTask.CompletedTask;
         });
-        var outbox = _connections.Open(client).Session.Outbox;
         for (var i = 0; i < members; i++)
         {
-            new TopicMember(_connections.Feeds, _feed, client, outbox).Start();
+            await _connections.Open(client).JoinAsync(new(Room, Key: null, Meta.Empty, FeedKind.Members));
         }
 
         await Expect.UntilAsync(() => Volatile.Read(ref states) == members, "every member has the state");

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR;
@@ -10,6 +11,29 @@ public sealed class UpdateCoalescingTests
 
     private readonly FakeTimeProvider _time = new();
     private readonly TimeSpan _interval = new PresenceHubOptions().UpdateInterval;
+
+    [Fact]
+    public async Task The_size_limit_and_the_update_interval_apply_before_the_authorizer()
+    {
+        await using var node = PresenceNode.Start(new PresenceTrackerOptions { InMemory = true, Hocon = "presence.limits.meta = 100" });
+        using var connections = new LoneConnections(node.Tracker);
+        var authorizer = new CountingAuthorizer();
+        var alice = connections.Open(new LoneClient(), authorizer, _time);
+        var oversized = Metas.From(new { text = new string('x', 100) });
+        await Assert.ThrowsAsync<LimitExceededException>(() => alice.JoinAsync(Room, "alice", oversized));
+        await alice.JoinAsync(Room, "alice", Numbered(0));
+        await Assert.ThrowsAsync<LimitExceededException>(() => alice.UpdateAsync(Room, oversized));
+        Assert.Equal(1, authorizer.Calls);
+        await using var room = await node.Tracker.SubscribeAsync(Room);
+
+        for (var n = 1; n <= 1_000; n++)
+            await alice.UpdateAsync(Room, Numbered(n));
+        _time.Advance(_interval);
+
+        // The join, a burst of ten, and the last update.
+        Assert.Equal(2, await room.CountUntilAsync("""{"n":1000,"call":12}"""));
+        await alice.CloseAsync();
+    }
 
     [Fact]
     public async Task Of_the_updates_within_an_interval_the_last_is_published()
@@ -86,4 +110,17 @@ public sealed class UpdateCoalescingTests
     }
 
     private static Meta Numbered(int n) => Metas.From(new { n });
+
+    private sealed class CountingAuthorizer : OpenAuthorizer
+    {
+        public int Calls { get; private set; }
+
+        public override ValueTask<Meta> StampMetaAsync(
+            PresenceCaller caller,
+            string topic,
+            string key,
+            Meta meta,
+            CancellationToken cancellationToken
+        ) => new(meta.With(new { call = ++Calls }));
+    }
 }

@@ -84,6 +84,7 @@ internal sealed class DiffPublisher : ReceiveActor
         _runtime.Events.RaiseRefreshed(message.Changes);
         foreach (var diff in message.Changes.Diffs)
         {
+            _runtime.Events.RaiseRemovals(diff);
             if (_byTopic.TryGetValue(diff.Topic, out var subscriptions))
             {
                 Publish(diff, subscriptions);

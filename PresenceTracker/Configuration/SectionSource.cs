@@ -20,7 +20,12 @@ internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> 
                     .Prepend(KeyValuePair.Create(child.Key, child.Value))
             );
 
-    public List<SettingValue> Read(IConfiguration section) => Read((section as IConfigurationSection)?.Path ?? "", EntriesOf(section));
+    /// <summary>Reads a node's section, without the keys that belong to <see cref="HubSection"/>.</summary>
+    public List<SettingValue> Read(IConfiguration section)
+    {
+        var path = (section as IConfigurationSection)?.Path ?? "";
+        return Read(path, EntriesOf(section).Where(entry => !HubSection.Contains($"{path}:{entry.Key}")));
+    }
 
     /// <param name="section">The path of the section.</param>
     /// <param name="entries">The entries below it, by their relative paths.</param>

@@ -1,7 +1,3 @@
-#pragma warning disable IDE0005 // PresenceTracker.SignalR also compiles this file, and has other global usings.
-using System.Collections.Immutable;
-using PresenceTracker.Protocol.Identity;
-
 namespace PresenceTracker.Messages;
 
 /// <summary>

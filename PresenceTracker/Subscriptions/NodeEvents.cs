@@ -20,6 +20,12 @@ internal sealed class NodeEvents
 
     public event Action<string, PresenceBan>? BanChanged;
 
+    /// <summary>
+    /// Raised with the connection id and the topic when a call, as opposed to a timeout, has ended a presence of a connection on any node.
+    /// Raised on a thread of the tracker, so a handler must not block.
+    /// </summary>
+    public event Action<string, string>? ConnectionPresenceRemoved;
+
     /// <summary>The log for handler failures; set before any event is raised.</summary>
     public ILogger Log { get; set; } = NullLogger.Instance;
 
@@ -90,6 +96,21 @@ internal sealed class NodeEvents
                     Log.EventHandlerFailed(exception, nameof(Refreshed));
                 }
             }
+        }
+    }
+
+    public void RaiseRemovals(TopicDiff diff)
+    {
+        if (ConnectionPresenceRemoved is not { } handlers)
+            return;
+
+        foreach (var change in diff.Events)
+        {
+            if (
+                change is { Reason: LeaveReason.Removed or LeaveReason.Untracked, Presence.Owner: var owner }
+                && Owner.ConnectionOwner.IsId(owner)
+            )
+                Raise(handlers, nameof(ConnectionPresenceRemoved), Owner.ConnectionOwner.Of(owner).ConnectionId, diff.Topic);
         }
     }
 

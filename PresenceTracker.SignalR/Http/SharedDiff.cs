@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using PresenceTracker.SignalR.Phoenix;
 
-namespace PresenceTracker.SignalR.Sending;
+namespace PresenceTracker.SignalR.Http;
 
-/// <summary>The memory of a diff that event streams wait for: its presences and their encoding. Thread-safe.</summary>
+/// <summary>The memory of a diff that streams of many topics wait for: its presences and their encoding. Thread-safe.</summary>
 internal sealed class SharedDiff : SharedPayload
 {
     // The part of the topic's tree that the diff keeps alive.
@@ -11,17 +11,9 @@ internal sealed class SharedDiff : SharedPayload
 
     private static readonly ConditionalWeakTable<TopicDiff, SharedDiff> Known = [];
 
-    private bool _isClaimed;
-
     private SharedDiff(long encodedBytes)
-        : base((2 * encodedBytes) + OverheadBytes) => EncodedBytes = encodedBytes;
-
-    /// <summary>An estimate.</summary>
-    public long EncodedBytes { get; }
+        : base((2 * encodedBytes) + OverheadBytes) { }
 
     public static SharedDiff Of(TopicDiff diff) =>
         Known.GetValue(diff, static diff => new SharedDiff(PhoenixJson.EstimateBytes(diff.Events.Select(change => change.Presence))));
-
-    /// <returns>True for the first stream that asks. The others share its encoding.</returns>
-    public bool TryClaim() => !Interlocked.Exchange(ref _isClaimed, true);
 }

@@ -1,51 +1,49 @@
 using PresenceTracker.Messages;
 
-namespace PresenceTracker.SignalR.Sending;
+namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>One client's subscription to the messages of one topic. Thread-safe.</summary>
 internal sealed class MessageListener(MessageFeeds feeds, MessageFeeds.Feed feed, Outbox outbox, IMessageSink sink)
+    : OutboxSource(Overflow.ReportGap, outbox.Budget.Messages)
 {
-    private bool _isEnded;
-
-    public string Topic => feed.Topic;
-
-    public IMessageSink Sink => sink;
+    private bool _isReleased;
 
     /// <summary>Completes when every node sends the topic's messages here. Fails if the topic is invalid or the node has stopped.</summary>
     public Task Ready => feed.Ready;
 
-    public bool IsEnded => Volatile.Read(ref _isEnded);
-
     /// <summary>A message that the client is publishing and does not want back.</summary>
     public TopicMessage? Skipped { get; set; }
-
-    /// <summary>Whether the outbox holds a notice of missed messages for this listener. Guarded by the outbox's lock.</summary>
-    public bool HasGap { get; set; }
 
     public void Start()
     {
         feed.Listeners.Add(this);
-        if (IsEnded)
+        if (Volatile.Read(ref _isReleased))
             feed.Listeners.Remove(this);
     }
 
     public void Offer(SharedMessage message)
     {
         if (message.Message != Skipped)
-            outbox.Enqueue(this, message);
+            outbox.TrySend(this, message);
     }
 
     /// <summary>Discards what is queued. The task completes when no write for this listener is in progress any more.</summary>
     public Task EndAsync()
     {
-        if (!Interlocked.Exchange(ref _isEnded, true))
+        if (!Interlocked.Exchange(ref _isReleased, true))
         {
             feed.Listeners.Remove(this);
             feeds.Release(feed);
         }
 
-        return outbox.RemoveAsync(this);
+        return outbox.EndAsync(this);
     }
+
+    public override ValueTask WriteAsync(SharedPayload payload) => sink.SendAsync((SharedMessage)payload);
+
+    public override ValueTask ReportGapAsync() => sink.ReportGapAsync(feed.Topic);
+
+    public override CopyLimiter.Reservation? ReserveCopy(SharedPayload payload) => sink.ReserveCopy((SharedMessage)payload);
 }
 
 /// <summary>Writes a topic's messages in the wire format of an endpoint. A connection's outbox makes one call at a time.</summary>
@@ -53,6 +51,9 @@ internal interface IMessageSink
 {
     /// <summary>Completes when the connection has room for more.</summary>
     ValueTask SendAsync(SharedMessage message);
+
+    /// <inheritdoc cref="OutboxSource.ReserveCopy"/>
+    CopyLimiter.Reservation? ReserveCopy(SharedMessage message) => null;
 
     /// <summary>Reports that messages were dropped at this point, or ends the subscription if the protocol cannot say so.</summary>
     ValueTask ReportGapAsync(string topic);

@@ -1,10 +1,10 @@
+using Microsoft.Extensions.Logging;
 using PresenceTracker.Messages;
-using PresenceTracker.SignalR.Feeds;
 
-namespace PresenceTracker.SignalR.Sending;
+namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>Subscribes to a topic's messages once for all clients of this node, and puts each into their outboxes. Thread-safe.</summary>
-internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
+internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, ILogger logger)
 {
     private readonly Dictionary<string, Feed> _feeds = new(StringComparer.Ordinal);
 
@@ -30,7 +30,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
             _feeds.Remove(feed.Topic);
         }
 
-        _ = feed.EndAsync();
+        feed.EndAsync().LogIfFailed(logger);
     }
 
     internal sealed class Feed

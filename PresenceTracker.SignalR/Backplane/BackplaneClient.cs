@@ -1,0 +1,133 @@
+using System.Diagnostics;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.SignalR.Backplane;
+
+/// <summary>
+/// Sends hub messages to one connection through its <see cref="Outbox"/>. It never skips a message: if too many wait, the connection is
+/// closed with a reason. Thread-safe.
+/// </summary>
+internal sealed class BackplaneClient : OutboxSource
+{
+    // Progress counts in steps of this size, so that a trickle does not look like a client that keeps up.
+    private const int ProgressBytes = 1024 * 1024;
+
+    // SignalR itself ends a connection that reads nothing for 10 to 15 s. A client that reads slowly gets this long to reach the reason.
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly BackplaneBudget _budget;
+    private readonly Outbox _outbox;
+    private long _progressAt;
+    private long _bytesSinceProgress;
+    private bool _hasWaitedForCopy;
+    private bool _isClosed;
+
+    public BackplaneClient(HubConnectionContext connection, BackplaneBudget budget)
+        : base(Overflow.Disconnect, budget.Messages)
+    {
+        (Connection, _budget) = (connection, budget);
+
+        // With AddPresence, the connection's session has already created the outbox.
+        _outbox = connection.Features.Get<Outbox>() ?? new Outbox(budget.ClientBytesMax, owner: null);
+        budget.Add(this);
+    }
+
+    public HubConnectionContext Connection { get; }
+
+    public long Bytes => _outbox.BytesOf(Overflow);
+
+    public bool IsBacklogged => Bytes >= _budget.ClientBytesMax / 2;
+
+    /// <inheritdoc cref="Outbox.IsBackplaneFull"/>
+    public bool IsFull => _outbox.IsBackplaneFull;
+
+    /// <inheritdoc cref="Outbox.IsWriting"/>
+    public bool IsWriting => _outbox.IsWriting;
+
+    /// <summary>The <see cref="Stopwatch"/> timestamp at which the client completed its last MiB, or began to lag.</summary>
+    public long ProgressAt => Volatile.Read(ref _progressAt);
+
+    public void Send(OutgoingMessage message, TaskCompletionSource? finished = null)
+    {
+        if (Pending == 0)
+            RecordProgress();
+        if (!_outbox.TrySend(this, message, finished))
+            Disconnect(nameof(PresenceHubOptions.ConnectionQueueBytesMax));
+    }
+
+    /// <inheritdoc cref="SendAsync(SerializedMessage)"/>
+    public async Task SendAsync(HubMessage message) =>
+        await SendAsync(new SerializedMessage(Connection.Protocol.Name, Connection.Protocol.GetMessageBytes(message)));
+
+    /// <summary>Sends a message to this client only. Like the Redis backplane, it waits, so that the sender gets backpressure.</summary>
+    /// <returns>Completes when the message has been written, or the connection has ended.</returns>
+    public Task SendAsync(SerializedMessage encoded)
+    {
+        _budget.ShedIfFull();
+        var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Send(new OutgoingMessage(encoded, lane: Connection.ConnectionId), finished);
+        return finished.Task;
+    }
+
+    /// <summary>Discards the queued messages, and all later ones.</summary>
+    /// <returns>False if it was closed already.</returns>
+    public bool Close()
+    {
+        _ = _outbox.EndAsync(this);
+        _budget.Remove(this);
+        return !Interlocked.Exchange(ref _isClosed, true);
+    }
+
+    /// <summary>Discards the queued messages, and closes the connection so that the client finds out and reconnects.</summary>
+    /// <param name="option">The limit that was exceeded.</param>
+    public void Disconnect(string option)
+    {
+        if (!Close())
+            return;
+
+        _budget.Disconnected(Connection.ConnectionId, option);
+        Task.Run(() => CloseConnectionAsync(option)).LogIfFailed(_budget.Logger);
+    }
+
+    public override CopyLimiter.Reservation ReserveCopy(SharedPayload payload)
+    {
+        var copy = _budget.Copies.Reserve(this, ((OutgoingMessage)payload).Lane, payload.Bytes);
+        _hasWaitedForCopy = !copy.Task.IsCompleted;
+        return copy;
+    }
+
+    public override async ValueTask WriteAsync(SharedPayload payload)
+    {
+        if (payload.IsLarge)
+        {
+            _budget.CopyStartedAt = Stopwatch.GetTimestamp();
+
+            // The wait was caused by other clients, so it must not make this one look stalled.
+            if (_hasWaitedForCopy)
+                RecordProgress();
+        }
+
+        // SignalR itself logs a failed write, and ends the connection.
+        var write = _outbox.WatchAsync(Connection.WriteAsync(((OutgoingMessage)payload).Serialized), payload.Bytes);
+        await write.AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if ((_bytesSinceProgress += payload.Bytes) >= ProgressBytes)
+            RecordProgress();
+    }
+
+    private void RecordProgress()
+    {
+        _bytesSinceProgress = 0;
+        Volatile.Write(ref _progressAt, Stopwatch.GetTimestamp());
+    }
+
+    private async Task CloseConnectionAsync(string option)
+    {
+        var reason = $"The client did not read fast enough and has missed messages (option: {option}).";
+        var write = Connection.WriteAsync(new CloseMessage(reason, allowReconnect: true)).AsTask();
+        await write.WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!Connection.ConnectionAborted.IsCancellationRequested)
+            HubClient.End(Connection.Features, Connection.Abort);
+    }
+}

@@ -1,0 +1,64 @@
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>
+/// Decides the minimum time between two batches of a topic, from its size and its rate of change. See decision 20 in
+/// docs/internals/decisions.md. Not thread-safe.
+/// </summary>
+internal sealed class BatchWindow(PresenceHubOptions options)
+{
+    // The rate is measured over this many diffs, so that a short burst in a quiet topic is not delayed.
+    private const int SampleDiffs = 16;
+
+    private static readonly TimeSpan RateWindowMax = TimeSpan.FromMilliseconds(50);
+
+    // Timers are not more precise.
+    private static readonly TimeSpan RateWindowMin = TimeSpan.FromMilliseconds(2);
+
+    private TimeSpan _rateWindow;
+    private TimeSpan _sampleTime;
+    private int _sampleDiffs;
+
+    /// <summary>The window that the number of subscribers alone demands. Can be called from any thread.</summary>
+    public TimeSpan ForSize(int subscribers) => Min(options.DiffWindowPerConnection * subscribers, options.DiffWindowMax);
+
+    public TimeSpan For(int subscribers) =>
+        subscribers > 0 && options.HasDefaultDiffWindow
+            ? Max(ForSize(subscribers), Min(_rateWindow, options.DiffWindowMax))
+            : ForSize(subscribers);
+
+    /// <summary>Adapts the window to a batch that is being sent.</summary>
+    /// <param name="elapsed">The time since the previous batch.</param>
+    public void Record(int diffs, TimeSpan elapsed)
+    {
+        if (_rateWindow == TimeSpan.Zero)
+            Sample(diffs, elapsed);
+        else if (elapsed > 4 * RateWindowMax)
+            _rateWindow = TimeSpan.Zero;
+        else if (diffs > 1)
+            _rateWindow = Min(2 * _rateWindow, RateWindowMax);
+        else
+        {
+            // Waiting saved no write. In a topic that has filled the widest window, that can happen once by chance.
+            _rateWindow = _rateWindow == RateWindowMax ? RateWindowMax / 2 : TimeSpan.Zero;
+        }
+    }
+
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
+
+    // Batching starts if the widest window would hold at least two diffs, with a window that should hold four.
+    private void Sample(int diffs, TimeSpan elapsed)
+    {
+        (_sampleDiffs, _sampleTime) = (_sampleDiffs + diffs, _sampleTime + elapsed);
+        if (_sampleDiffs < SampleDiffs)
+            return;
+
+        var meanInterval = _sampleTime / _sampleDiffs;
+        if (2 * meanInterval <= RateWindowMax)
+            _rateWindow = Max(RateWindowMin, Min(4 * meanInterval, RateWindowMax));
+        (_sampleDiffs, _sampleTime) = (0, TimeSpan.Zero);
+    }
+}

@@ -1,0 +1,58 @@
+using System.Collections.Frozen;
+
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>The changes of a topic in one batching window. Thread-safe.</summary>
+internal sealed class FeedBatch
+{
+    private readonly FeedChanges[] _changes;
+
+    /// <param name="before">The topic after the previous batch.</param>
+    /// <param name="snapshots">The later versions that new subscribers have started with.</param>
+    public FeedBatch(TopicView before, List<TopicDiff> diffs, List<TopicView> snapshots, FeedMetrics metrics)
+    {
+        (After, Metrics) = (diffs[^1].After, metrics);
+        _changes = new FeedChanges[1 + snapshots.Count];
+        _changes[0] = new FeedChanges(this, before.Version, diffs);
+
+        // A tracker subscription that fell behind omits changes that cancel out, and a snapshot may lie between them.
+        var hasGap = diffs[0].Before.Version > before.Version;
+        for (var i = 0; i < snapshots.Count; i++)
+        {
+            var seen = snapshots[i];
+            var unseen = hasGap && seen.Version < After.Version ? [TopicDiff.Between(seen, After)] : DiffsSince(seen, diffs);
+            _changes[i + 1] = new FeedChanges(this, seen.Version, unseen);
+        }
+    }
+
+    public TopicView After { get; }
+
+    public FeedMetrics Metrics { get; }
+
+    /// <summary>Every event that any subscriber can receive.</summary>
+    public IEnumerable<PresenceEvent> Events => _changes.SelectMany(changes => changes.Events);
+
+    /// <summary>The enricher's fields, by key. Set before subscribers receive the batch.</summary>
+    public IReadOnlyDictionary<string, Meta> Fields { get; set; } = FrozenDictionary<string, Meta>.Empty;
+
+    /// <param name="seen">The subscriber's snapshot, or the result of the previous batch.</param>
+    /// <returns>Null if the subscriber has seen everything in this batch.</returns>
+    public FeedChanges? Since(TopicView seen)
+    {
+        if (seen.Version >= After.Version)
+            return null;
+
+        var index = 0;
+        while (_changes[index].SinceVersion != seen.Version)
+            index++;
+        return _changes[index];
+    }
+
+    // A tracker subscription that fell behind skips several versions in one diff, which may start before the snapshot.
+    private static List<TopicDiff> DiffsSince(TopicView seen, List<TopicDiff> diffs) =>
+        [
+            .. from diff in diffs
+            where diff.After.Version > seen.Version
+            select diff.Before.Version < seen.Version ? TopicDiff.Between(seen, diff.After) : diff,
+        ];
+}

@@ -1,0 +1,56 @@
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>
+/// The part of a batch that follows one version of the topic, in each form that subscribers need. A form is computed for the first
+/// subscriber that asks, and shared by the others. Thread-safe.
+/// </summary>
+internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<TopicDiff> diffs)
+{
+    private readonly EncodingCache _forms = new((int)Form.Count, isWeak: false);
+
+    private enum Form
+    {
+        Merged,
+        Separate,
+        Keys,
+
+        /// <summary>The number of forms.</summary>
+        Count,
+    }
+
+    public ulong SinceVersion => sinceVersion;
+
+    public IEnumerable<PresenceEvent> Events => diffs.SelectMany(diff => diff.Events);
+
+    /// <summary>A single diff, without the changes that cancel out.</summary>
+    public EncodedDiff[] Merged => _forms.GetOrAdd((int)Form.Merged, this, static changes => changes.EncodeMerged());
+
+    /// <summary>Every diff of the tracker.</summary>
+    public EncodedDiff[] Separate =>
+        diffs.Count == 1 ? Merged : _forms.GetOrAdd((int)Form.Separate, this, static changes => changes.EncodeSeparately());
+
+    /// <summary>The keys that entered or left the topic, in order.</summary>
+    public KeyTransition[] Keys => _forms.GetOrAdd((int)Form.Keys, diffs, static all => all.SelectMany(KeyTransition.AllIn).ToArray());
+
+    private EncodedDiff[] EncodeMerged() => [Encode(batch.After, diffs is [var only] ? only.Events : Events.ToList())];
+
+    private EncodedDiff[] EncodeSeparately() => [.. diffs.Select(diff => Encode(diff.After, diff.Events))];
+
+    private EncodedDiff Encode(TopicView after, IReadOnlyList<PresenceEvent> events)
+    {
+        var message = FeedMessage.Diff(after, events, batch.Fields);
+        if (message is not null)
+            batch.Metrics.Encoded(message);
+        return new EncodedDiff(after, message);
+    }
+}
+
+/// <param name="Message">Null if nothing changes for clients.</param>
+internal readonly record struct EncodedDiff(TopicView After, FeedMessage? Message);
+
+/// <summary>A key's first presence joined a topic, or its last one left.</summary>
+internal readonly record struct KeyTransition(string Key, bool HasJoined)
+{
+    public static IEnumerable<KeyTransition> AllIn(TopicDiff diff) =>
+        diff.KeysLeft.Select(key => new KeyTransition(key, false)).Concat(diff.KeysJoined.Select(key => new KeyTransition(key, true)));
+}

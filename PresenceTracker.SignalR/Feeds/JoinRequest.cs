@@ -1,0 +1,28 @@
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>The presence that a connection wants in a topic, and what it wants to receive. Every join, watch and track is one.</summary>
+/// <param name="Key">The key to be present under; null for no presence.</param>
+/// <param name="Feed">Null to keep receiving the same.</param>
+internal sealed record JoinRequest(string Topic, string? Key, Meta Meta, FeedKind? Feed)
+{
+    public CallOrigin Origin { get; init; }
+
+    /// <summary>Whether an existing presence stays as it is.</summary>
+    public bool KeepsPresence { get; init; }
+
+    /// <summary>Confirms the join to the client, and then starts the follower. If null, the follower starts at once.</summary>
+    public Func<ITopicFollower, Task>? Confirm { get; init; }
+}
+
+/// <summary>The party that makes a call for a connection.</summary>
+internal enum CallOrigin
+{
+    /// <summary>The client, through a built-in endpoint. It cannot change a presence that the server has tracked.</summary>
+    Client,
+
+    /// <summary>The application's hub, on behalf of the client.</summary>
+    Application,
+
+    /// <summary>The application, to track the connection without the client's knowledge.</summary>
+    ServerTracking,
+}

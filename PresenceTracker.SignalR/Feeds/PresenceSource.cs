@@ -1,0 +1,27 @@
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>Sends the payloads of one presence subscription through the connection's outbox. Thread-safe.</summary>
+/// <param name="metrics">Counts the payloads that were sent; null if they are not states and diffs.</param>
+internal sealed class PresenceSource(IFeedClient client, Outbox outbox, FeedMetrics? metrics = null)
+    : OutboxSource(Overflow.Collapse, outbox.Budget.Presence)
+{
+    public Outbox Outbox => outbox;
+
+    /// <inheritdoc cref="Outbox.SendAsync"/>
+    public Task SendAsync(FeedMessage message) => outbox.SendAsync(this, message);
+
+    /// <inheritdoc cref="Outbox.EndAsync"/>
+    public Task EndAsync() => outbox.EndAsync(this);
+
+    /// <inheritdoc cref="IFeedClient.Abort"/>
+    public void Abort() => client.Abort();
+
+    public override ValueTask WriteAsync(SharedPayload payload)
+    {
+        var message = (FeedMessage)payload;
+        metrics?.Sent(message);
+        return client.SendAsync(message);
+    }
+
+    public override CopyLimiter.Reservation? ReserveCopy(SharedPayload payload) => client.ReserveCopy((FeedMessage)payload);
+}

@@ -1,0 +1,170 @@
+using System.Threading.Channels;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Hubs;
+
+/// <summary>
+/// Runs the callbacks of <see cref="UserTrackingOptions"/> for one connection. Every node sees every change and serves only its own
+/// clients, so each client gets each event once. The callbacks run in a loop of their own, so a slow one delays no other client.
+/// </summary>
+internal sealed class UserEventSubscriber : FeedSubscriber
+{
+    private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Channel<KeyTransition[]> _batches;
+    private readonly HubClient _client;
+    private readonly CallbackSource _source;
+    private readonly HubRecipient _recipient;
+    private readonly UserTrackingOptions _options;
+    private readonly UserTrackingLog _log;
+    private TopicView? _snapshot;
+
+    // The topic as the client will have it after the queued batches.
+    private TopicView? _seen;
+    private bool _isBehind;
+
+    /// <param name="batchesMax">How many batches can wait for the callbacks. After that, they receive only the net change.</param>
+    public UserEventSubscriber(
+        TopicFeed feed,
+        HubClient client,
+        IServiceProvider services,
+        UserTrackingOptions options,
+        UserTrackingLog log,
+        int batchesMax
+    )
+        : base(feed)
+    {
+        (_client, _options, _log) = (client, options, log);
+        _batches = Channel.CreateBounded<KeyTransition[]>(batchesMax);
+        _source = new CallbackSource(client.Connection, client.Session.Outbox, feed.Topic);
+        _recipient = new HubRecipient(client, _source, services);
+    }
+
+    /// <summary>Completes when the list of users has been determined, or the subscriber has ended.</summary>
+    public Task Started => _started.Task;
+
+    public override int Queued => _batches.Reader.Count;
+
+    public override void OnSnapshot(FeedSnapshot snapshot)
+    {
+        _snapshot = _seen = snapshot.View;
+        _started.TrySetResult();
+    }
+
+    public override void OnBatch(FeedBatch batch)
+    {
+        lock (_gate)
+        {
+            if (IsEnded || _isBehind || batch.Since(_seen!) is not { } changes)
+                return;
+
+            _isBehind = changes.Keys.Length > 0 && !_batches.Writer.TryWrite(changes.Keys);
+            if (_isBehind)
+                Feed.Metrics.Lagged();
+            else
+                _seen = batch.After;
+        }
+    }
+
+    public override void OnFeedFailed() => _client.Abort();
+
+    /// <summary>Runs the callbacks until the subscriber ends. Call it after <see cref="Started"/>.</summary>
+    public async Task RunCallbacksAsync()
+    {
+        await SendListAsync();
+        while (!_source.IsEnded && await _batches.Reader.WaitToReadAsync())
+        {
+            while (TakeBatch() is { } batch)
+            {
+                foreach (var (userId, hasJoined) in batch)
+                    await CallAsync(hasJoined ? _options.OnUserOnline : _options.OnUserOffline, userId);
+            }
+
+            await _source.FlushAsync();
+        }
+    }
+
+    // Waits neither for the application's callback nor for a slow client, whose connection has other uses.
+    protected override Task StopAsync()
+    {
+        _source.End();
+        _batches.Writer.TryComplete();
+        _started.TrySetResult();
+        return Task.CompletedTask;
+    }
+
+    private async Task SendListAsync()
+    {
+        if (Interlocked.Exchange(ref _snapshot, null) is { } users && _options.OnUserList is { } callback)
+            await CallAsync(callback, users.Keys.ToArray());
+        await _source.FlushAsync();
+    }
+
+    private KeyTransition[]? TakeBatch()
+    {
+        TopicView before;
+        TopicView after;
+        lock (_gate)
+        {
+            if (_batches.Reader.TryRead(out var batch) || !_isBehind)
+                return batch;
+
+            (before, after) = (_seen!, Feed.View);
+            (_seen, _isBehind) = (after, false);
+        }
+
+        return [.. KeyTransition.AllIn(TopicDiff.Between(before, after))];
+    }
+
+    private async Task CallAsync<T>(Func<HubRecipient, T, Task>? callback, T argument)
+    {
+        if (callback is null || _source.IsEnded)
+            return;
+
+        _source.BeginBuffering();
+        var call = InvokeAsync(callback, argument);
+        if (!call.IsCompleted)
+            await WaitForCallbackAsync(call);
+
+        // Backpressure, also for a callback that does not await what it sends.
+        await _source.LastWrite;
+    }
+
+    private async Task WaitForCallbackAsync(Task call)
+    {
+        // Earlier events must not wait for this callback.
+        var write = _source.FlushAsync();
+        while (true)
+        {
+            await write;
+            await call.WaitAsync(CallbackTimeout, _client.Session.Registry.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (call.IsCompleted || _source.IsEnded)
+                return;
+
+            // A callback that has sent something meanwhile may only have been waiting for its client.
+            if (write == _source.LastWrite)
+                break;
+
+            write = _source.LastWrite;
+        }
+
+        // Later events must not overtake this one. The client gets a current list when it reconnects.
+        _log.CallbackTimedOut(CallbackTimeout);
+        _source.End();
+        _client.Abort();
+    }
+
+    private async Task InvokeAsync<T>(Func<HubRecipient, T, Task> callback, T argument)
+    {
+        try
+        {
+            await _recipient.RunInScopeAsync(callback, argument);
+        }
+        catch (Exception failure)
+        {
+            _log.CallbackFailed(failure);
+        }
+    }
+}

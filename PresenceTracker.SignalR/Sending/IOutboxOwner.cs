@@ -1,0 +1,21 @@
+namespace PresenceTracker.SignalR.Sending;
+
+/// <summary>What an <see cref="Outbox"/> needs from the session of its connection.</summary>
+internal interface IOutboxOwner
+{
+    SendBudget Budget { get; }
+
+    /// <summary>The part of the connection's queue that diffs can use.</summary>
+    long DiffBytesMax { get; }
+
+    /// <summary>A counter that changes while the client reads a large write; null if the transport does not show that.</summary>
+    long? WriteProgress { get; }
+
+    void OnMessagesDropped(int count);
+
+    /// <summary>Logs the failure and closes the connection.</summary>
+    void OnSendFailed(Exception failure);
+
+    /// <summary>Closes the connection without waiting for the client to read the reason.</summary>
+    void Drop(Refusal reason);
+}

@@ -1,0 +1,156 @@
+namespace PresenceTracker.SignalR.Sending;
+
+// What happens at the connection's limit, and how the node takes memory back from the connection.
+internal sealed partial class Outbox
+{
+    private static readonly Refusal Evicted = new(
+        PresenceErrorCode.SlowConsumer,
+        "The client read too slowly while the node's send queues were full (option: NodeQueueBytesMax)."
+    );
+
+    public static Refusal TooSlow { get; } =
+        new(
+            PresenceErrorCode.SlowConsumer,
+            "The client did not read fast enough and has missed messages (option: ConnectionQueueBytesMax)."
+        );
+
+    /// <summary>The size of the waiting diffs and topic messages, which share a limit. The backplane has its own.</summary>
+    public long Bytes => BytesOf(Overflow.Collapse) + BytesOf(Overflow.ReportGap);
+
+    /// <summary>The timestamp of the last progress with topic messages.</summary>
+    public long WaitingSince => _lanes[(int)Overflow.ReportGap]?.ProgressAt ?? 0;
+
+    /// <summary>Whether states or diffs wait for this connection.</summary>
+    public bool HoldsPresence => _lanes[(int)Overflow.Collapse] is { Pending: > 0 } or { Bytes: > 0 };
+
+    /// <summary>The topic message that is being written, or is next; null if there is none.</summary>
+    public SharedPayload? FirstMessage
+    {
+        get
+        {
+            lock (_gate)
+                return PartlyWrittenMessage ?? NextOf(Overflow.ReportGap);
+        }
+    }
+
+    /// <summary>Whether one more backplane message would close the connection.</summary>
+    public bool IsBackplaneFull
+    {
+        get
+        {
+            // The next message does not count, so that the limit holds several of the largest.
+            lock (_gate)
+                return BytesOf(Overflow.Disconnect) - NextOf(Overflow.Disconnect)?.Bytes >= bytesMax;
+        }
+    }
+
+    private SharedPayload? PartlyWrittenMessage => _current is { Source.Overflow: Overflow.ReportGap } entry ? entry.Payload : null;
+
+    public long BytesOf(Overflow overflow) => _lanes[(int)overflow]?.Bytes ?? 0;
+
+    /// <summary>Counts a diff that waits in a subscription to many topics, which no feed serves.</summary>
+    /// <returns>False if there is no room: the diff must collapse into a later one.</returns>
+    public bool TryHoldDiff(SharedPayload diff)
+    {
+        lock (_gate)
+        {
+            if (!HasRoomForDiff(diff))
+                return false;
+
+            LaneOf(Overflow.Collapse).Bytes += diff.Bytes;
+        }
+
+        diff.Hold(Budget.Presence);
+        return true;
+    }
+
+    public void ReleaseDiff(SharedPayload diff)
+    {
+        lock (_gate)
+            LaneOf(Overflow.Collapse).Bytes -= diff.Bytes;
+        diff.Release(Budget.Presence);
+    }
+
+    /// <summary>Drops all topic messages, unless one is partly written.</summary>
+    public bool TryDropUnwritten()
+    {
+        lock (_gate)
+        {
+            if (PartlyWrittenMessage is not null)
+                return false;
+
+            DropMessages();
+            return true;
+        }
+    }
+
+    /// <summary>Drops a backlog of topic messages because the node is over its budget. A connection that keeps up has none.</summary>
+    public void Shed()
+    {
+        var isStalled = Budget.Stalls.IsStalled(this);
+        lock (_gate)
+        {
+            if (isStalled || BytesOf(Overflow.ReportGap) - (FirstMessage?.Bytes ?? 0) > SharedPayload.LargeBytes)
+                DropMessages();
+        }
+    }
+
+    /// <summary>Disconnects the client without waiting for it, because it holds memory that other clients need.</summary>
+    public void Evict()
+    {
+        Close();
+        lock (_gate)
+        {
+            // Release it now, or further clients would be evicted for the same bytes while this write is being aborted.
+            if (_current is { } current)
+                ReleasePayload(current);
+        }
+
+        ThreadPool.UnsafeQueueUserWorkItem(static session => session.Drop(Evicted), owner!, preferLocal: false);
+    }
+
+    /// <summary>Applies the source's policy if the payload does not fit.</summary>
+    private bool TryMakeRoom(OutboxSource source, SharedPayload payload)
+    {
+        switch (source.Overflow)
+        {
+            case Overflow.Collapse:
+                return HasRoomForDiff(payload);
+
+            // A connection without queued messages accepts one of any size.
+            case Overflow.ReportGap when BytesOf(Overflow.ReportGap) > 0 && Bytes + payload.Bytes > bytesMax:
+                DropMessages();
+                return true;
+
+            // Ended under the lock, so that no later message is accepted.
+            case Overflow.Disconnect when IsBackplaneFull:
+                _ = EndAsync(source);
+                return false;
+            default:
+                return true;
+        }
+    }
+
+    private bool HasRoomForDiff(SharedPayload diff) =>
+        BytesOf(Overflow.Collapse) + diff.Bytes <= owner!.DiffBytesMax && Bytes + diff.Bytes <= bytesMax && !Budget.Presence.IsFull;
+
+    private SharedPayload? NextOf(Overflow overflow) => _lanes[(int)overflow] is { Count: > 0 } lane ? lane.Peek().Payload : null;
+
+    /// <summary>Replaces the queued topic messages with one gap notice for each of their sources.</summary>
+    private void DropMessages()
+    {
+        var dropped = LaneOf(Overflow.ReportGap).Where(entry => entry.Payload is not null).ToList();
+        if (dropped.Count == 0)
+            return;
+
+        foreach (var entry in dropped)
+        {
+            if (!entry.Source.HasGap)
+                Append(new OutboxEntry(entry.Source));
+            entry.Source.HasGap = true;
+        }
+
+        Discard(Overflow.ReportGap, entry => entry.Payload is not null);
+        owner!.OnMessagesDropped(dropped.Count);
+    }
+}

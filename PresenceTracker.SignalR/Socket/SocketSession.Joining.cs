@@ -1,0 +1,149 @@
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Socket;
+
+// How a client joins a channel.
+internal sealed partial class SocketSession
+{
+    private async Task JoinAsync(SocketFrame frame, SocketChannel? before)
+    {
+        try
+        {
+            await EnterAsync(frame, before);
+        }
+        catch (Exception refused) when (before is not null && refused is not LimitExceededException { IsTemporary: true })
+        {
+            // As in Phoenix, a rejected join also ends the previous one, because the client considers itself in neither. A join that is
+            // only rate limited does not: the client retries, and others must not see it leave.
+            await EndAsync(before);
+            throw;
+        }
+        catch (LimitExceededException) when (before is not null)
+        {
+            before.RefusedJoinRef = frame.JoinRef;
+            throw;
+        }
+    }
+
+    private async Task EnterAsync(SocketFrame frame, SocketChannel? before)
+    {
+        if (frame.Fault is not null)
+        {
+            throw frame.Fault.ToException();
+        }
+
+        if (before is null && _channels.Count >= Session.Registry.Options.TopicsMax)
+        {
+            throw new PresenceRefusedException("too many channels joined", PresenceErrorCode.LimitExceeded);
+        }
+
+        var join = SocketJoin.Of(frame.Topic, frame.Payload);
+        if (join.IsRealtime && SocketJoin.TextIn(frame.Payload, "access_token") is { } token)
+        {
+            await SignInAsync(token);
+            before = _channels.GetValueOrDefault(frame.Topic);
+        }
+
+        if (join.Key is not null)
+        {
+            // Also for a client that tracks later, so that the error arrives where it names the key.
+            _tracker.Settings.CheckKey(join.Key);
+        }
+
+        var channel = new SocketChannel(_connection, frame.Topic, frame.JoinRef ?? frame.Ref, join)
+        {
+            IsNamedByClient = frame.JoinRef is not null,
+        };
+        _joining = channel;
+        try
+        {
+            var feed = join.WantsPresence ? FeedKind.Members : FeedKind.None;
+            await _presences.JoinAsync(
+                new(join.Room, join.Meta is null ? null : join.Key, join.Meta ?? Meta.Empty, feed)
+                {
+                    Confirm = follower => AcceptAsync(frame, channel, before, follower),
+                }
+            );
+        }
+        catch
+        {
+            await channel.Messages.EndAsync();
+            throw;
+        }
+        finally
+        {
+            _joining = null;
+        }
+
+        if (before is not null && before.Room != join.Room)
+        {
+            await _presences.LeaveIfJoinedAsync(before.Room);
+        }
+    }
+
+    // The reply waits until the other nodes send the topic's messages here, so that the client misses none after it. An unresponsive
+    // node delays that for a second, during which the connection handles its other frames.
+    private async Task AcceptAsync(SocketFrame frame, SocketChannel channel, SocketChannel? before, ITopicFollower follower)
+    {
+        var subscribing = channel.Messages.SubscribeAsync(_presences);
+        var waitsForPeers = !subscribing.IsCompleted && _tracker.Directory.Nodes.Skip(1).Any();
+        if (!waitsForPeers)
+        {
+            await subscribing;
+
+            // Before the previous join's listener ends, so that no message is lost in between.
+            channel.Messages.Listener!.Start();
+        }
+
+        // Nothing of the previous join is sent after the reply to this one.
+        await (before?.Messages.EndAsync() ?? Task.CompletedTask);
+        channel.PendingReply = new Lazy<Task>(() => ReplyToJoinAsync(frame, channel, before, follower));
+        _latest = _channels[channel.Topic] = channel;
+        if (waitsForPeers)
+            ConfirmWhenSubscribedAsync(channel, subscribing).LogIfFailed(_logger);
+        else
+            await ConfirmJoinAsync(channel);
+    }
+
+    /// <summary>Sends a delayed reply to the channel's join now. It must precede every other frame of the channel.</summary>
+    private static Task ConfirmJoinAsync(SocketChannel? channel) => channel?.PendingReply?.Value ?? Task.CompletedTask;
+
+    private async Task ConfirmWhenSubscribedAsync(SocketChannel channel, Task subscribing)
+    {
+        try
+        {
+            await subscribing;
+            await ConfirmJoinAsync(channel);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection has ended in the meantime.
+        }
+        catch
+        {
+            Abort();
+            throw;
+        }
+    }
+
+    private async Task ReplyToJoinAsync(SocketFrame frame, SocketChannel channel, SocketChannel? before, ITopicFollower follower)
+    {
+        channel.Messages.Listener!.Start();
+        await _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
+            {
+                if (channel.IsRealtime)
+                {
+                    json.WriteStartArray("postgres_changes");
+                    json.WriteEndArray();
+                }
+            }));
+        if (before is not null)
+        {
+            await SendClosedAsync(before);
+        }
+
+        channel.Messages.Replied();
+        follower.Start();
+        channel.PendingReply = null;
+    }
+}
