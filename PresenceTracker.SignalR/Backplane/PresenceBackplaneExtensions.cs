@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using PresenceTracker;
 using PresenceTracker.SignalR.Backplane;
+using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Hubs;
 
 namespace Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,5 @@
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR;

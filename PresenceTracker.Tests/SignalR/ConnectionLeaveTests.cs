@@ -1,4 +1,5 @@
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Tests.SignalR;
 

@@ -14,6 +14,7 @@ public sealed partial class LayerTests
 
     [Theory]
     [InlineData("PresenceTracker")]
+    [InlineData("PresenceTracker.SignalR")]
     public void A_folder_uses_only_the_folders_listed_below_it(string project)
     {
         var layers = LayersOf(project);

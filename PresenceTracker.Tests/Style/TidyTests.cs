@@ -22,6 +22,8 @@ public sealed partial class TidyTests
         "PresenceTracker/Configuration/NodeTls.cs",
         "PresenceTracker/Subscriptions/KeyChange.cs",
         "PresenceTracker/Wire/PresenceNews.cs",
+        "PresenceTracker.SignalR/Configuration/PresenceApiOptions.cs",
+        "PresenceTracker.SignalR/Configuration/PresenceHubOptions.cs",
     ];
 
     [Fact]

@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>Runs the calls of one connection one at a time, until the connection ends. Thread-safe.</summary>
 internal sealed class CallLock

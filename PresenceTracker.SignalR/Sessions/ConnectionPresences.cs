@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Owners;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
 /// The topics that a hub or socket connection has joined, and the keys that it watches. Thread-safe: calls run one at a time.

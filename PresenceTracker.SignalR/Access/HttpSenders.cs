@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Caching.Memory;
 using PresenceTracker.SignalR.Hubs;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
 /// The message rate limiters of HTTP callers. When the table is full, the least recently used start over with a full bucket. Thread-safe.

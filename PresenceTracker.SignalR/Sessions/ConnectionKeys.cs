@@ -1,4 +1,6 @@
-namespace PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>The keys that one connection watches. Not thread-safe.</summary>
 internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, Outbox outbox) : IAsyncDisposable

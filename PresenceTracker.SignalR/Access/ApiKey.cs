@@ -3,8 +3,9 @@ using System.Text;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Http;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Access;
 
 /// <summary>Checks a request for the API key or, during a rotation, the previous one.</summary>
 internal static class ApiKey
@@ -57,18 +58,6 @@ internal static class ApiKey
             SHA256.HashData(Encoding.UTF8.GetBytes(given)),
             SHA256.HashData(Encoding.UTF8.GetBytes(key))
         );
-}
-
-/// <summary>Requires the API key, if one is configured, before the request body is read.</summary>
-internal sealed class ApiKeyFilter(IOptions<PresenceApiOptions> options) : IEndpointFilter
-{
-    public ValueTask<object?> InvokeAsync(EndpointFilterInvocationContext context, EndpointFilterDelegate next)
-    {
-        var http = context.HttpContext;
-        return options.Value.ApiKey is null || ApiKey.IsInHeader(http.Request, options.Value)
-            ? next(context)
-            : ValueTask.FromResult<object?>(Problems.Unauthorized(http.Response));
-    }
 }
 
 /// <summary>Warns at startup if the HTTP API accepts writes without a key.</summary>

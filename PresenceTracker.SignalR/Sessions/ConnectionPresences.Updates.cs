@@ -1,6 +1,6 @@
 using PresenceTracker.Protocol.Replication;
 
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker.SignalR.Sessions;
 
 // New metas of the connection's presences, of which the last within the update interval is published.
 internal sealed partial class ConnectionPresences

@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Access;
 
 /// <summary>Something that a client receives, with the rights that it needs. A session can check it again at any time.</summary>
 /// <param name="RevokeAsync">Ends the subscription, and reports the reason to the client.</param>

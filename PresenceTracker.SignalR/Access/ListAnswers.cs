@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
 /// Caches, for a stream of many topics, whether its client may list each of them. A stream can last for months while topics come and go, so

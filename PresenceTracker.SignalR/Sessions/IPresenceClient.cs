@@ -1,4 +1,6 @@
-namespace PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>The wire format of a connection that joins topics: a hub connection or a socket.</summary>
 internal interface IPresenceClient : ISessionClient, IFeedClient

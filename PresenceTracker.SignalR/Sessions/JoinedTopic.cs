@@ -1,4 +1,6 @@
-namespace PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>A connection's presence in a topic, what it receives from that topic, and its delayed update.</summary>
 internal sealed class JoinedTopic(ITopicFollower follower, string? key, string? @ref, Meta meta)

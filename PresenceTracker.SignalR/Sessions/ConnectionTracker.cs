@@ -1,7 +1,7 @@
 using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Hubs;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>Tracks the presences of clients on every endpoint, within the per-user and per-room limits. Thread-safe.</summary>
 /// <remarks>

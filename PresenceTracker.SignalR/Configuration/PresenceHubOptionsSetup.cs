@@ -2,8 +2,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Configuration;
+using PresenceTracker.SignalR.Hubs;
 
-namespace PresenceTracker.SignalR.Hubs;
+namespace PresenceTracker.SignalR.Configuration;
 
 /// <summary>Applies the <c>Presence:Hub</c> configuration section to the options.</summary>
 internal sealed class PresenceHubOptionsSetup(HubSection section) : IConfigureOptions<PresenceHubOptions>

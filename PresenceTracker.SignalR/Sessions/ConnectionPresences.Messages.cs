@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using PresenceTracker.Messages;
+using PresenceTracker.SignalR.Feeds;
 
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker.SignalR.Sessions;
 
 // The messages that the connection sends, and those that it listens to.
 internal sealed partial class ConnectionPresences

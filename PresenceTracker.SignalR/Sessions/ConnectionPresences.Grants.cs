@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker.SignalR.Sessions;
 
 // The connection's subscriptions as grants of its session, and how each is revoked.
 internal sealed partial class ConnectionPresences

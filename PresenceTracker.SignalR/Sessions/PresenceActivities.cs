@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>What connections do, for traces; under the same name as what the tracker does.</summary>
 internal static class PresenceActivities

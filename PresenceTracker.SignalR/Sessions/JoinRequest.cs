@@ -1,4 +1,6 @@
-namespace PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>The presence that a connection wants in a topic, and what it wants to receive. Every join, watch and track is one.</summary>
 /// <param name="Key">The key to be present under; null for no presence.</param>

@@ -2,7 +2,7 @@ using System.Text.Json;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Identity;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
 /// Finds out which presences have an open connection on any node. After a page reload, the old connection stays listed for the leave grace,

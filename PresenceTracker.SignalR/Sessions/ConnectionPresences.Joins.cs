@@ -1,4 +1,6 @@
-namespace PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
 
 // Joining and leaving. The calls of each protocol only describe a JoinRequest, and ApplyAsync executes it.
 internal sealed partial class ConnectionPresences

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs;
 
-namespace PresenceTracker.SignalR.Hubs;
+namespace PresenceTracker.SignalR.Configuration;
 
 /// <summary>Reports every invalid option with its value.</summary>
 internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHubOptions>

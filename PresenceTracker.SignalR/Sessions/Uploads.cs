@@ -2,8 +2,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Http;
 
-namespace PresenceTracker.SignalR.Http;
+namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
 /// Limits the request bodies that the node buffers. At the limit, the oldest uploads are rejected, so clients that stop in the middle of
