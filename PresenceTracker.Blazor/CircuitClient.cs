@@ -112,7 +112,7 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         }
     }
 
-    private void OnUserChanged(Task<AuthenticationState> state) => ReadUserAsync(state).LogIfFailed(sessions.Logger);
+    private void OnUserChanged(Task<AuthenticationState> state) => sessions.Background.Observe(nameof(CircuitClient), ReadUserAsync(state));
 
     private async Task ReadUserAsync(Task<AuthenticationState>? changed = null)
     {
@@ -136,9 +136,9 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         // Not awaited: a revocation waits for the page's current call, which may be this one.
         foreach (var grant in _grants.Values.Where(grant => grant.Key is not null && grant.Key == before.UserId && grant.Key != userId))
         {
-            grant.RevokeAsync(SignedOut).LogIfFailed(sessions.Logger);
+            sessions.Background.Observe(nameof(CircuitClient), grant.RevokeAsync(SignedOut));
         }
 
-        Volatile.Read(ref _session)?.IdentityChangedAsync().LogIfFailed(sessions.Logger, nameof(ClientSession.IdentityChangedAsync));
+        sessions.Background.Observe(nameof(CircuitClient), Volatile.Read(ref _session)?.IdentityChangedAsync() ?? Task.CompletedTask);
     }
 }

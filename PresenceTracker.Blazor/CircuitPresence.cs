@@ -2,6 +2,7 @@ using System.Security.Claims;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Components.Authorization;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Errors;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Presences;
@@ -62,7 +63,7 @@ public sealed partial class CircuitPresence
 
     internal CircuitClient Client { get; }
 
-    internal ILogger Logger => _logger;
+    internal BackgroundTasks Background => _tracker.Background;
 
     /// <summary>
     /// Returns the default key: the authenticated user's <see cref="ClaimTypes.NameIdentifier"/> claim or, for an anonymous visitor, a name
@@ -257,7 +258,7 @@ public sealed partial class CircuitPresence
         catch (Exception fault)
             when (fault is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true })
         {
-            RetryTrackAsync(joined).LogIfFailed(_logger);
+            _tracker.Background.Observe(nameof(CircuitPresence), RetryTrackAsync(joined));
         }
         catch (PresenceRefusedException banned)
         {
@@ -266,7 +267,7 @@ public sealed partial class CircuitPresence
         }
         catch (PresenceException fault)
         {
-            NotListed(fault, Diagnostics.LogText.Escape(joined.Key), Diagnostics.LogText.Escape(joined.Topic));
+            NotListed(fault, LogText.Escape(joined.Key), LogText.Escape(joined.Topic));
         }
     }
 
@@ -304,7 +305,7 @@ public sealed partial class CircuitPresence
         joined.ReasonTold = reason;
 
         // Not within this turn: who is told may call this page, and wait for its turn.
-        Task.Run(() => Removed?.Invoke(joined.Topic, reason)).LogIfFailed(_logger);
+        _tracker.Background.Observe(nameof(CircuitPresence), Task.Run(() => Removed?.Invoke(joined.Topic, reason)));
     }
 
     private async Task UntrackPresenceAsync(CircuitTopic joined, string connectionId)

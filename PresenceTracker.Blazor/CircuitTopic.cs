@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using PresenceTracker.Protocol.Presences;
-using PresenceTracker.SignalR.Errors;
 
 namespace PresenceTracker.Blazor;
 
@@ -54,7 +53,7 @@ internal sealed class CircuitTable
         tracker.ConnectionRemoved += (connectionId, reason) =>
         {
             if (_connections.TryGetValue(connectionId, out var found))
-                found.Circuit.RemovedAsync(found.Joined, reason).LogIfFailed(found.Circuit.Logger);
+                found.Circuit.Background.Observe(nameof(CircuitTopic), found.Circuit.RemovedAsync(found.Joined, reason));
         };
         tracker.Events.ConnectionPresenceRemoved += (connectionId, _) =>
         {

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Components.Server.Circuits;
-using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Blazor;
@@ -12,7 +11,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 {
     public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        presence.ConnectedAsync().LogIfFailed(presence.Logger);
+        presence.Background.Observe(nameof(PresenceCircuitHandler), presence.ConnectedAsync());
         return Task.CompletedTask;
     }
 
@@ -24,7 +23,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 
     public override Task OnCircuitClosedAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        presence.ClosedAsync().LogIfFailed(presence.Logger);
+        presence.Background.Observe(nameof(PresenceCircuitHandler), presence.ClosedAsync());
         return Task.CompletedTask;
     }
 }

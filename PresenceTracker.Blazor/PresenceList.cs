@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
 using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
-using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.Blazor;
@@ -167,7 +166,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
         _room = Tracker.List(watched.Topic);
         if (RendererInfo.IsInteractive)
-            FollowAsync(watched.Topic, end).LogIfFailed(Circuit.Logger);
+            Circuit.Background.Observe(nameof(PresenceList), FollowAsync(watched.Topic, end));
     }
 
     private static string TextOf(string reason) => reason.Length == 0 ? "removed" : reason;
@@ -287,7 +286,9 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     }
 
     private void ShowRemoval(string topic, string reason) =>
-        InvokeAsync(() =>
+        Circuit.Background.Observe(
+            nameof(PresenceList),
+            InvokeAsync(() =>
             {
                 if (topic == _joined)
                 {
@@ -295,10 +296,12 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
                     StateHasChanged();
                 }
             })
-            .LogIfFailed(Circuit.Logger, nameof(ShowRemoval));
+        );
 
     private void HideRemoval(string topic) =>
-        InvokeAsync(async () =>
+        Circuit.Background.Observe(
+            nameof(PresenceList),
+            InvokeAsync(async () =>
             {
                 if (topic == _joined)
                 {
@@ -308,7 +311,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
                     StateHasChanged();
                 }
             })
-            .LogIfFailed(Circuit.Logger, nameof(HideRemoval));
+        );
 
     private void Unfollow()
     {

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Backplane;
@@ -29,6 +30,7 @@ internal sealed partial class BackplaneBudget : IDisposable
     public BackplaneBudget(Tracker tracker, IOptions<PresenceHubOptions> options, ILogger<BackplaneBudget> logger)
     {
         (_node, _logger) = (new("node", tracker.Self.Address), logger);
+        Background = tracker.Background;
         ClientBytesMax = options.Value.ConnectionQueueBytesMax;
         Messages = new BytePool(options.Value.NodeQueueBytesMax / 2);
         Copies = new CopyLimiter(options.Value.NodeQueueBytesMax / 2);
@@ -57,7 +59,7 @@ internal sealed partial class BackplaneBudget : IDisposable
         );
     }
 
-    public ILogger Logger => _logger;
+    public BackgroundTasks Background { get; }
 
     public long ClientBytesMax { get; }
 

@@ -88,7 +88,7 @@ internal sealed class BackplaneClient : OutboxSource
             return;
 
         _budget.Disconnected(Connection.ConnectionId, option);
-        Task.Run(() => CloseConnectionAsync(option)).LogIfFailed(_budget.Logger);
+        _budget.Background.Observe(nameof(BackplaneClient), Task.Run(() => CloseConnectionAsync(option)));
     }
 
     public override CopyLimiter.Reservation ReserveCopy(SharedPayload payload)

@@ -235,7 +235,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
                 break;
             case BackplaneMessage.BodyOneofCase.GroupChange:
                 _nodes.GroupChanges.Observe(payload.GroupChange);
-                ChangeGroupForAsync(from, payload.GroupChange).LogIfFailed(_nodes.Logger);
+                _nodes.Background.Observe(nameof(BackplaneHubLifetimeManager<>), ChangeGroupForAsync(from, payload.GroupChange));
                 break;
             default:
                 _invocations.Receive(from, payload);

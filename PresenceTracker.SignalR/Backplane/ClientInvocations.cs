@@ -49,7 +49,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
             if (client is null)
             {
                 var cancellation = new BackplaneMessage { Cancellation = new Cancellation { InvocationId = invocation.InvocationId } };
-                nodes.SendAsync(cancellation, CancellationToken.None).LogIfFailed(nodes.Logger);
+                nodes.Background.Observe(nameof(ClientInvocations), nodes.SendAsync(cancellation, CancellationToken.None));
             }
 
             // SignalR's default lifetime manager throws the same exception.
@@ -71,7 +71,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         {
             case BackplaneMessage.BodyOneofCase.Invocation when connections.Find(payload.Invocation.Connection) is { } client:
                 // A user may take long to answer.
-                InvokeForAsync(from, payload.Invocation, client).LogIfFailed(nodes.Logger);
+                nodes.Background.Observe(nameof(ClientInvocations), InvokeForAsync(from, payload.Invocation, client));
                 break;
             case BackplaneMessage.BodyOneofCase.Invocation:
                 nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Invocation.Question } }, from);

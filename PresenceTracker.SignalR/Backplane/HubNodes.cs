@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Identity;
 using PresenceTracker.SignalR.Backplane.Schema;
@@ -38,7 +39,7 @@ internal sealed partial class HubNodes : IDisposable
         GroupChanges = new RemoteGroupChanges(this, tracker, budget);
     }
 
-    public ILogger Logger => _logger;
+    public BackgroundTasks Background => _tracker.Value.Background;
 
     public RemoteGroupChanges GroupChanges { get; }
 
@@ -122,7 +123,7 @@ internal sealed partial class HubNodes : IDisposable
     public void Dispose()
     {
         if (_channel is { IsCompletedSuccessfully: true } open)
-            open.Result.DisposeAsync().AsTask().LogIfFailed(_logger);
+            Background.Observe(nameof(HubNodes), open.Result.DisposeAsync().AsTask());
     }
 
     private async Task UnlessStoppedAsync(Func<NodeChannel, Task> call)
@@ -146,7 +147,7 @@ internal sealed partial class HubNodes : IDisposable
         // Not here: what it reads first is answered through this channel, which nobody has yet. Nor in the name of whoever connects first,
         // whose call this may be.
         using (ExecutionContext.SuppressFlow())
-            Task.Run(() => ReadAsync(channel)).LogIfFailed(_logger);
+            Background.Observe(nameof(HubNodes), Task.Run(() => ReadAsync(channel)));
 
         // Once this is done the others reach whoever connects here, and ask this node too.
         await channel.JoinAsync(Servers[0]).ConfigureAwait(false);

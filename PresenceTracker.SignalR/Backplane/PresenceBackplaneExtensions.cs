@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Options;
 using PresenceTracker;
 using PresenceTracker.SignalR.Backplane;
 using PresenceTracker.SignalR.Configuration;

@@ -108,7 +108,11 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
             if (_pending.Bytes > 0 && !_isRepeating)
             {
                 _isRepeating = true;
-                ThreadPool.UnsafeQueueUserWorkItem(changes => changes.RepeatAsync().LogIfFailed(nodes.Logger), this, preferLocal: false);
+                ThreadPool.UnsafeQueueUserWorkItem(
+                    changes => nodes.Background.Observe(nameof(RemoteGroupChanges), changes.RepeatAsync()),
+                    this,
+                    preferLocal: false
+                );
             }
 
             if (isAccepted)

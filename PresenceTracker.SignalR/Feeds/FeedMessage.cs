@@ -45,6 +45,8 @@ internal sealed class FeedMessage : SharedPayload
     /// <summary>Whether it is a state or a diff, to which <see cref="MetaExtras"/> apply.</summary>
     public bool HasPresences => _encode is not null;
 
+    public override long QueuedBytes => Payload.Utf8.Length;
+
     public bool IsState => Name == StateName;
 
     /// <param name="fields">The enricher's fields, by key.</param>

@@ -1,10 +1,9 @@
-using Microsoft.Extensions.Logging;
 using PresenceTracker.Messages;
 
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>Subscribes to a topic's messages once for all clients of this node, and puts each into their outboxes. Thread-safe.</summary>
-internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, ILogger logger)
+internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
 {
     private readonly Dictionary<string, Feed> _feeds = new(StringComparer.Ordinal);
 
@@ -30,7 +29,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, ILogger l
             _feeds.Remove(feed.Topic);
         }
 
-        feed.EndAsync().LogIfFailed(logger);
+        tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
     internal sealed class Feed

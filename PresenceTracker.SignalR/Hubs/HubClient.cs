@@ -103,7 +103,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
         if (NameOf(user) != NameOf(_first.User))
             Session.Close(OtherUser);
         else if (!ClaimsOf(user).SequenceEqual(ClaimsOf(before)))
-            Presences.IdentityChangedAsync().LogIfFailed(Session.Registry.Logger);
+            _tracker.Background.Observe(nameof(HubClient), Presences.IdentityChangedAsync());
 
         static IEnumerable<(string, string)> ClaimsOf(ClaimsPrincipal? user) =>
             user?.Claims.Select(claim => (claim.Type, claim.Value)) ?? [];
@@ -144,7 +144,10 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
         return new PresencePayload(
             new Lazy<PresencePayload>(() =>
             {
-                ReleaseWhenWrittenAsync(copies.ReserveNow(Session.Outbox, topic, memoryBytes), bytes).LogIfFailed(Session.Registry.Logger);
+                _tracker.Background.Observe(
+                    nameof(HubClient),
+                    ReleaseWhenWrittenAsync(copies.ReserveNow(Session.Outbox, topic, memoryBytes), bytes)
+                );
                 return encode();
             })
         );

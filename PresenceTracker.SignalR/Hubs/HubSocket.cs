@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Connections.Abstractions;
 using Microsoft.AspNetCore.Http.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
-using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Hubs;
 

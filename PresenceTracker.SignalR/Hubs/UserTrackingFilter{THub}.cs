@@ -22,7 +22,6 @@ internal sealed class UserTrackingFilter<THub>(
 
     private readonly UserTrackingOptions _options = options.Get(OptionsName);
     private readonly UserTrackingLog _log = new(logger, typeof(THub).Name);
-    private readonly ILogger _logger = logger;
 
     private enum Outcome
     {
@@ -66,7 +65,7 @@ internal sealed class UserTrackingFilter<THub>(
 
         // The callbacks start only now, so that a client that the hub rejects receives nothing.
         attempt ??= await TryTrackAsync(client);
-        Task.Run(() => RetryAndRunCallbacksAsync(client, attempt)).LogIfFailed(_logger);
+        tracker.Background.Observe(nameof(UserTrackingFilter<>), Task.Run(() => RetryAndRunCallbacksAsync(client, attempt)));
     }
 
     private async Task RetryAndRunCallbacksAsync(HubClient client, Attempt attempt)

@@ -40,7 +40,7 @@ internal sealed partial class Outbox
         {
             // The next message does not count, so that the limit holds several of the largest.
             lock (_gate)
-                return BytesOf(Overflow.Disconnect) - NextOf(Overflow.Disconnect)?.Bytes >= bytesMax;
+                return BytesOf(Overflow.Disconnect) - NextOf(Overflow.Disconnect)?.QueuedBytes >= bytesMax;
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed partial class Outbox
             if (!HasRoomForDiff(diff))
                 return false;
 
-            LaneOf(Overflow.Collapse).Bytes += diff.Bytes;
+            LaneOf(Overflow.Collapse).Bytes += diff.QueuedBytes;
         }
 
         diff.Hold(Budget.Presence);
@@ -67,7 +67,7 @@ internal sealed partial class Outbox
     public void ReleaseDiff(SharedPayload diff)
     {
         lock (_gate)
-            LaneOf(Overflow.Collapse).Bytes -= diff.Bytes;
+            LaneOf(Overflow.Collapse).Bytes -= diff.QueuedBytes;
         diff.Release(Budget.Presence);
     }
 
@@ -118,7 +118,7 @@ internal sealed partial class Outbox
                 return HasRoomForDiff(payload);
 
             // A connection without queued messages accepts one of any size.
-            case Overflow.ReportGap when BytesOf(Overflow.ReportGap) > 0 && Bytes + payload.Bytes > bytesMax:
+            case Overflow.ReportGap when BytesOf(Overflow.ReportGap) > 0 && Bytes + payload.QueuedBytes > bytesMax:
                 DropMessages();
                 return true;
 
@@ -132,7 +132,9 @@ internal sealed partial class Outbox
     }
 
     private bool HasRoomForDiff(SharedPayload diff) =>
-        BytesOf(Overflow.Collapse) + diff.Bytes <= owner!.DiffBytesMax && Bytes + diff.Bytes <= bytesMax && !Budget.Presence.IsFull;
+        BytesOf(Overflow.Collapse) + diff.QueuedBytes <= owner!.DiffBytesMax
+        && Bytes + diff.QueuedBytes <= bytesMax
+        && !Budget.Presence.IsFull;
 
     private SharedPayload? NextOf(Overflow overflow) => _lanes[(int)overflow] is { Count: > 0 } lane ? lane.Peek().Payload : null;
 

@@ -285,7 +285,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
         entry.Payload = payload;
         payload.Hold(entry.Source.Pool);
         if (entry.IsCounted)
-            LaneOf(entry.Source.Overflow).Bytes += payload.Bytes;
+            LaneOf(entry.Source.Overflow).Bytes += payload.QueuedBytes;
     }
 
     private void ReleasePayload(OutboxEntry entry)
@@ -296,7 +296,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
         entry.Payload = null;
         payload.Release(entry.Source.Pool);
         if (entry.IsCounted)
-            LaneOf(entry.Source.Overflow).Bytes -= payload.Bytes;
+            LaneOf(entry.Source.Overflow).Bytes -= payload.QueuedBytes;
     }
 
     private sealed class Lane() : Queue<OutboxEntry>(capacity: 1)

@@ -11,6 +11,9 @@ internal abstract class SharedPayload(long bytes)
     /// <summary>An estimate of the memory that the payload keeps alive.</summary>
     public long Bytes { get; } = bytes;
 
+    /// <summary>The size that counts against the limit of each connection that waits for it.</summary>
+    public virtual long QueuedBytes => Bytes;
+
     public bool IsLarge => Bytes > LargeBytes;
 
     public void Hold(BytePool pool)

@@ -182,7 +182,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     public void CheckAgainIfChanged(int epoch)
     {
         if (Epoch != epoch)
-            CheckAgainAsync(_grants()).LogIfFailed(_registry.Logger);
+            _registry.Background.Observe(nameof(ClientSession), CheckAgainAsync(_grants()));
     }
 
     /// <summary>Stops all delivery, rejects further calls and closes the connection. The first reason counts.</summary>
@@ -314,7 +314,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         else
         {
             _client.DropExpiredToken();
-            ReauthorizeAsync().LogIfFailed(_registry.Logger);
+            _registry.Background.Observe(nameof(ClientSession), ReauthorizeAsync());
         }
     }
 

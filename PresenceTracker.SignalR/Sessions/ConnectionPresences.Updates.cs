@@ -105,7 +105,10 @@ internal sealed partial class ConnectionPresences
             return;
 
         joined.IsUpdateScheduled = true;
-        PublishLaterAsync(topic, joined, wait > TimeSpan.Zero ? wait : TimeSpan.Zero).LogIfFailed(Logger);
+        _tracker.Background.Observe(
+            nameof(ConnectionPresences),
+            PublishLaterAsync(topic, joined, wait > TimeSpan.Zero ? wait : TimeSpan.Zero)
+        );
     }
 
     private async Task PublishAsync(string topic, JoinedTopic joined, Meta meta)

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
@@ -47,8 +46,6 @@ internal sealed partial class ConnectionPresences
 
     /// <summary>The endpoint starts it, and <see cref="CloseAsync"/> ends it.</summary>
     public ClientSession Session { get; }
-
-    private ILogger Logger => Session.Registry.Logger;
 
     /// <summary>Whether the connection is still present in the topic, and not banned from it. Does not wait for other calls.</summary>
     /// <returns>Null if it only watches the topic, and may go on doing so.</returns>
@@ -113,7 +110,7 @@ internal sealed partial class ConnectionPresences
 
         // Set before waiting for the current call, or another connection of the user could take its slot.
         Session.HasLostSocket = false;
-        TrackAgainAsync().LogIfFailed(Logger);
+        _tracker.Background.Observe(nameof(ConnectionPresences), TrackAgainAsync());
     }
 
     /// <summary>The connection broke. No call after this has an effect.</summary>
@@ -164,7 +161,7 @@ internal sealed partial class ConnectionPresences
     private void OnPresenceRemoved(string topic)
     {
         if (_topics.TryGetValue(topic, out var joined))
-            MarkRemovedAsync(topic, joined).LogIfFailed(Logger);
+            _tracker.Background.Observe(nameof(ConnectionPresences), MarkRemovedAsync(topic, joined));
     }
 
     private async Task MarkRemovedAsync(string topic, JoinedTopic joined)

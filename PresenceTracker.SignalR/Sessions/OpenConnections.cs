@@ -19,7 +19,7 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
     public void Start()
     {
         _channel = OpenAsync();
-        _channel.LogIfFailed(sessions.Logger);
+        sessions.Background.Observe(nameof(OpenConnections), _channel);
     }
 
     /// <returns>Those of the presences whose connection has ended, or whose node does not answer.</returns>
@@ -64,7 +64,7 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
 
         // The read loop must not keep the execution context of the first connection.
         using (ExecutionContext.SuppressFlow())
-            Task.Run(() => ReadAsync(channel)).LogIfFailed(sessions.Logger);
+            sessions.Background.Observe(nameof(OpenConnections), Task.Run(() => ReadAsync(channel)));
         return channel;
     }
 
@@ -78,8 +78,10 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
                     continue;
 
                 if (!query.IsAnswer)
-                    SendAsync(channel, message.From, query with { IsAnswer = true, Ids = OpenHere(query.Ids) }, CancellationToken.None)
-                        .LogIfFailed(sessions.Logger);
+                    sessions.Background.Observe(
+                        nameof(OpenConnections),
+                        SendAsync(channel, message.From, query with { IsAnswer = true, Ids = OpenHere(query.Ids) }, CancellationToken.None)
+                    );
                 else
                     _requests.Replied(message.From, query.Number, query.Ids);
             }

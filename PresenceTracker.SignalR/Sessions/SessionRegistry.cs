@@ -3,10 +3,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Feeds;
-using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
@@ -28,12 +28,13 @@ internal sealed partial class SessionRegistry : IDisposable
     )
     {
         (Options, _logger, Time) = (options.Value, logger, time ?? TimeProvider.System);
+        Background = tracker.Background;
         Budget = new SendBudget(Options.NodeQueueBytesMax, () => All.Select(session => session.Outbox), Time);
         Uploads = new Uploads(Options.NodeQueueBytesMax / 2);
         PolledFrames = new BytePool(Options.NodeQueueBytesMax / 4);
         Unauthenticated = new UnauthenticatedSessions(Options.NodeQueueBytesMax);
         Senders = new HttpSenders(Options, Time);
-        Messages = new MessageFeeds(tracker, Budget, logger);
+        Messages = new MessageFeeds(tracker, Budget);
         Metrics = new SessionMetrics(tracker.Self.Address, this);
         var open = new OpenConnections(tracker, this);
         Connections = new ConnectionTracker(tracker, Options, open);
@@ -44,14 +45,15 @@ internal sealed partial class SessionRegistry : IDisposable
         tracker.ConnectionRemoved += (id, reason) => _sessions.GetValueOrDefault(id)?.Close(Kicked(reason));
         tracker.UserRemoved += (userId, reason) => Array.ForEach(Of(userId), session => session.Close(Kicked(reason)));
         tracker.BanChanged += (key, _) => Array.ForEach(Of(key), session => session.EnforceBans());
-        tracker.ReauthorizationRequested += userId => Array.ForEach(Of(userId), session => session.ReauthorizeAsync().LogIfFailed(logger));
+        tracker.ReauthorizationRequested += userId =>
+            Array.ForEach(Of(userId), session => tracker.Background.Observe(nameof(SessionRegistry), session.ReauthorizeAsync()));
     }
 
     public PresenceHubOptions Options { get; }
 
     public TimeProvider Time { get; }
 
-    public ILogger Logger => _logger;
+    public BackgroundTasks Background { get; }
 
     public ConnectionTracker Connections { get; }
 

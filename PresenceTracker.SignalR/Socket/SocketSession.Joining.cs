@@ -86,7 +86,7 @@ internal sealed partial class SocketSession
     private async Task AcceptAsync(SocketFrame frame, SocketChannel channel, SocketChannel? before, ITopicFollower follower)
     {
         var subscribing = channel.Messages.SubscribeAsync(_presences);
-        var waitsForPeers = !subscribing.IsCompleted && _tracker.Directory.Nodes.Skip(1).Any();
+        var waitsForPeers = !subscribing.IsCompleted && _tracker.Directory.Nodes.Any();
         if (!waitsForPeers)
         {
             await subscribing;
@@ -100,7 +100,7 @@ internal sealed partial class SocketSession
         channel.PendingReply = new Lazy<Task>(() => ReplyToJoinAsync(frame, channel, before, follower));
         _latest = _channels[channel.Topic] = channel;
         if (waitsForPeers)
-            ConfirmWhenSubscribedAsync(channel, subscribing).LogIfFailed(_logger);
+            _tracker.Background.Observe(nameof(SocketSession), ConfirmWhenSubscribedAsync(channel, subscribing));
         else
             await ConfirmJoinAsync(channel);
     }

@@ -1,5 +1,4 @@
 using System.Net.WebSockets;
-using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Socket;
 

@@ -1,4 +1,3 @@
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.Tests.Diagnostics;
 

@@ -24,6 +24,7 @@ public sealed partial class TidyTests
         "PresenceTracker/Wire/PresenceNews.cs",
         "PresenceTracker.SignalR/Configuration/PresenceApiOptions.cs",
         "PresenceTracker.SignalR/Configuration/PresenceHubOptions.cs",
+        "PresenceTracker.SignalR/Errors/PresenceRefusedException.cs",
     ];
 
     [Fact]
