@@ -1,3 +1,5 @@
+using Xunit.Sdk;
+
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>
@@ -11,7 +13,17 @@ internal static class LongTests
 
 /// <summary>An integration test that has no short form. It is reported as skipped unless <see cref="LongTests"/> are on.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class LongFactAttribute : FactAttribute
+[TraitDiscoverer(LongTraitDiscoverer.TypeName, LongTraitDiscoverer.AssemblyName)]
+internal sealed class LongFactAttribute : FactAttribute, ITraitAttribute
 {
     public LongFactAttribute() => Skip = LongTests.AreOn ? null : "Set PRESENCE_LONG_TESTS=1 to run this test.";
+}
+
+/// <summary>Adds the trait by which <c>.ci/long</c> selects the tests that have no short form.</summary>
+public sealed class LongTraitDiscoverer : ITraitDiscoverer
+{
+    internal const string TypeName = "PresenceTracker.Tests.Cluster." + nameof(LongTraitDiscoverer);
+    internal const string AssemblyName = "PresenceTracker.Tests";
+
+    public IEnumerable<KeyValuePair<string, string>> GetTraits(IAttributeInfo traitAttribute) => [new("Length", "Long")];
 }

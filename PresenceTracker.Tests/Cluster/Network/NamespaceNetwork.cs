@@ -1,3 +1,5 @@
+using Xunit.Sdk;
+
 namespace PresenceTracker.Tests.Cluster.Network;
 
 /// <summary>
@@ -86,14 +88,15 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
 }
 
 /// <summary>A long test that needs a <see cref="NamespaceNetwork"/>.</summary>
-internal sealed class NamespaceFactAttribute : ProgramFactAttribute
+[TraitDiscoverer(LongTraitDiscoverer.TypeName, LongTraitDiscoverer.AssemblyName)]
+internal sealed class NamespaceFactAttribute : ProgramFactAttribute, ITraitAttribute
 {
     public NamespaceFactAttribute()
         : base("nft", "nftables iproute2")
     {
         if (!LongTests.AreOn)
             Skip = "Set PRESENCE_LONG_TESTS=1 to run this test.";
-        else if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
+        else if (!ContinuousIntegration.IsOn && !(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess))
             Skip = "Network namespaces need root on Linux.";
     }
 }
