@@ -1,0 +1,96 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  pull_request:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  # The scripts install Debian packages as root. Ubuntu has Chromium only as a snap.
+  linux:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-latest
+    container:
+      image: node:22-bookworm
+      options: --init --shm-size=1g
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: linux-results
+          path: |
+            artifacts/test-results
+            artifacts/screenshots
+
+  default-suite:
+    if: github.event_name != 'schedule'
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: dotnet test
+
+  # Network namespaces need a privileged container.
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    container:
+      image: node:22-bookworm
+      options: --init --shm-size=1g --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
+    timeout-minutes: 75
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/long
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: long-results
+          path: |
+            artifacts/test-results
+            artifacts/screenshots
+
+  packages:
+    if: github.ref_type == 'tag'
+    needs: [linux, default-suite]
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - name: Check that the tag matches the version
+        run: test "$GITHUB_REF_NAME" = "v$(dotnet msbuild PresenceTracker -getProperty:Version)"
+      - run: dotnet pack -c Release -o artifacts/packages -p:ContinuousIntegrationBuild=true
+      - run: npm ci && npm pack --pack-destination ../../artifacts/packages
+        working-directory: clients/js
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages
+          path: artifacts/packages
+          if-no-files-found: error
