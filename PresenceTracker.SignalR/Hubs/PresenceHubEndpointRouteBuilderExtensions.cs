@@ -12,6 +12,9 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Maps the presence hub.</summary>
 public static class PresenceHubEndpointRouteBuilderExtensions
 {
+    private static readonly EndpointGuard ExpiryGuard = new(CheckExpiryAsync);
+    private static readonly EndpointGuard ApiKeyGuard = new(CheckApiKeyAsync);
+
     /// <summary>Maps <see cref="PresenceHub"/>. Use <c>MapHub</c> for a hub that derives from it.</summary>
     /// <remarks>
     /// Connections close when their authentication expires: see <see cref="PresenceHubOptions.CloseOnAuthenticationExpiration"/>.
@@ -36,12 +39,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
             options.CloseOnAuthenticationExpiration = presence.CloseOnAuthenticationExpiration;
             configure?.Invoke(options);
         });
-        hub.Add(endpoint =>
-        {
-            var next = endpoint.RequestDelegate!;
-            endpoint.RequestDelegate = context =>
-                HubCredentials.TryKeep(context) ? next(context) : Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
-        });
+        hub.Add(ExpiryGuard.AddTo);
         return DirectUpgrade.OfferTo(hub);
     }
 
@@ -53,31 +51,32 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     public static TBuilder RequirePresenceApiKey<TBuilder>(this TBuilder hub)
         where TBuilder : IEndpointConventionBuilder
     {
-        hub.Add(endpoint =>
-        {
-            var next = endpoint.RequestDelegate!;
-            endpoint.RequestDelegate = context =>
-            {
-                var options = context.RequestServices.GetRequiredService<IOptions<PresenceApiOptions>>().Value;
-                if (options.ApiKey is null || ApiKey.IsInRequest(context.Request, options))
-                {
-                    return next(context);
-                }
-
-                var refusal = new Refusal(
-                    PresenceErrorCode.Unauthenticated,
-                    "This endpoint requires the API key, as \"Authorization: Bearer KEY\" or as the query parameter access_token."
-                );
-
-                // phoenix.js sends its authToken with the requests that wait, and never with what it posts.
-                if (context.GetEndpoint()?.Metadata.GetMetadata<LongPollEndpoint>() is { } polling)
-                {
-                    return polling.IsOfOpen(context.Request) ? next(context) : LongPollEndpoint.ForbidAsync(context.Response, refusal);
-                }
-
-                return refusal.ToProblem(context.Response).ExecuteAsync(context);
-            };
-        });
+        hub.Add(ApiKeyGuard.AddTo);
         return hub;
+    }
+
+    private static Task CheckExpiryAsync(HttpContext context, RequestDelegate next) =>
+        HubCredentials.TryKeep(context) ? next(context) : Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
+
+    private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)
+    {
+        var options = context.RequestServices.GetRequiredService<IOptions<PresenceApiOptions>>().Value;
+        if (options.ApiKey is null || ApiKey.IsInRequest(context.Request, options))
+        {
+            return next(context);
+        }
+
+        var refusal = new Refusal(
+            PresenceErrorCode.Unauthenticated,
+            "This endpoint requires the API key, as \"Authorization: Bearer KEY\" or as the query parameter access_token."
+        );
+
+        // phoenix.js sends its authToken with the requests that wait, and never with what it posts.
+        if (context.GetEndpoint()?.Metadata.GetMetadata<LongPollEndpoint>() is { } polling)
+        {
+            return polling.IsOfOpen(context.Request) ? next(context) : LongPollEndpoint.ForbidAsync(context.Response, refusal);
+        }
+
+        return refusal.ToProblem(context.Response).ExecuteAsync(context);
     }
 }

@@ -23,6 +23,7 @@ public static class PresenceSignalRServerBuilderExtensions
             builder.Services.AddPresenceTracker();
         }
 
+        AzureSignalRGuards.AddTo(builder.Services);
         SessionRegistry.AddTo(builder.Services);
         builder.Services.TryAddSingleton<AuthorizerNotice>();
         builder.Services.AddHostedService<ClientTimeoutNotice>();
