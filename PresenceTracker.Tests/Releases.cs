@@ -9,10 +9,12 @@ internal static class Releases
 {
     public const string First = "0.1.0";
 
-    /// <summary>The latest release, which must form one cluster with the current code.</summary>
-    public const string Former = "0.2.0";
+    public const string Second = "0.2.0";
 
-    public static IReadOnlyList<string> All { get; } = [First, Former];
+    /// <summary>The latest release, which must form one cluster with the current code.</summary>
+    public const string Previous = "0.3.0";
+
+    public static IReadOnlyList<string> All { get; } = [First, Second, Previous];
 
     /// <returns>A tar stream of the Host's assemblies.</returns>
     public static Stream OpenHost(string version) => Open($"{version}-host.tar.gz");

@@ -8,10 +8,10 @@ namespace PresenceTracker.Tests.Clients;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ReleasedClientTests : IAsyncLifetime
 {
-    private static readonly string[] Releases = ["0.1.0", "0.2.0"];
-
     private readonly TestFolder _folder = new();
     private HubApp _app = null!;
+
+    public static TheoryData<string> Versions => [.. Releases.All];
 
     public async Task InitializeAsync()
     {
@@ -32,7 +32,7 @@ public sealed class ReleasedClientTests : IAsyncLifetime
     public async Task Released_JavaScript_clients_join_rejoin_and_classify_refusals()
     {
         await ForeignClients.InstalledAsync();
-        foreach (var release in Releases)
+        foreach (var release in Releases.All)
         {
             var printed = await ConsoleProcess.ExecuteAsync(
                 Expect.WaitTimeout,
@@ -48,8 +48,7 @@ public sealed class ReleasedClientTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("0.1.0")]
-    [InlineData("0.2.0")]
+    [MemberData(nameof(Versions))]
     public async Task Released_dotnet_clients_join_rejoin_and_classify_refusals(string release)
     {
         await using var file = File.OpenRead(Path.Combine(_folder.FullName, release, "PresenceTracker.SignalR.Client.dll"));
@@ -67,7 +66,7 @@ public sealed class ReleasedClientTests : IAsyncLifetime
         Assert.Equal("nobody may enter the cellar", forbidden.Message);
         Assert.Matches("^banned until .*: spam$", banned.Message);
 
-        // How 0.2.0 decides whether to reconnect for a new token. 0.1.0 never does.
+        // How 0.2.0 and 0.3.0 decide whether to reconnect for a new token. 0.1.0 never does.
         if (release != "0.1.0")
             Assert.Equal([true, false, false], new[] { forbidden, banned, tooLarge }.Select(MayHelp));
 
