@@ -33,7 +33,7 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
 
     public PresenceCaller Caller => _caller;
 
-    /// <summary>Authorizes a subscription, and keeps it as a grant in place of the holder's previous one.</summary>
+    /// <summary>Authorizes a subscription, and stores it as a grant. It replaces the previous grant of the same <c>holder</c>.</summary>
     /// <param name="key">The key that joins; null to only read.</param>
     /// <returns>Null if the subscription is allowed.</returns>
     public async Task<Refusal?> SubscribeAsync(object holder, string topic, string? key, Func<Refusal, Task> revoke)

@@ -7,7 +7,9 @@ namespace PresenceTracker.Blazor;
 /// <summary>The access policy for pages.</summary>
 internal sealed record CircuitPolicy(AccessPolicy Policy)
 {
-    /// <summary>Bans, reserved topics and the rule for anonymous users. The page's own code has chosen the topic and the key.</summary>
+    /// <summary>
+    /// Enforces only bans, reserved topics and the rule for anonymous users, because the page's own code chooses the topic and the key.
+    /// </summary>
     public static CircuitPolicy WithoutAuthorizer(Tracker tracker, IOptions<PresenceHubOptions> options) =>
         new(new AccessPolicy(tracker, new AllowAll(), options));
 

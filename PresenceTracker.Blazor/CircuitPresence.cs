@@ -24,7 +24,7 @@ namespace PresenceTracker.Blazor;
 /// </remarks>
 public sealed partial class CircuitPresence
 {
-    // A part of the tracker that starts anew takes less than that.
+    // Long enough for a crashed shard to restart.
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private readonly Tracker _tracker;
@@ -37,7 +37,7 @@ public sealed partial class CircuitPresence
     private readonly Lock _gate = new();
     private Task _last = Task.CompletedTask;
 
-    // Touched only by calls in their turn.
+    // Accessed only inside ExclusiveAsync.
     private readonly Dictionary<string, CircuitTopic> _topics = new(StringComparer.Ordinal);
     private bool _isConnected;
     private bool _isClosed;
@@ -103,8 +103,8 @@ public sealed partial class CircuitPresence
         && user.Identities.Any(identity => identity.IsAuthenticated)
         && user.HasClaim(claim => claim.Type == ClaimTypes.NameIdentifier);
 
-    /// <param name="user">What wants the page to be in the topic.</param>
-    /// <param name="given">The meta. Null keeps the one that another user has given, or is an empty one if none has.</param>
+    /// <param name="user">The component that keeps the page in the topic, or this object for a call from application code.</param>
+    /// <param name="given">Null keeps the meta that another holder has set, or uses an empty meta if there is none.</param>
     internal Task EnterAsync(object user, string topic, string? key, Meta? given)
     {
         ArgumentNullException.ThrowIfNull(topic);
@@ -136,7 +136,7 @@ public sealed partial class CircuitPresence
             var isOfOther = given is null && joined?.MetaGiver is { } giver && giver != user && joined.Users.Contains(giver);
             var meta = isOfOther ? joined!.Meta : given ?? Meta.Empty;
 
-            // A component is given its parameters again and again; only code asks to come back.
+            // Only an explicit JoinAsync rejoins after a removal. Components call this whenever their parameters are set.
             var isBack = user == this && joined is { IsRemoved: true } or { IsUntracked: true };
             var isThere = joined?.Users.Contains(user) == true && joined.Meta.StructurallyEquals(meta) && !isBack;
             joined ??= _topics[topic] = new CircuitTopic(topic, key);
@@ -167,13 +167,11 @@ public sealed partial class CircuitPresence
         });
     }
 
-    /// <summary>A page is being rendered whose circuit will join the topic.</summary>
+    /// <summary>Records, during prerendering, that the page will join the topic once its circuit starts.</summary>
     internal async Task ExpectAsync(string topic, string? key) =>
         _pages.Begin(topic, string.IsNullOrEmpty(key) ? await GetKeyAsync() : key);
 
-    /// <summary>
-    /// The text for a page that loses a topic. For a ban it is the moderator's reason, as with the kick that accompanies it.
-    /// </summary>
+    /// <summary>The reason to display when a page loses access to a topic. For a ban, it is the moderator's text, as for a kick.</summary>
     internal string TextOf(Refusal revoked, string topic, string? key) =>
         revoked.Code == PresenceErrorCode.Banned && key is not null && _tracker.FindBan(topic, key) is { } ban
             ? ban.Reason ?? ""
@@ -198,7 +196,7 @@ public sealed partial class CircuitPresence
         {
             if (_topics.GetValueOrDefault(joined.Topic) == joined)
             {
-                // It may have connected anew meanwhile.
+                // The page may have reconnected since the kick, and be listed under a new connection id.
                 await UntrackPresenceAsync(joined, joined.ConnectionId).ConfigureAwait(false);
                 Remove(joined, reason);
             }
@@ -216,7 +214,7 @@ public sealed partial class CircuitPresence
             return Task.CompletedTask;
         });
 
-    /// <summary>The page is gone, or Blazor has given up to wait for it. No call after this has an effect.</summary>
+    /// <summary>Leaves all topics because the page was closed or did not reconnect in time. Later calls have no effect.</summary>
     internal Task ClosedAsync() =>
         ExclusiveAsync(async () =>
         {
@@ -278,7 +276,9 @@ public sealed partial class CircuitPresence
             .ConfigureAwait(false);
     }
 
-    /// <summary>The page is in the topic no more. Its key stays for the grace if the next page is on its way that will be there.</summary>
+    /// <summary>
+    /// Leaves the topic. If the user is loading another page that will join it, the key stays listed for the leave grace.
+    /// </summary>
     private Task EndAsync(CircuitTopic joined)
     {
         _topics.Remove(joined.Topic);
@@ -298,13 +298,13 @@ public sealed partial class CircuitPresence
         joined.IsRemoved = true;
         Client.Unsubscribe(joined);
 
-        // Code that joins again whenever it is told would be told of the same ban without end.
+        // Report each reason once, or a Removed handler that rejoins would loop for as long as a ban lasts.
         if (joined.ReasonTold == reason)
             return;
 
         joined.ReasonTold = reason;
 
-        // Not within this turn: who is told may call this page, and wait for its turn.
+        // Raised outside ExclusiveAsync, because a handler that waits for another call to this object would deadlock.
         _tracker.Background.Observe(nameof(CircuitPresence), Task.Run(() => Removed?.Invoke(joined.Topic, reason)));
     }
 
@@ -317,12 +317,12 @@ public sealed partial class CircuitPresence
         }
         catch (PresenceException)
         {
-            // A part of the tracker starts anew, and it is to leave then; or the tracker has stopped, and there is nothing left to end.
+            // If the shard is restarting, this removes the presence afterwards. If the tracker has stopped, nothing is left to remove.
             _tracker.ConnectionLost(connectionId);
         }
     }
 
-    /// <summary>Calls take turns, in the order in which they came.</summary>
+    /// <summary>Runs calls one at a time, in arrival order.</summary>
     private Task ExclusiveAsync(Func<Task> call)
     {
         lock (_gate)

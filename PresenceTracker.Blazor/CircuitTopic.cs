@@ -12,15 +12,13 @@ internal sealed class CircuitTopic(string topic, string key)
 
     public Meta Meta { get; set; } = Meta.Empty;
 
-    /// <summary>Which of the users has given the meta; null if none has.</summary>
+    /// <summary>The holder that set the meta; null if none has.</summary>
     public object? MetaGiver { get; set; }
 
-    /// <summary>
-    /// What wants the circuit to be there: components, and the code of the application. The presence ends with the last of them.
-    /// </summary>
+    /// <summary>The components and application code that have joined the topic. The presence ends when the last of them leaves.</summary>
     public HashSet<object> Users { get; } = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Whether a moderator has put the page out. It stays out until it asks to come back.</summary>
+    /// <summary>Whether the page was kicked or denied access. It stays out until application code joins again.</summary>
     public bool IsRemoved { get; set; }
 
     /// <summary>Whether other code has ended the presence without a kick. A reconnect must not restore it.</summary>
@@ -29,10 +27,10 @@ internal sealed class CircuitTopic(string topic, string key)
     /// <summary>The removal reason that was last reported to the page; null once the page is listed again.</summary>
     public string? ReasonTold { get; set; }
 
-    /// <summary>By which the tracker knows the connection that the circuit has now.</summary>
+    /// <summary>The id under which the tracker knows the circuit's current connection.</summary>
     public string ConnectionId { get; private set; } = NewConnectionId();
 
-    /// <summary>The circuit has another connection: the word that the one before is lost may still be under way.</summary>
+    /// <summary>Generates a new id, so that a late disconnect or kick of the previous connection does not affect the new one.</summary>
     public void Reconnected() => ConnectionId = NewConnectionId();
 
     private static string NewConnectionId() => $"blazor-{Guid.NewGuid():n}";

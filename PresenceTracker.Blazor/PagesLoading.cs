@@ -8,10 +8,10 @@ namespace PresenceTracker.Blazor;
 /// </summary>
 internal sealed class PagesLoading : IDisposable
 {
-    // From the request to the end of the old page: as long as a slow connection takes to begin with the answer.
+    // The browser closes the old page when the new response starts to arrive. This allows for a slow connection.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
-    // Strangers can ask for pages. What does not fit any more is seen as closed, and leaves a little too soon.
+    // Bounded, because any client can request pages. If the cache is full, a reload looks like a closed tab and causes a leave.
     private readonly MemoryCache _loading = new(new MemoryCacheOptions { SizeLimit = 10_000 });
 
     public void Begin(string topic, string key) =>

@@ -4,8 +4,8 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Tells the presences of a circuit what becomes of it. Waits for nothing: Blazor would hold up the page, or end its circuit, for what is
-/// wrong with the tracker.
+/// Forwards circuit lifecycle events to <see cref="CircuitPresence"/>. It does not await them, so that a slow or failed tracker cannot
+/// delay the page or terminate its circuit.
 /// </summary>
 internal sealed class PresenceCircuitHandler(CircuitPresence presence) : CircuitHandler
 {

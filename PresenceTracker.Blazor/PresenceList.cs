@@ -21,7 +21,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     // A longer list needs a template.
     private const int NamesMax = 100;
 
-    // All pages of a server show the same list, and a large one takes milliseconds to sort.
+    // Cached, because all pages on a server show the same list, and sorting a large one takes milliseconds.
     private static readonly ConditionalWeakTable<TopicView, string[]> FirstNames = [];
 
     private static readonly TimeSpan RenderIntervalMin = TimeSpan.FromMilliseconds(50);
@@ -104,7 +104,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         else if (_room is not null)
             _room = Tracker.List(Topic);
 
-        // Other parameters have arrived meanwhile, or the component is gone.
+        // The parameters changed or the component was disposed during the await.
         if (_watched != watched)
             return;
 
@@ -180,7 +180,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
         catch (InvalidOperationException)
         {
-            // The page may still be there under the key of the component that this one replaces: Blazor disposes of that one later.
+            // The component that this one replaces may still hold the topic under another key. Retry after Blazor has disposed it.
             await Task.Yield();
             await (_joined == topic ? Circuit.EnterAsync(this, topic, Key, meta) : Task.CompletedTask);
         }
@@ -243,11 +243,11 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
-            // The component shows another topic, or is gone.
+            // The component has switched to another topic, or was disposed.
         }
         catch (PresenceException)
         {
-            // The tracker has stopped, which it logs itself, and with it the application stops. The page shows who was there.
+            // The tracker or the topic's shard has stopped, which is already logged. The page keeps showing the last list.
         }
         catch (Exception fault)
         {
@@ -266,7 +266,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             }
             catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
             {
-                // The next epoch of the shard takes the same request; after a few crashes there is none, and that is for good.
+                // Retry while the shard restarts. After repeated crashes it stays down, which ends this loop.
             }
         }
     }

@@ -71,7 +71,7 @@ internal sealed class AccessPolicy(
         CheckRules(requester, topic, key: null)
         ?? await AskAsync(requester, authorizer.MaySendAsync(requester.Caller, topic, key, name, cancellationToken), cancellationToken);
 
-    /// <returns>The meta with the application's fields.</returns>
+    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta.</exception>
     public async ValueTask<Meta> CheckMetaAsync(
         PresenceCaller caller,
@@ -90,7 +90,7 @@ internal sealed class AccessPolicy(
     public Refusal? CheckRules(Requester requester, string? topic, string? key) =>
         BanOf(requester, topic, key) ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
 
-    /// <summary>Reserved topics, and bans of the key or of any user that the requester has ever been.</summary>
+    /// <summary>Rejects a reserved topic, a banned key, and a connection that has ever been authenticated as a banned user.</summary>
     /// <param name="topic">Null to consider only bans from all topics.</param>
     public Refusal? BanOf(Requester requester, string? topic, string? key)
     {

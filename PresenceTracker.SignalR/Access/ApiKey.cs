@@ -52,7 +52,7 @@ internal static class ApiKey
         return sent is not null && AreEqual(sent[SubprotocolPrefix.Length..].Replace('-', '+').Replace('_', '/'), expected);
     }
 
-    // Constant time, whatever the lengths.
+    // Comparing hashes takes constant time even if the lengths differ.
     private static bool AreEqual(string given, string key) =>
         CryptographicOperations.FixedTimeEquals(
             SHA256.HashData(Encoding.UTF8.GetBytes(given)),

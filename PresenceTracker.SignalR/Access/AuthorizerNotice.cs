@@ -16,7 +16,7 @@ internal sealed partial class AuthorizerNotice(
     /// <summary>Call it when an endpoint for clients is mapped.</summary>
     public static void EndpointMapped(IServiceProvider services) => services.GetService<AuthorizerNotice>()?.Schedule();
 
-    // Not earlier: the application's authorizer may depend on the tracker, which must not start before the host does.
+    // Waits for startup, because the authorizer may depend on the tracker, which must not start before the host.
     private void Schedule()
     {
         if (Interlocked.Exchange(ref _isScheduled, true))

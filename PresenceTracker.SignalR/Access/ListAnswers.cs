@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Access;
 /// Caches, for a stream of many topics, whether its client may list each of them. A stream can last for months while topics come and go, so
 /// a full cache is cleared.
 /// </summary>
-/// <param name="pool">Counts the caches of all streams. While it is full, a cache that has to grow stays small instead.</param>
+/// <param name="pool">Counts the memory of all streams' caches. While it is full, each cache is cleared at a much smaller size.</param>
 internal sealed class ListAnswers(BytePool pool) : IDisposable
 {
     public const int BytesMax = 1024 * 1024;

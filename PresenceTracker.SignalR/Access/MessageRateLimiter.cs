@@ -5,7 +5,7 @@ namespace PresenceTracker.SignalR.Access;
 /// <summary>Limits the messages of one connection, or of one HTTP user, in count and in bytes. Thread-safe.</summary>
 internal sealed class MessageRateLimiter(PresenceHubOptions options, TimeProvider time)
 {
-    // Each buffers up to one message before its size is known.
+    // Limits concurrent HTTP uploads, because each buffers a whole message before the byte limit can be applied.
     private const int UploadsMax = 32;
 
     private readonly TokenBucket _count = new(options.MessagesBurst, options.MessagesPerSecond);

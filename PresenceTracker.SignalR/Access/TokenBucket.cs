@@ -17,7 +17,7 @@ internal sealed class TokenBucket(int burst, double perSecond)
         };
 
     /// <param name="now">On a monotonic clock.</param>
-    /// <param name="count">A request for more than the burst passes when the bucket is full, and leaves a debt.</param>
+    /// <param name="count">A request for more than the burst succeeds if the bucket is full, and makes the balance negative.</param>
     public bool TryTake(TimeSpan now, int count = 1)
     {
         _tokens = Math.Min(burst, _tokens + ((now - _filledAt).TotalSeconds * perSecond));

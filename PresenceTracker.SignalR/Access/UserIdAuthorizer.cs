@@ -26,7 +26,7 @@ internal sealed class UserIdAuthorizer(IAuthenticationSchemeProvider? schemes = 
             return PresenceAccess.Refused($"The authenticated user has no id: the claim {nameof(ClaimTypes.NameIdentifier)} is missing.");
         }
 
-        // Else a guest could take the key of a user.
+        // If the application has users, an anonymous client must not be able to join under one of their ids.
         return schemes is not null && (await schemes.GetAllSchemesAsync()).Any()
             ? PresenceAccess.Refused("Authentication is required to join a topic.", PresenceErrorCode.Unauthenticated)
             : PresenceAccess.Allowed;

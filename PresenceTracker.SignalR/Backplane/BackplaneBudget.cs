@@ -103,9 +103,9 @@ internal sealed partial class BackplaneBudget : IDisposable
     }
 
     /// <summary>
-    /// Slows a sender down, so that a burst does not disconnect clients that keep up. It waits while all recipients have a backlog and one
-    /// reads at least 1 MiB per second, or while a recipient waits for this node's limit on copies. If stalled clients hold those copies,
-    /// it waits only once the next message would overflow that recipient's queue.
+    /// Applies backpressure to a sender, so that a burst does not disconnect healthy clients. The sender waits while all recipients have a
+    /// backlog and one of them reads at least 1 MiB per second. It also waits while a recipient is blocked by the <see cref="Copies"/>
+    /// limit, provided that copies are making progress or the recipient's queue is full.
     /// </summary>
     /// <param name="backlogged">The recipients whose queues are half full.</param>
     /// <param name="areAll">Whether there are no other recipients on this node.</param>

@@ -14,7 +14,7 @@ internal sealed class BackplaneClient : OutboxSource
     // Progress counts in steps of this size, so that a trickle does not look like a client that keeps up.
     private const int ProgressBytes = 1024 * 1024;
 
-    // SignalR itself ends a connection that reads nothing for 10 to 15 s. A client that reads slowly gets this long to reach the reason.
+    // How long a slow client has to read the close message. SignalR itself ends a connection that reads nothing for 10 to 15 s.
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(30);
 
     private readonly BackplaneBudget _budget;

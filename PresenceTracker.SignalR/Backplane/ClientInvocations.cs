@@ -13,7 +13,7 @@ namespace PresenceTracker.SignalR.Backplane;
 /// </summary>
 internal sealed class ClientInvocations(LocalConnections connections, HubNodes nodes, HubMessageCodec codec, ClientResults results)
 {
-    // Room for the names and numbers around a client's result.
+    // Reserved for the envelope around a client's result.
     private const int AnswerOverheadBytes = 1024;
 
     // The invocations that other nodes have started on this node's clients, until the result has been sent.
@@ -70,7 +70,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         switch (payload.BodyCase)
         {
             case BackplaneMessage.BodyOneofCase.Invocation when connections.Find(payload.Invocation.Connection) is { } client:
-                // A user may take long to answer.
+                // Not awaited, because the client may wait for user input.
                 nodes.Background.Observe(nameof(ClientInvocations), InvokeForAsync(from, payload.Invocation, client));
                 break;
             case BackplaneMessage.BodyOneofCase.Invocation:

@@ -4,14 +4,14 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 
 namespace PresenceTracker.SignalR.Backplane;
 
-/// <summary>The results that clients of this node have been asked for. Thread-safe.</summary>
+/// <summary>The invocations that are waiting for a result from a client of this node. Thread-safe.</summary>
 internal sealed class ClientResults
 {
     private readonly ConcurrentDictionary<string, Pending> _pending = new(StringComparer.Ordinal);
 
-    /// <param name="type">What the result is read as.</param>
-    /// <param name="disconnected">When the client is gone.</param>
-    /// <returns>What the client answers; null if it goes before. Cancelled if the caller has no more use for it.</returns>
+    /// <param name="type">The type to deserialize the result to.</param>
+    /// <param name="disconnected">Canceled when the client disconnects.</param>
+    /// <returns>The client's result; null if the client disconnects or <see cref="Cancel"/> is called first.</returns>
     public async Task<CompletionMessage?> WaitAsync(
         string invocationId,
         string connectionId,
@@ -53,7 +53,7 @@ internal sealed class ClientResults
             pending.Answer.TrySetResult(null);
     }
 
-    /// <summary>A client has answered. Only the one that was asked may.</summary>
+    /// <summary>Completes an invocation. A result from any connection other than the invoked one is ignored.</summary>
     public void Answered(string connectionId, CompletionMessage result)
     {
         if (_pending.TryGetValue(result.InvocationId!, out var pending) && pending.ConnectionId == connectionId)

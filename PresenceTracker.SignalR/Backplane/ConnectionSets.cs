@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 
 namespace PresenceTracker.SignalR.Backplane;
 
-/// <summary>
-/// Connections of this node by a name that several can have: their group, or their user. Thread-safe; reading takes no lock.
-/// </summary>
+/// <summary>Indexes this node's connections by group name or user id. Thread-safe; reads are lock-free.</summary>
 internal sealed class ConnectionSets
 {
     private readonly ConcurrentDictionary<string, ConcurrentDictionary<string, BackplaneClient>> _byName = new(StringComparer.Ordinal);

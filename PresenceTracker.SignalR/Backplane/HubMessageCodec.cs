@@ -32,7 +32,10 @@ internal sealed class HubMessageCodec(IHubProtocolResolver resolver, IList<strin
         };
     }
 
-    /// <returns>The index of the protocol's encoding. If the sender lacks it, SignalR gets another one and closes the connection.</returns>
+    /// <returns>
+    /// The index of the protocol's encoding. If the sending node lacks that protocol, returns 0; SignalR then fails to write the message
+    /// and closes the connection.
+    /// </returns>
     public static int IndexOf(IHubProtocol protocol, List<SerializedMessage> encoded)
     {
         var index = encoded.Count - 1;

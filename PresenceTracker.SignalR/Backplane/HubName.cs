@@ -3,12 +3,12 @@ using System.Text;
 
 namespace PresenceTracker.SignalR.Backplane;
 
-/// <summary>Under which name the nodes of a hub hear each other.</summary>
+/// <summary>Names the channel on which nodes exchange a hub's backplane messages.</summary>
 internal static class HubName
 {
     private const int LengthMax = 200;
 
-    /// <returns>The name of its type. That of a generic one can be longer than a channel's name may be, and is hashed.</returns>
+    /// <returns>A name based on the hub's type. A type name that is too long for a channel, such as a generic one, is hashed.</returns>
     public static string Of(Type hub)
     {
         var name = hub.ToString();

@@ -8,12 +8,13 @@ using PresenceTracker.SignalR.Backplane.Schema;
 namespace PresenceTracker.SignalR.Backplane;
 
 /// <summary>
-/// The same hub on the other nodes. Its first connection or message opens the channel, because the node must not start before the host.
+/// Exchanges messages with the same hub on other nodes. The channel opens on first use, because the node must not start before the host.
 /// Thread-safe.
 /// </summary>
 internal sealed partial class HubNodes : IDisposable
 {
-    // The group of all nodes that serve the hub. A SignalR group with an empty name does no harm, because only those nodes have clients.
+    // Every node that serves the hub joins this group. A SignalR group with an empty name still works, because its members are all on those
+    // nodes.
     private static readonly string[] Servers = [""];
 
     private readonly Lock _opening = new();
@@ -98,9 +99,7 @@ internal sealed partial class HubNodes : IDisposable
             .ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Tells one node, and does not wait until that one reads: the loop that reads what others send must go on. Logs what fails.
-    /// </summary>
+    /// <summary>Sends to one node without waiting, so that a slow node cannot block the read loop. Failures are logged.</summary>
     public async void Tell(BackplaneMessage payload, NodeId to)
     {
         try
@@ -113,11 +112,11 @@ internal sealed partial class HubNodes : IDisposable
         }
     }
 
-    /// <summary>This node has a member of the group, or one more. Called when there are connections, and so the channel is open.</summary>
-    /// <returns>Completes when every other node knows it.</returns>
+    /// <summary>Registers one more local member of the group, so that other nodes send the group's messages here.</summary>
+    /// <returns>Completes when the other nodes know that this node has members.</returns>
     public Task JoinAsync(string group) => UnlessStoppedAsync(channel => channel.JoinAsync(group));
 
-    /// <summary>It has one less.</summary>
+    /// <summary>Unregisters one local member of the group. The channel is already open, because a client has connected.</summary>
     public void Leave(string group) => _channel!.Result.Leave(group);
 
     public void Dispose()
@@ -144,12 +143,12 @@ internal sealed partial class HubNodes : IDisposable
         // The channel does not report nodes that were lost before it was opened.
         GroupChanges.NodeLost();
 
-        // Not here: what it reads first is answered through this channel, which nobody has yet. Nor in the name of whoever connects first,
-        // whose call this may be.
+        // Use the thread pool, because replies need _channel, which may not be assigned yet. Suppress the execution context, so that the
+        // loop does not run as the first client that connected.
         using (ExecutionContext.SuppressFlow())
             Background.Observe(nameof(HubNodes), Task.Run(() => ReadAsync(channel)));
 
-        // Once this is done the others reach whoever connects here, and ask this node too.
+        // After this, other nodes include this node in their broadcasts and connection queries.
         await channel.JoinAsync(Servers[0]).ConfigureAwait(false);
         return channel;
     }

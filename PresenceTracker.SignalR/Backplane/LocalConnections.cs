@@ -43,8 +43,10 @@ internal sealed class LocalConnections(HubNodes nodes)
 
     public BackplaneClient? Find(string connectionId) => _all.TryGetValue(connectionId, out var member) ? member.Client : null;
 
-    /// <param name="stamp">0 for a call on this node, and for one on a node of release 0.2. Such a change always applies.</param>
-    /// <param name="laterStamp">The stamp for which the change was rejected; 0 if it was applied.</param>
+    /// <param name="stamp">
+    /// The change's last-writer-wins timestamp. It is 0 for a call on this node or on a 0.2 node; such a change always applies.
+    /// </param>
+    /// <param name="laterStamp">The newer timestamp that caused the change to be rejected; 0 if it was applied.</param>
     /// <returns>Completes when the change is in effect on all nodes; null if the connection is not on this node.</returns>
     public Task? ChangeGroup(string connectionId, string group, bool isRemoval, long stamp, out long laterStamp)
     {
@@ -103,7 +105,7 @@ internal sealed class LocalConnections(HubNodes nodes)
 
         public bool IsGone { get; set; }
 
-        /// <summary>The last join, which completes after those before.</summary>
+        /// <summary>Completes when other nodes know of the latest group join. Joins complete in order.</summary>
         public Task Joined { get; set; } = Task.CompletedTask;
     }
 }

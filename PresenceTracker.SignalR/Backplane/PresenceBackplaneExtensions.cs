@@ -29,7 +29,7 @@ public static class PresenceBackplaneExtensions
         builder.Services.TryAddSingleton<BackplaneBudget>();
         builder.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(BackplaneHubLifetimeManager<>));
 
-        // AddPresence has a handler that does more, and the application may have its own. The last one counts.
+        // The last registration wins, so replace only SignalR's default handler, not that of AddPresence or the application.
         if (
             builder.Services.LastOrDefault(service => service.ServiceType == typeof(HubConnectionHandler<>))?.ImplementationType
             == typeof(HubConnectionHandler<>)

@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Backplane.Schema;
 
 namespace PresenceTracker.SignalR.Backplane;
 
-/// <summary>Changes the groups of connections that are not on this node, and repeats unconfirmed changes. Thread-safe.</summary>
+/// <summary>Changes the groups of connections that are not on this node, and retries unconfirmed changes. Thread-safe.</summary>
 internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, Lazy<BackplaneBudget> budget)
 {
     // About 60,000 changes.
@@ -36,7 +36,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
         using var timeout = new CancellationTokenSource(ReplyTimeout);
         try
         {
-            // A call that has not returned is the latest, whatever the clocks say. So it tries again if the stamp was too low.
+            // A call in progress must win over earlier changes despite clock skew, so retry with a higher timestamp if it loses.
             var rejectedFor = 0L;
             do rejectedFor = await TryChangeAsync(connection, group, isRemoval, rejectedFor, timeout.Token).ConfigureAwait(false);
             while (rejectedFor != 0);
@@ -92,7 +92,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
         }
     }
 
-    /// <returns>The stamp for which the change was rejected; 0 if it was not.</returns>
+    /// <returns>The newer timestamp that caused the change to be rejected; 0 if it was not rejected.</returns>
     private async Task<long> TryChangeAsync(string connection, string group, bool isRemoval, long rejectedFor, CancellationToken timeout)
     {
         StampedGroupChange change;

@@ -7,14 +7,15 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Enrichment;
 
 /// <summary>
-/// Asks the application's enricher, if it has one, and answers in time whatever becomes of that. Thread-safe; no call throws.
+/// Calls the application's enricher, if any, with a cache, a timeout and a concurrency limit. If the enricher fails, returns cached fields
+/// instead of throwing. Thread-safe.
 /// </summary>
 internal sealed partial class EnricherCalls : IDisposable
 {
-    // An enricher that ignores the end of its time must not pile up calls.
+    // Bounds the calls that pile up if an enricher ignores its cancellation token.
     internal const int InFlightMax = 32;
 
-    // The topic itself, of which no key has this name.
+    // A cache entry under this key pauses the topic's lookups after a failure. Real keys are never empty.
     private const string Pause = "";
 
     private static readonly TimeSpan PauseTime = TimeSpan.FromSeconds(5);
@@ -32,7 +33,7 @@ internal sealed partial class EnricherCalls : IDisposable
     private readonly Meter _meter;
     private readonly Counter<long> _fallbacks;
 
-    // Since somebody waited for a turn in vain, and until there is one or a call ends in time.
+    // Set when waiting for a slot times out. Cleared when a slot is free or a call completes in time.
     private volatile bool _isStuck;
 
     public EnricherCalls(
@@ -50,7 +51,7 @@ internal sealed partial class EnricherCalls : IDisposable
         _logger = logger;
         _cache = new EnrichmentCache(_time);
 
-        // Also of topics that nobody follows here.
+        // Use the tracker's event, because topics without a feed on this node can be cached too.
         if (enricher is not null)
             tracker.Refreshed += presence => _cache.Outdate(presence.Topic, presence.Key);
         _node = new("node", tracker.Self.Address);
@@ -88,7 +89,7 @@ internal sealed partial class EnricherCalls : IDisposable
         return FetchAsync(topic, byKey.Select(key => key.Key), key => byKey[key].Contains(true));
     }
 
-    /// <summary>What there is to show of these keys beside their metas.</summary>
+    /// <summary>Gets the enriched fields to show next to the metas of these keys.</summary>
     public ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(string topic, IEnumerable<string> keys) =>
         FetchAsync(topic, keys, _ => true);
 
@@ -114,7 +115,7 @@ internal sealed partial class EnricherCalls : IDisposable
                 unknown.Add(key);
             }
 
-            // Shown on until something newer is known: clients replace all that they have of a key.
+            // Keep expired fields as a fallback. Clients replace a key's whole entry, so omitted fields would disappear.
             if (fields is not null)
             {
                 known[key] = fields;
@@ -139,7 +140,7 @@ internal sealed partial class EnricherCalls : IDisposable
         return known;
     }
 
-    /// <returns>Null if there was no answer.</returns>
+    /// <returns>Null if the lookup was skipped, failed or timed out.</returns>
     private async Task<IReadOnlyDictionary<string, Meta>?> AskAsync(string topic, HashSet<string> keys)
     {
         if (_cache.TryGet(topic, Pause, out _))
@@ -147,7 +148,7 @@ internal sealed partial class EnricherCalls : IDisposable
             return FallBack("Paused");
         }
 
-        // Or each message of each room would wait for a turn that does not come.
+        // Fail fast while all slots are stuck, or every diff in every topic would wait for the full timeout.
         _isStuck &= _slots.CurrentCount == 0;
         if (_isStuck)
         {
@@ -159,7 +160,7 @@ internal sealed partial class EnricherCalls : IDisposable
         await slot.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!slot.IsCompletedSuccessfully)
         {
-            // Nothing is wrong with this topic: it asks again with its next message, if there is a turn.
+            // This topic did not cause the problem, so it is not paused.
             _isStuck = true;
             return FallBack("Busy");
         }
@@ -188,8 +189,8 @@ internal sealed partial class EnricherCalls : IDisposable
         return FallBack("Overdue");
     }
 
-    /// <summary>Also keeps an answer that comes too late.</summary>
-    /// <returns>Null if there is none.</returns>
+    /// <summary>Calls the enricher and caches its result, even if it arrives after the timeout.</summary>
+    /// <returns>Null if the enricher threw or was canceled.</returns>
     private async Task<IReadOnlyDictionary<string, Meta>?> CallAsync(string topic, HashSet<string> keys, CancellationToken overdue)
     {
         try

@@ -1,16 +1,14 @@
 namespace PresenceTracker.SignalR.Enrichment;
 
 /// <summary>
-/// What is known of the keys of topics for a while. Beyond its size it forgets the half that was learnt first. Thread-safe.
+/// Caches enricher results by topic and key in two generations. When the young one is full, the old one is evicted. Thread-safe.
 /// </summary>
 internal sealed class EnrichmentCache(TimeProvider time)
 {
-    /// <summary>
-    /// With fields of 200 bytes, these take about 50 MB. A room of which it held less than all would be looked up again and again.
-    /// </summary>
+    /// <summary>About 50 MB with 200-byte fields. A topic whose keys do not all fit would be looked up repeatedly.</summary>
     public const int EntriesMax = 200_000;
 
-    // Names and fields together.
+    // Counts topics, keys and fields.
     private const int BytesMax = 64 << 20;
 
     private readonly Lock _gate = new();
@@ -21,7 +19,7 @@ internal sealed class EnrichmentCache(TimeProvider time)
     private Dictionary<(string Topic, string Key), (Meta? Fields, TimeSpan Until)> _young = [];
     private Dictionary<(string Topic, string Key), (Meta? Fields, TimeSpan Until)> _old = [];
 
-    /// <summary>Changes whenever something is outdated: what was asked before may be answered with what was known before.</summary>
+    /// <summary>Counts invalidations. If it changes during a lookup, the result may already be stale.</summary>
     public int Outdates => Volatile.Read(ref _outdates);
 
     public long Bytes => Volatile.Read(ref _youngBytes) + Volatile.Read(ref _oldBytes);

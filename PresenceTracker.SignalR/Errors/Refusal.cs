@@ -55,7 +55,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
             _ => null,
         };
 
-    // Clients of 0.2 would take the exception's own message for a stopping node, and reconnect with all their topics.
+    // Reworded, because 0.2 clients would read the original message as a node shutdown, and reconnect with all their topics.
     public static Refusal Of(PresenceException failure) =>
         failure is ShardUnavailableException { IsForGood: true } down
             ? new(down.Code, $"Shard {down.Shard}{LegacyFragments.ShardDown} after repeated crashes, so use another node for this topic.")

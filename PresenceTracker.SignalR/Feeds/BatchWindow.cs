@@ -13,7 +13,7 @@ internal sealed class BatchWindow(PresenceHubOptions options)
 
     private static readonly TimeSpan RateWindowMax = TimeSpan.FromMilliseconds(50);
 
-    // Timers are not more precise.
+    // About the resolution of the system timer.
     private static readonly TimeSpan RateWindowMin = TimeSpan.FromMilliseconds(2);
 
     private TimeSpan _rateWindow;
@@ -40,7 +40,7 @@ internal sealed class BatchWindow(PresenceHubOptions options)
             _rateWindow = Min(2 * _rateWindow, RateWindowMax);
         else
         {
-            // Waiting saved no write. In a topic that has filled the widest window, that can happen once by chance.
+            // The batch had only one diff, so stop batching. At the maximum window this can happen by chance, so halve it first.
             _rateWindow = _rateWindow == RateWindowMax ? RateWindowMax / 2 : TimeSpan.Zero;
         }
     }
@@ -49,7 +49,7 @@ internal sealed class BatchWindow(PresenceHubOptions options)
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
-    // Batching starts if the widest window would hold at least two diffs, with a window that should hold four.
+    // Starts batching if the maximum window would collect at least two diffs. The initial window is sized for four.
     private void Sample(int diffs, TimeSpan elapsed)
     {
         (_sampleDiffs, _sampleTime) = (_sampleDiffs + diffs, _sampleTime + elapsed);

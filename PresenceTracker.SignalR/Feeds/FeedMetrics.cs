@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>What the feeds of topics cost this node, under the meter of the tracker. Thread-safe.</summary>
+/// <summary>The metrics of this node's topic feeds, published under the tracker's meter name. Thread-safe.</summary>
 internal sealed class FeedMetrics : IDisposable
 {
     private readonly KeyValuePair<string, object?> _node;
@@ -31,7 +31,7 @@ internal sealed class FeedMetrics : IDisposable
             "Presence lists and batches of changes that were serialized for clients."
         );
 
-        // Read and not told: each connection counts each diff.
+        // Observable, because it is incremented for each diff on each connection, and a plain field is cheaper than Counter.Add.
         _meter.CreateObservableCounter(
             "presence.feeds.sent",
             () =>
@@ -69,7 +69,7 @@ internal sealed class FeedMetrics : IDisposable
 
     public void Lagged() => _lagged.Add(1, _node);
 
-    /// <summary>A frame of a client of the socket could not be read.</summary>
+    /// <summary>Counts a socket frame that was ignored without a reply.</summary>
     public void Ignored() => _ignored.Add(1, _node);
 
     public void Dispose() => _meter.Dispose();

@@ -49,7 +49,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
 
         public MemberSet<MessageListener> Listeners { get; } = new();
 
-        /// <summary>Counts listeners that have not started, too.</summary>
+        /// <summary>The number of listeners, including those that have not started.</summary>
         public int Users { get; set; }
 
         public async Task EndAsync()

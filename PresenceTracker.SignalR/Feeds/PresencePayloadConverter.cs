@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>Writes the text as it is; the hub receives none.</summary>
+/// <summary>Writes a payload's JSON verbatim. Hubs never receive this type, so reading is not supported.</summary>
 internal sealed class PresencePayloadConverter : JsonConverter<PresencePayload>
 {
     public override PresencePayload Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -103,7 +103,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     {
         try
         {
-            // Before that, the list is incomplete, and clients would report leaves that never happened.
+            // Until the node is ready, its list is incomplete, and clients would report leaves that never happened.
             await feeds.Tracker.Ready.WaitAsync(_end.Token);
             await loop();
         }
@@ -138,7 +138,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 await delay;
                 TakeAvailable();
 
-                // A change in the last fifth ends the window early, because it would otherwise wait for almost all of the next one.
+                // A change in the last fifth of the window flushes the batch early, or it would wait for almost the whole next window.
                 await Task.WhenAny(next, DelayAsync(sentAt, window));
             }
 
@@ -208,7 +208,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 Remove(joiner);
         }
 
-        // The list can be ahead of the subscription. An empty list does not say which changes it covers, so it cannot be used.
+        // Prefer the tracker's list, which can be ahead of the subscription. An empty list has no reliable version, so it is not used.
         var listed = feeds.Tracker.List(topic);
         var view = listed.MetaCount > 0 && listed.Version > View.Version ? listed : View;
         if (view != View && view != _snapshotsAhead.LastOrDefault())

@@ -11,14 +11,14 @@ internal static class BodyText
 {
     private const int CountedBytes = 64 * 1024;
 
-    // As long as the longest mark.
+    // The length of the longest byte order mark (BOM).
     private const int MarkBytesMax = 4;
 
-    // RFC 1951: no byte of a packed body becomes more.
+    // The maximum compression ratio of DEFLATE (RFC 1951).
     private const int UnpackedPerByteMax = 1032;
 
-    // In this order: the mark of UTF-16 begins that of UTF-32. JSON begins with a character below 128, so its zeros tell as much where
-    // there is no mark.
+    // UTF-32 comes before UTF-16, whose little-endian BOM is a prefix of its own. Without a BOM, the pattern of zero bytes identifies the
+    // encoding, because JSON starts with an ASCII character.
     private static readonly (byte[] Mark, byte?[] Start, Encoding? Encoding)[] Encodings =
     [
         ([0xEF, 0xBB, 0xBF], [], null),
@@ -39,7 +39,7 @@ internal static class BodyText
         var start = await PeekAsync(reader, context.RequestAborted);
         if (start is [0x1F, 0x8B, ..])
         {
-            // A few bytes can become any number. To count them takes milliseconds, and to read them as JSON a hundred times as long.
+            // Check the decompressed size first, to reject a gzip bomb. That takes milliseconds; parsing takes 100 times as long.
             var packed = await RequestBody.ReadAsync(reader, context, bytesMax, limit, option);
             if (SaysItIsLonger(packed, bytesMax))
             {
@@ -97,7 +97,7 @@ internal static class BodyText
             _ => null,
         };
 
-    // Who unpacks a body on its way may leave the header.
+    // A proxy may decompress the body without removing Content-Encoding, so check whether the body looks like JSON.
     private static bool IsText(byte[] start) =>
         start
             is []
@@ -118,7 +118,7 @@ internal static class BodyText
 
     private static GZipStream Unpack(byte[] packed) => new(new MemoryStream(packed), CompressionMode.Decompress);
 
-    /// <summary>A gzip file ends with the length of what was packed (RFC 1952), which spares the server the unpacking.</summary>
+    /// <summary>Checks the uncompressed size in the gzip trailer (RFC 1952), without decompressing.</summary>
     private static bool SaysItIsLonger(byte[] packed, int bytesMax) =>
         packed.Length > sizeof(uint)
         && BinaryPrimitives.ReadUInt32LittleEndian(packed.AsSpan(packed.Length - sizeof(uint))) is var length
@@ -138,14 +138,14 @@ internal static class BodyText
         return left < 0;
     }
 
-    // The request's own reader stays open: the server reads on in it.
+    // Only the wrapping stream is disposed. The request's own reader stays open, because the server still uses it.
     private static PipeReader ReaderOf(Stream stream, HttpContext context)
     {
         context.Response.RegisterForDispose(stream);
         return PipeReader.Create(stream);
     }
 
-    /// <summary>The first bytes, which stay there to be read.</summary>
+    /// <summary>Returns the first bytes without consuming them.</summary>
     private static async Task<byte[]> PeekAsync(PipeReader reader, CancellationToken cancellationToken)
     {
         while (true)
@@ -162,7 +162,7 @@ internal static class BodyText
         }
     }
 
-    /// <param name="zeros">Null for a byte that is none.</param>
+    /// <param name="zeros">The expected pattern: 0 for a zero byte, and null for any nonzero byte.</param>
     private static bool HasZeros(byte[] start, byte?[] zeros) =>
         zeros.Length > 0
         && start.Length >= zeros.Length

@@ -6,10 +6,10 @@ using PresenceTracker.Owners;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>Many leases at once: an object of JSON each, taken in batches while they arrive.</summary>
+/// <summary>Tracks many leased presences from one request body, in batches as its JSON objects arrive.</summary>
 internal static class BulkEndpoint
 {
-    /// <summary>For the whole body, unpacked: some hundred thousand presences.</summary>
+    /// <summary>The limit for the decompressed body, enough for several hundred thousand presences.</summary>
     public const int BodyBytesMax = 64 * 1024 * 1024;
 
     private const int BatchMax = 1_000;
@@ -109,7 +109,7 @@ internal static class BulkEndpoint
         }
         catch (Exception fault) when (batch.Count > 0 && JsonItems.IsOfBody(fault))
         {
-            // What came before is as good as ever.
+            // The items before the error are valid, so track them.
             await TrackBatchAsync(tracker, batch, outcome, CancellationToken.None);
             throw;
         }
@@ -137,7 +137,7 @@ internal static class BulkEndpoint
             return request;
         }
 
-        // The tracker would refuse the whole batch for it.
+        // Validate here, because one oversized meta would make the tracker reject the whole batch.
         tracker.Settings.CheckMeta(meta);
         return request with { Meta = meta };
     }

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>What came of the lines of a body.</summary>
+/// <summary>The response to a bulk request: the number of items with each result.</summary>
 internal sealed class BulkOutcome
 {
     private const int ErrorsMax = 10;
@@ -18,7 +18,7 @@ internal sealed class BulkOutcome
 
     public int Failed { get; private set; }
 
-    /// <summary>The first ten.</summary>
+    /// <summary>The first ten errors.</summary>
     public IReadOnlyList<LineError> Errors => _errors;
 
     internal int Taken => Tracked + Updated + Unchanged;
@@ -49,5 +49,5 @@ internal sealed class BulkOutcome
     }
 }
 
-/// <param name="Line">From 1, blank lines counted.</param>
+/// <param name="Line">The one-based line number, including blank lines.</param>
 internal sealed record LineError(int Line, string Error, string Code);

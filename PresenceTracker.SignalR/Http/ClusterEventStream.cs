@@ -13,7 +13,7 @@ namespace PresenceTracker.SignalR.Http;
 /// presences.
 /// </summary>
 /// <param name="events">Disposed at the end.</param>
-/// <param name="answers">The client's grants.</param>
+/// <param name="answers">Caches which topics the client may list.</param>
 /// <param name="slots">One slot has been acquired, and is released when the stream ends.</param>
 internal sealed class ClusterEventStream(
     EventSubscription events,
@@ -43,7 +43,7 @@ internal sealed class ClusterEventStream(
             }
         });
 
-    // On its own, so that nothing of it is kept for as long as the stream lasts.
+    // A separate method, so that the snapshot and the buffer can be garbage collected while the stream continues.
     private async Task WritePresentAsync(EventStreamWriter writer, CancellationToken end)
     {
         var frames = new ArrayBufferWriter<byte>();

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>What happens in many topics, for backends.</summary>
+/// <summary>Streams the presence changes of many topics to backends.</summary>
 internal static class EventEndpoint
 {
     public static void MapEvents(this IEndpointRouteBuilder api) =>
@@ -39,7 +39,7 @@ internal static class EventEndpoint
         var client = access.OpenStream(context, () => answers.Allowed);
         access.CheckCaller(context);
 
-        // A client of server-sent events that is answered otherwise gives up for good.
+        // Respond with 200 and a retry delay, because an EventSource never reconnects after an error status.
         if (lifetime.ApplicationStopping.IsCancellationRequested || !tracker.IsReady)
         {
             return new EventStreamLater(tracker.WhyNotReady is { } why ? Refusal.NotReady with { Message = why } : Refusal.Stopping);

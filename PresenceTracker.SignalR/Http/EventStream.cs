@@ -124,7 +124,7 @@ internal sealed class EventStream(
     private static bool IsEnd(Exception failure) =>
         failure is OperationCanceledException or TimeoutException or IOException or TrackerStoppedException or ShardUnavailableException;
 
-    /// <summary>Backends read streams to see every change, so a stream gets what a tracker subscription would, with its limit.</summary>
+    /// <summary>Backends expect every change, so a stream is not batched, and has the queue limit of a tracker subscription.</summary>
     private sealed class Subscriber(TopicFeed feed, Sink sink, Outbox outbox, Tracker tracker) : ListSubscriber(feed, sink, outbox)
     {
         public override bool IsBatched => false;

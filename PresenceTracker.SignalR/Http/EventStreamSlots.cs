@@ -3,7 +3,7 @@ using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>How many event streams are open, and may be. Thread-safe.</summary>
+/// <summary>Limits the number of open event streams. Thread-safe.</summary>
 internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
 {
     private int _taken;
@@ -34,7 +34,7 @@ internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
         {
             Release();
 
-            // Another node can.
+            // The client's retry may reach a healthy node.
             if (failed is TrackerStoppedException or ShardUnavailableException)
                 return new EventStreamLater(Refusal.Of(failed)!);
             throw;
@@ -45,13 +45,13 @@ internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
 }
 
 /// <summary>
-/// Tells a client to ask for the stream again soon, perhaps another node: by a stream that ends at once, because an <c>EventSource</c> that
-/// is answered by any status but 200 gives up for good.
+/// Makes the client reconnect soon, possibly to another node, by ending the stream immediately. An error status would not work, because an
+/// <c>EventSource</c> never reconnects after any status other than 200.
 /// </summary>
 /// <param name="refusal">Sent as a comment.</param>
 internal sealed class EventStreamLater(Refusal refusal) : IResult
 {
-    // Apart, because all clients of a node that stops are told so at the same moment.
+    // The delay is jittered, because all clients of a stopping node receive it at the same time.
     private const int RetryMillisecondsMin = 1_000;
     private const int RetryMillisecondsMax = 3_000;
 

@@ -11,7 +11,9 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
 
     public bool HasApiKey(HttpContext context) => ApiKey.IsInHeader(context.Request, options.Value);
 
-    /// <summary>Without a key and without an authorizer, nothing tells users from backends, so every caller counts as a backend.</summary>
+    /// <summary>
+    /// Whether the caller has the API key. In an application without any access control, every caller counts as a backend.
+    /// </summary>
     public bool IsBackend(HttpContext context) =>
         HasApiKey(context) || (options.Value.ApiKey is null && !policy.HasAuthorizer && sessions.Options.AllowAnonymous);
 
@@ -22,7 +24,9 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         return next(context);
     }
 
-    /// <exception cref="PresenceRefusedException">The caller is banned from all topics, or is anonymous and must not be.</exception>
+    /// <exception cref="PresenceRefusedException">
+    /// The caller is banned from all topics, or is anonymous while <c>AllowAnonymous</c> is false.
+    /// </exception>
     public void CheckCaller(HttpContext context)
     {
         if (!HasApiKey(context))
@@ -99,7 +103,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         if (!isBackend && !Credentials.TryRead(context, out credentials))
             Credentials.Expired.Throw();
 
-        // A backend is nobody's user, and has no rights to lose.
+        // A backend has no user id and no grants, so bans and reauthorization do not affect its stream.
         var client = isBackend
             ? new StreamClient(sessions, policy, new PresenceCaller(context.Connection.Id, null, null), credentials, () => [])
             : new StreamClient(sessions, policy, CallerOf(context), credentials with { HasApiKey = false }, topics);

@@ -6,25 +6,22 @@ using System.Text.Json;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>One JSON value of a body. Its bytes are valid until the next one is read.</summary>
-/// <param name="Line">In which it begins, from 1.</param>
-/// <param name="Fault">What is wrong with it; then its bytes are not kept, nor the rest of its line.</param>
+/// <param name="Line">The one-based line on which the value starts.</param>
+/// <param name="Fault">Why the value is invalid, or null. An invalid value has no bytes, and the rest of its line is skipped.</param>
 internal readonly record struct JsonItem(int Line, ReadOnlyMemory<byte> Utf8, string? Fault);
 
 /// <summary>
-/// Splits a body into JSON values as it arrives, and never holds more of it than one: lines, the elements of an array, or objects over
-/// several lines, one after the other.
+/// Splits a streamed body into JSON values, buffering one at a time. Accepts NDJSON, a JSON array, or consecutive multi-line objects.
 /// </summary>
 internal sealed class JsonItems
 {
-    /// <summary>
-    /// More than a topic, a key and a meta can take together, each at its limit and every character of the names escaped.
-    /// </summary>
+    /// <summary>Enough for a topic, a key and a meta of maximum size, even if every character of the topic and key is escaped.</summary>
     public const int ItemBytesMax = 16 * 1024;
 
     private const string ItemLimit = "presence";
     private const int FaultCharactersMax = 300;
 
-    // As deep as there are bytes: here only the ends are looked for.
+    // Depth is effectively unlimited, because this reader only finds where each value ends.
     private static readonly JsonReaderState Start = new(new JsonReaderOptions { MaxDepth = ItemBytesMax, AllowTrailingCommas = true });
 
     private int _line = 1;
@@ -71,25 +68,25 @@ internal sealed class JsonItems
             }
             finally
             {
-                // Also when the caller has had enough: the server goes on with the reader. What is left over is read once more.
+                // Advance even if the caller stops early, because the server reuses the reader. The next read returns the unconsumed bytes.
                 bodyBytes += read.Buffer.Length - rest.Length;
                 reader.AdvanceTo(rest.Start, rest.End);
             }
         }
     }
 
-    /// <summary>Whether a body that goes wrong is the cause, and not what is made of its items.</summary>
+    /// <summary>Whether the exception comes from reading the body, as opposed to tracking its items.</summary>
     public static bool IsOfBody(Exception fault) =>
         fault is BadHttpRequestException or LimitExceededException { Limit: RequestBody.BodyLimit or ItemLimit }
         || BodyText.FaultOf(fault) is not null;
 
-    /// <summary>What the parser says, without a word of the body that may be as long as that.</summary>
+    /// <summary>Returns the parser's message, or only the position if the message quotes a long part of the body.</summary>
     public static string FaultOf(JsonException malformed) =>
         malformed.Message.Length <= FaultCharactersMax
             ? $"not valid JSON: {malformed.Message}"
             : $"not valid JSON at byte {malformed.BytePositionInLine}";
 
-    /// <returns>Null if more is needed for it, or there is nothing left.</returns>
+    /// <returns>Null if more data is needed, or the body has ended.</returns>
     private JsonItem? Take(ref ReadOnlySequence<byte> rest, bool isWhole)
     {
         SkipSeparators(ref rest);
@@ -100,7 +97,7 @@ internal sealed class JsonItems
             return null;
         }
 
-        // No more, for what the parser throws repeats what follows a word that it does not know.
+        // Limit the parser's input, because its exception for an invalid literal quotes all the text that follows.
         var isLong = rest.Length > ItemBytesMax;
         var start = isLong ? rest.Slice(0, ItemBytesMax) : rest;
         try
@@ -112,8 +109,8 @@ internal sealed class JsonItems
         }
         catch (JsonException malformed)
         {
-            // A line that breaks off goes on, to the parser, with the next one, which begins an object where none can be; or with the end
-            // of the body.
+            // A malformed line can be skipped. For a truncated line, the parser only fails at the next object or at the end of the body, so
+            // an error on a later line does not prove that the item spans several lines.
             return !_isInArray && (malformed.LineNumber is null or 0 || IsLineAlone(rest))
                 ? Skipped(FaultOf(malformed))
                 : throw new BadHttpRequestException($"The item that starts on line {_line} is {FaultOf(malformed)}");
@@ -150,8 +147,8 @@ internal sealed class JsonItems
     }
 
     /// <summary>
-    /// Passes over what stands between items: white space, commas, and the separators of JSON text sequences. Commas may stand there
-    /// without an array, for its elements are copied without it. An array begins only before the first item.
+    /// Skips whitespace, commas, array brackets and the record separators of JSON text sequences. Commas are allowed outside an array,
+    /// because users paste elements without the brackets. An array can only start before the first item.
     /// </summary>
     private void SkipSeparators(ref ReadOnlySequence<byte> rest)
     {
@@ -188,7 +185,7 @@ internal sealed class JsonItems
         rest = reader.UnreadSequence;
     }
 
-    /// <summary>Whether behind the line another object begins, or nothing comes.</summary>
+    /// <summary>Whether the current line is followed by another object, or by no more data.</summary>
     private static bool IsLineAlone(ReadOnlySequence<byte> rest)
     {
         var reader = new SequenceReader<byte>(rest);

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>Where a key is, and when it was last there.</summary>
+/// <summary>Looks up a key's topics and its last-seen time.</summary>
 internal static class KeyEndpoints
 {
     public static void MapKeys(this IEndpointRouteBuilder api) =>
@@ -26,7 +26,7 @@ internal static class KeyEndpoints
             return Problems.Unauthorized(context.Response);
         }
 
-        // The empty answer would hide the mistake.
+        // Reject an invalid key, because an empty result would hide the mistake.
         tracker.Settings.CheckKey(key.Value);
         var topics = await access.CheckKeyAsync(context, key.Value, tracker.TopicsOf(key.Value));
         return TypedResults.Ok(new KeyTopicList(key.Value, topics, tracker.LastSeen(key.Value)));

@@ -4,12 +4,12 @@ using Microsoft.AspNetCore.Routing.Matching;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
-/// Has an application's own route win over one of ours that came with a later release. Otherwise ASP.NET Core would find both, and refuse
-/// the request.
+/// Lets an application's own route take precedence over an API route that was added after the first release. Otherwise, upgrading this
+/// package could make requests fail with an ambiguous match.
 /// </summary>
 internal sealed class LaterRoutes : MatcherPolicy, IEndpointSelectorPolicy
 {
-    /// <summary>The metadata of such a route.</summary>
+    /// <summary>The endpoint metadata that marks a route as overridable.</summary>
     public static object Mark { get; } = new LaterRoutes();
 
     public override int Order => 0;
@@ -37,7 +37,8 @@ internal sealed class LaterRoutes : MatcherPolicy, IEndpointSelectorPolicy
     }
 
     /// <summary>
-    /// Whether the path of another route is, as far as ours goes. Its score would say also whether it names a method or the form of a body.
+    /// Whether an application's route is at least as specific as ours, over the segments that ours has. The candidate score cannot be used,
+    /// because it also depends on HTTP method and content type constraints.
     /// </summary>
     private static bool IsAsSpecific(Endpoint other, Endpoint ours)
     {
@@ -48,7 +49,7 @@ internal sealed class LaterRoutes : MatcherPolicy, IEndpointSelectorPolicy
         )
             return false;
 
-        // A digit for each segment, the first before the point: 1 for a word, 5 for a catch-all.
+        // InboundPrecedence has one digit per segment, the first before the decimal point: from 1 for a literal to 5 for a catch-all.
         var scale = (decimal)Math.Pow(10, own.PathSegments.Count - 1);
         return Math.Truncate(theirs.InboundPrecedence * scale) <= own.InboundPrecedence * scale;
     }

@@ -6,7 +6,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>A backend tracks on a user's behalf: for as long as it repeats itself, through whichever node.</summary>
+/// <summary>Lets a backend track a presence for a user. It stays listed while the backend renews its lease through any node.</summary>
 internal static class LeaseEndpoints
 {
     public static void MapLeases(this IEndpointRouteBuilder writes)
@@ -64,7 +64,7 @@ internal static class LeaseEndpoints
                 $"The owner {leaseOwner.Id} has no presence for this key in this topic."
             ).ToProblem(response),
 
-            // It may have ended all the same; then the repetition says 404.
+            // The presence may have been removed anyway, in which case the retry returns 404.
             TrackStatus.Unanswered => new Refusal(
                 PresenceErrorCode.Timeout,
                 "The node that holds the presence did not answer within 1 s. Retry the request."

@@ -2,13 +2,13 @@ using PresenceTracker.Owners;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>The owner that a request names: a lease with its duration, written as the options have times.</summary>
+/// <summary>Parses the <c>lease</c> and <c>owner</c> query parameters. Durations have the same format as in configuration.</summary>
 internal static class LeaseOwner
 {
     public const string DefaultLease = "30s";
     public const string DefaultName = "http";
 
-    /// <exception cref="LimitExceededException">The duration cannot be read, or is out of range; or the owner has no name.</exception>
+    /// <exception cref="LimitExceededException">The duration is malformed or out of range, or the owner's name is empty.</exception>
     public static Owner Parse(string? lease, string? name)
     {
         if (name is "")
@@ -26,6 +26,6 @@ internal static class LeaseOwner
         }
     }
 
-    /// <summary>The owner without regard to how long its lease is.</summary>
+    /// <summary>Creates the owner for a request in which the lease duration does not matter.</summary>
     public static Owner Named(string? name) => Parse(DefaultLease, name);
 }

@@ -8,7 +8,7 @@ namespace PresenceTracker.SignalR.Http;
 /// <summary>The cluster as this node sees it.</summary>
 internal static class NodeEndpoints
 {
-    /// <param name="names">Before the name of the endpoint, which is unique in an application.</param>
+    /// <param name="names">A prefix for the endpoint name, which must be unique within an application.</param>
     public static void MapNodes(this IEndpointRouteBuilder api, string names = "") =>
         api.MapGet("nodes", Get).WithName(names + "ListNodes").WithSummary("Lists the nodes that this node knows, starting with itself.");
 
@@ -16,19 +16,19 @@ internal static class NodeEndpoints
         TypedResults.Ok(new NodeList(tracker.Self.Address, [.. tracker.Nodes.Select(NodeEntry.From)]));
 }
 
-/// <param name="Self">The address of the node that answers.</param>
+/// <param name="Self">The address of the responding node.</param>
 internal sealed record NodeList(string Self, IReadOnlyList<NodeEntry> Nodes);
 
-/// <summary>One node in the eyes of the node that answers.</summary>
-/// <param name="Incarnation">Which life of the process it is: a counter and the process's random id.</param>
+/// <summary>The status of one node, as the responding node sees it.</summary>
+/// <param name="Incarnation">The node's incarnation: a counter and the random id of its process.</param>
 /// <param name="State">up, suspect or down.</param>
 /// <param name="LinkBroken">Whether the node does not respond to this node although it is not down.</param>
 /// <param name="Contexts">By shard, how many operations of the node have been applied here.</param>
 /// <param name="Lag">Operations of the node that are known of here and not yet applied.</param>
 /// <param name="Presences">Presences of the node that are listed here.</param>
-/// <param name="Memory">Bytes that the node's process takes; null if it does not say so.</param>
-/// <param name="Sent">What the node that answers has sent to it.</param>
-/// <param name="Received">What the node that answers has received from it.</param>
+/// <param name="Memory">The memory use of the node's process in bytes; null if the node does not report it.</param>
+/// <param name="Sent">The traffic from the responding node to this node.</param>
+/// <param name="Received">The traffic from this node to the responding node.</param>
 internal sealed record NodeEntry(
     string Address,
     string Incarnation,

@@ -7,9 +7,9 @@ using Microsoft.AspNetCore.Routing;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>One presence as an operator sees it.</summary>
-/// <param name="Owner">What it lives and dies with: a connection, a lease, an actor.</param>
+/// <param name="Owner">The connection, lease or actor that determines its lifetime.</param>
 /// <param name="Node">The node that holds it.</param>
-/// <param name="Since">Since when it is listed, by that node's clock.</param>
+/// <param name="Since">When it was first listed, according to that node's clock.</param>
 internal sealed record PresenceRow(string Topic, string Key, string Owner, string Node, DateTimeOffset? Since, string Ref, JsonNode? Meta)
 {
     public static PresenceRow Of(Presence presence) =>
@@ -24,7 +24,7 @@ internal sealed record PresenceRow(string Topic, string Key, string Owner, strin
         );
 }
 
-/// <param name="Count">How many there are; at most 1,000 are listed.</param>
+/// <param name="Count">The total number of matches. At most 1,000 are listed.</param>
 internal sealed record PresenceRows(int Count, IReadOnlyList<PresenceRow> Presences);
 
 internal sealed record EndedPresences(int Ended);
@@ -132,14 +132,14 @@ internal static class OperatorEndpoints
     /// <param name="orTopic">Whether a topic alone is enough.</param>
     private static IReadOnlyCollection<Presence> Find(string? topic, string? key, string? owner, Tracker tracker, bool orTopic)
     {
-        // An empty one is a mistake, such as a variable that was not set, and must not mean all.
+        // An empty filter is usually an unset variable, and must not match everything.
         foreach (var (name, value) in new[] { ("topic", topic), ("key", key), ("owner", owner) })
         {
             if (value is "")
                 throw new LimitExceededException(name, "empty", "at least one character, or no parameter", $"the parameter {name}");
         }
 
-        // The requests that track name a lease without this.
+        // Also accept a lease owner's name without its prefix, as it appears in track requests.
         var lease = "lease:" + owner;
         return (topic, key, owner) switch
         {

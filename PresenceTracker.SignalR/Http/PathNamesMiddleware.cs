@@ -32,7 +32,7 @@ internal sealed class PathNamesMiddleware(RequestDelegate next)
         var segments = RawPath.Split(raw);
         if (RouteAtEndOf(segments) is not { } route)
         {
-            // A proxy's access rules may have seen another path.
+            // Reject a path that matches only after normalization, because it could bypass a proxy's access rules.
             return RawPath.Split(routed) is var normalized && RouteAtEndOf(normalized)?.Length == normalized.Length
                 ? RejectAsync(context, "The path must start with a literal /api, without percent-encoding or '.' and '..' segments.")
                 : next(context);

@@ -63,7 +63,7 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
                     return $"The segment \"{Shortened(sent)}\" of the path is not percent-encoded UTF-8.";
                 }
 
-                // Otherwise the application has rewritten the path, and its name wins.
+                // Use the raw segment only if it matches the routed value. If the application has rewritten the path, its value wins.
                 if (WithSlashes(decoded) == routed)
                     name = sent;
             }

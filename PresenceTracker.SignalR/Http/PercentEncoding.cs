@@ -5,7 +5,7 @@ using System.Text;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>Percent-encoded text, read strictly: what is not an escape or not UTF-8 is refused, not repaired.</summary>
+/// <summary>Decodes percent-encoded text strictly: a malformed escape or invalid UTF-8 is rejected.</summary>
 internal static class PercentEncoding
 {
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);

@@ -28,7 +28,7 @@ public static class PresenceApiServiceCollectionExtensions
         services
             .AddOptions<PresenceApiOptions>()
             .Configure(options => configure?.Invoke(options))
-            // The files of secrets end with a line break, and no header does.
+            // Keys read from secret files often end with a newline, which would never match a header.
             .PostConfigure(options => (options.ApiKey, options.PreviousApiKey) = (options.ApiKey?.Trim(), options.PreviousApiKey?.Trim()))
             .Validate(
                 options => options.ApiKey is null || !string.IsNullOrWhiteSpace(options.ApiKey),

@@ -12,7 +12,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
 {
     private const int NameCharactersMax = 100;
 
-    // A meta may have 32 levels, and stands one level deep.
+    // The 32 levels of a meta, plus the enclosing object.
     private static readonly JsonDocumentOptions Options = new()
     {
         MaxDepth = 33,
@@ -20,7 +20,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
         AllowTrailingCommas = true,
     };
 
-    /// <summary>The item as a request within every limit, or what is wrong with it.</summary>
+    /// <summary>Converts the item to a request, and validates it against the tracker's limits.</summary>
     public static bool TryParse(
         JsonItem item,
         Owner owner,
@@ -51,7 +51,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
         }
         catch (InvalidOperationException malformed)
         {
-            // What the parser takes as it comes, and cannot read as text: half of a surrogate pair.
+            // An unpaired surrogate passes parsing, and only fails when the string is read.
             error = Refusal.Invalid($"not valid JSON: {malformed.Message}");
         }
         catch (PresenceException refused)
@@ -74,7 +74,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
         Protocol.Presences.Meta? meta = null;
         foreach (var member in item.EnumerateObject())
         {
-            // .NET writes them with capitals unless it is told otherwise.
+            // Case-insensitive, because .NET serializes PascalCase names by default.
             switch (member.Name.ToUpperInvariant())
             {
                 case "TOPIC" when topic is null:
@@ -98,7 +98,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
             }
         }
 
-        // The tracker would refuse the whole batch for it.
+        // Validate here, because one invalid item would make the tracker reject the whole batch.
         settings.CheckTopic(topic ?? throw new FormatException("The member topic is missing."));
         settings.CheckKey(key ?? throw new FormatException("The member key is missing."));
         meta ??= Protocol.Presences.Meta.Empty;

@@ -46,7 +46,7 @@ internal static class Problems
     }
 }
 
-/// <summary>Answers what a caller did wrong with problem details. Anything else that is thrown is a fault of ours and goes on.</summary>
+/// <summary>Converts expected failures to problem details. Any other exception propagates as a server error.</summary>
 internal sealed class ProblemsFilter(IServiceProvider services) : IEndpointFilter
 {
     public async ValueTask<object?> InvokeAsync(EndpointFilterInvocationContext context, EndpointFilterDelegate next)

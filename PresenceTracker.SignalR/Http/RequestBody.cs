@@ -6,25 +6,23 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>
-/// Bodies of requests, each with a limit beyond which nothing of it is taken. It is counted here: not every server has a limit of its own.
-/// </summary>
+/// <summary>Reads request bodies up to a size limit. The limit is enforced here, because not every web server has its own.</summary>
 internal static class RequestBody
 {
-    // Who sends more than is taken may look for the answer only after the last byte, and loses it if the connection is reset before. So the
-    // server reads on and forgets what it reads, which Kestrel does for at most 5 s, up to this much; beyond it the connection is closed.
+    // Some clients read the response only after they have sent the whole body, and would miss the error if the connection were reset. The
+    // server therefore drains an oversized body up to this size (Kestrel for at most 5 s) before it closes the connection.
     private const long ForgottenBytesMax = 256 * 1024 * 1024;
 
     public const string MetaLimit = "meta";
     public const string BodyLimit = "body";
     public const string MessageLimit = "message";
 
-    /// <summary>What a body says of itself does not matter: it is read as what the endpoint takes.</summary>
+    /// <summary>Endpoints ignore the Content-Type header, and parse the body in the format that they expect.</summary>
     public const string AnyContentType = "*/*";
 
-    /// <summary>Reads a meta; an empty body is an empty one.</summary>
-    /// <exception cref="LimitExceededException">The body is longer than a meta may be.</exception>
-    /// <exception cref="InvalidMetaException">It is no JSON object that can be a meta.</exception>
+    /// <summary>Reads the body as a meta. An empty body gives an empty meta.</summary>
+    /// <exception cref="LimitExceededException">The body exceeds the size limit for metas.</exception>
+    /// <exception cref="InvalidMetaException">The body is not a valid meta.</exception>
     public static async Task<Meta> ReadMetaAsync(HttpContext context, int bytesMax)
     {
         return await ReadTextAsync(context, bytesMax, MetaLimit, "presence.limits.meta") is { Length: > 0 } body
@@ -32,23 +30,23 @@ internal static class RequestBody
             : Meta.Empty;
     }
 
-    /// <summary>Reads all of a body as UTF-8, however it was saved.</summary>
-    /// <exception cref="LimitExceededException">It is longer.</exception>
+    /// <summary>Reads the whole body, and converts it to UTF-8 with <see cref="BodyText"/>.</summary>
+    /// <exception cref="LimitExceededException">The body exceeds the limit.</exception>
     public static async Task<byte[]> ReadTextAsync(HttpContext context, int bytesMax, string limit, string option)
     {
         Limit(context, bytesMax, limit, option);
         return await ReadAsync(await BodyText.OpenAsync(context, bytesMax, limit, option), context, bytesMax, limit, option);
     }
 
-    /// <summary>Reads all that is left.</summary>
-    /// <exception cref="LimitExceededException">It is longer.</exception>
+    /// <summary>Reads the rest of the body.</summary>
+    /// <exception cref="LimitExceededException">The body exceeds the limit.</exception>
     public static async Task<byte[]> ReadAsync(PipeReader reader, HttpContext context, int bytesMax, string limit, string option)
     {
         using var upload = Uploads.Begin(context);
         return await upload.ReadAsync(reader, bytesMax) ?? throw Exceeded(limit, $"more than {bytesMax} bytes", bytesMax, option);
     }
 
-    /// <summary>Whether the client broke off its body, or sent one that cannot be read to its end.</summary>
+    /// <summary>Whether the client aborted the upload, or sent a truncated or malformed body.</summary>
     public static bool IsBroken(Exception failure) =>
         failure is ConnectionResetException or BadHttpRequestException { StatusCode: StatusCodes.Status400BadRequest };
 
@@ -60,8 +58,8 @@ internal static class RequestBody
         return Refusal.Invalid(failure.Message);
     }
 
-    /// <summary>Refuses at once what says that it is longer, and has the server close the connection if it is far longer.</summary>
-    /// <exception cref="LimitExceededException">The body says that it is longer.</exception>
+    /// <summary>Rejects an oversized Content-Length immediately, and limits how much of the body the server drains.</summary>
+    /// <exception cref="LimitExceededException">The Content-Length exceeds the limit.</exception>
     public static void Limit(HttpContext context, long bytesMax, string limit, string option)
     {
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } server)

@@ -3,7 +3,9 @@ using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>The memory of a diff that streams of many topics wait for: its presences and their encoding. Thread-safe.</summary>
+/// <summary>
+/// Accounts once for the memory of a diff that is queued for any number of <see cref="ClusterEventStream"/> clients. Thread-safe.
+/// </summary>
 internal sealed class SharedDiff : SharedPayload
 {
     // The part of the topic's tree that the diff keeps alive.

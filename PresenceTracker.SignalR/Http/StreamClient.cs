@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>The session of an event stream. A stream cannot lose part of what it sends, so any revocation closes it.</summary>
+/// <summary>The session of an event stream. A stream cannot unsubscribe from a single topic, so any revocation closes it.</summary>
 internal sealed class StreamClient : ISessionClient
 {
     // Not disposed: it has no timer, and the session may be closed after the request has ended.

@@ -11,10 +11,10 @@ using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>Who is in a topic: as a list, as a number, and as a stream of what happens.</summary>
+/// <summary>Serves a topic's presence list, its counts and its event stream.</summary>
 internal static class TopicEndpoints
 {
-    // A list is encoded for each request, and a client that does not read keeps it in memory twice.
+    // Larger lists are streamed, because a stalled client would keep two copies of a buffered response in memory.
     private const int BufferedListBytesMax = 32 * 1024;
 
     public static void MapTopics(this IEndpointRouteBuilder api)
@@ -112,7 +112,7 @@ internal static class TopicEndpoints
         });
     }
 
-    // The empty answer would hide the mistake.
+    // Rejects an invalid topic, because an empty result would hide the mistake.
     private static string NameOf(PathName topic, Tracker tracker)
     {
         tracker.Settings.CheckTopic(topic.Value);
@@ -134,8 +134,6 @@ internal static class TopicEndpoints
         );
 }
 
-/// <summary>One key in a presence_state. Only describes in the OpenAPI document what <see cref="Phoenix.PhoenixJson"/> writes.</summary>
-/// <param name="Metas">
-/// One for each presence of the key: what was tracked, and its phx_ref. What an enricher of the application knows of the key stands beside.
-/// </param>
+/// <summary>The OpenAPI schema of one key in a presence_state. <see cref="Phoenix.PhoenixJson"/> writes the actual JSON.</summary>
+/// <param name="Metas">The meta and phx_ref of each of the key's presences. An enricher's fields appear next to this member.</param>
 internal sealed record PresenceEntry(IReadOnlyList<JsonObject> Metas);

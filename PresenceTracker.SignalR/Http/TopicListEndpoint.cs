@@ -15,17 +15,17 @@ internal static class TopicListEndpoint
 
     private static readonly string[] OwnTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
 
-    /// <param name="names">Before the name of the endpoint, which is unique in an application.</param>
+    /// <param name="names">A prefix for the endpoint name, which must be unique within an application.</param>
     public static void MapTopicList(this IEndpointRouteBuilder api, string names = "") =>
         api.MapGet("topics", Get)
             .AddEndpointFilter<ReadyFilter>()
             .WithName(names + "ListTopics")
             .WithSummary("Lists the topics that have presences, with their counts, in ordinal order.");
 
-    /// <param name="after">The last topic of the page before.</param>
+    /// <param name="after">The last topic of the previous page.</param>
     private static Ok<TopicPage> Get(string? prefix, string? after, string? limit, Tracker tracker)
     {
-        // The tracker's own topics are nobody's rooms, and must not make a page look like the last one.
+        // Reserved topics are hidden. Fetch extra topics to make up for them, because a short page would look like the last one.
         var topicsMax = LimitOf(limit);
         var topics = tracker
             .Topics(prefix ?? "", after, topicsMax + OwnTopics.Length)

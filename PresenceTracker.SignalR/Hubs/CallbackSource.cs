@@ -112,7 +112,9 @@ internal sealed class CallbackSource(HubConnectionContext connection, Outbox out
         }
     }
 
-    /// <summary>Thousands of lists can wait for memory at once, so the encoding is held weakly, and repeated if necessary.</summary>
+    /// <summary>
+    /// Holds its encoding weakly and encodes again if needed, because thousands of large user lists can be queued at once.
+    /// </summary>
     private sealed class LargeMessage(InvocationMessage message, SerializedHubMessage encoded, int bytes) : SharedPayload(bytes)
     {
         private readonly WeakReference<SerializedHubMessage> _encoded = new(encoded);

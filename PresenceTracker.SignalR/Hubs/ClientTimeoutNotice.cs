@@ -6,8 +6,8 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>
-/// Warns at the start of times with which one late ping ends the connections of clients as they are built by default: their users would
-/// come and go.
+/// Warns at startup if the hub's timeouts would disconnect a client with default settings after one late ping, which makes users flap
+/// between online and offline.
 /// </summary>
 internal sealed partial class ClientTimeoutNotice(
     IOptions<HubOptions> all,
@@ -15,7 +15,7 @@ internal sealed partial class ClientTimeoutNotice(
     ILogger<ClientTimeoutNotice> logger
 ) : IHostedService
 {
-    // Of SignalR's clients: they ping each 15 s, and give a server up that is silent for 30 s.
+    // By default, SignalR clients ping every 15 s, and disconnect if the server is silent for 30 s.
     private static readonly TimeSpan ClientInterval = TimeSpan.FromSeconds(15);
 
     public Task StartAsync(CancellationToken cancellationToken)

@@ -30,7 +30,7 @@ internal sealed class HubConnections(
         // The backplane writes through the same outbox.
         connection.Features.Set(presences.Session.Outbox);
 
-        // Even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has a session of its own.
+        // Start the session even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has its own session.
         if (connection.Protocol.Name != "blazorpack")
         {
             presences.Session.Start();

@@ -22,7 +22,7 @@ internal static class HubSocket
             var watch = WatchSocket();
             reconnects.OnReconnected(_ =>
             {
-                // First: the end of the old socket may be heard of only now, and says nothing of the new one.
+                // Stop watching the old socket first, because a late notification of its close must not affect the new one.
                 watch?.Dispose();
                 presences.SocketReturned();
                 watch = WatchSocket();

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.SignalR.Hubs;
 
-/// <summary>Sends clients away that come while the application stops.</summary>
+/// <summary>Rejects hub connections during shutdown, and attaches a <see cref="ClientActivity"/> to all others.</summary>
 internal class LateHubConnectionHandler<THub>(
     HubLifetimeManager<THub> lifetimeManager,
     IServiceProvider services,
@@ -33,9 +33,8 @@ internal class LateHubConnectionHandler<THub>(
     private readonly TimeProvider _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
 
     /// <summary>
-    /// Ends the connection of a client that comes while the application stops, so that the client goes to another node. SignalR has ended
-    /// all others by then, and would keep this one until the server is cut off. A client whose connection ends before the handshake waits
-    /// longer after each attempt.
+    /// Closes a connection that arrives during shutdown, so that the client moves to another node. SignalR has already closed the existing
+    /// connections, and would keep this one until the shutdown timeout. Closing before the handshake makes the client back off.
     /// </summary>
     public override Task OnConnectedAsync(ConnectionContext connection)
     {

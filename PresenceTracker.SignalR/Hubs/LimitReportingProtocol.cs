@@ -65,7 +65,7 @@ internal sealed class LimitReportingProtocol(IHubProtocol inner, long? bytesMax)
             : false;
     }
 
-    /// <returns>Null if the record has another fault.</returns>
+    /// <returns>Null if the record is invalid for another reason.</returns>
     private static InvocationBindingFailureMessage? FailureIfTooDeep(ReadOnlySequence<byte> record)
     {
         var json = new Utf8JsonReader(record, new JsonReaderOptions { MaxDepth = int.MaxValue });

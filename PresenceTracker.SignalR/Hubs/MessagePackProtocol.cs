@@ -26,17 +26,16 @@ internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, long?
 }
 
 /// <summary>
-/// MessagePack, in which a JSON object is a map: metas come as such, and states and diffs go as such. What else the application sends and
-/// takes is as it was.
+/// Converts between JSON and MessagePack maps, for incoming metas and outgoing presence payloads. Other arguments pass through unchanged.
 /// </summary>
-/// <param name="inner">That of SignalR.</param>
+/// <param name="inner">SignalR's MessagePack protocol.</param>
 internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
 {
     public const string ProtocolName = "messagepack";
 
     private const int DepthMax = 65;
 
-    // Letters as they are, and not six bytes for each: others are sent the meta as it is written here.
+    // Avoids six-byte escapes for non-ASCII letters, because the meta is stored and replicated exactly as serialized here.
     private static readonly JsonSerializerOptions Written = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public string Name => inner.Name;
@@ -77,12 +76,12 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
 
     private static bool IsJson(Type type) => type == typeof(JsonElement) || type == typeof(JsonElement?);
 
-    /// <summary>Gives the hub the JSON that it takes.</summary>
+    /// <summary>Converts the arguments that the hub method declares as <see cref="JsonElement"/>.</summary>
     private static void TakeMaps(object?[] arguments, IReadOnlyList<Type> types)
     {
         for (var i = 0; i < arguments.Length; i++)
         {
-            // Nothing is JSON too, where the hub takes some.
+            // For a non-nullable JsonElement parameter, null becomes the JSON value null.
             if (types[i] == typeof(JsonElement) || (IsJson(types[i]) && arguments[i] is not null))
             {
                 arguments[i] = JsonSerializer.SerializeToElement(arguments[i], Written);
@@ -121,7 +120,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
             return argument;
         }
 
-        // Nodes of the release before take payloads as deep as JSON is read, and here they stand in an object.
+        // Older nodes accept message payloads with 64 levels, and the envelope adds one.
         var reader = new Utf8JsonReader(payload.Utf8, new JsonReaderOptions { MaxDepth = DepthMax });
         return MapOf(JsonElement.ParseValue(ref reader));
     }
@@ -129,7 +128,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
     private static object? MapOf(JsonElement json) =>
         json.ValueKind switch
         {
-            // Of a name that is there twice the last counts, as for clients of JSON.
+            // If a property name is duplicated, the last value wins, as it does for JSON clients.
             JsonValueKind.Object => json.EnumerateObject()
                 .GroupBy(field => field.Name, StringComparer.Ordinal)
                 .ToDictionary(fields => fields.Key, fields => MapOf(fields.Last().Value), StringComparer.Ordinal),
@@ -141,7 +140,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
             _ => null,
         };
 
-    /// <summary>Where the hub takes JSON, anything may come.</summary>
+    /// <summary>Binds <see cref="JsonElement"/> parameters as <c>object</c>, so that they accept any MessagePack value.</summary>
     private sealed class MapBinder(IInvocationBinder inner) : IInvocationBinder
     {
         public Type GetReturnType(string invocationId) => inner.GetReturnType(invocationId);

@@ -6,9 +6,9 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>
-/// Serves a hub with its lifetime manager decorated. Here rather than where the manager is registered, so that it does not matter whether a
-/// backplane is added before or after: whichever manager the application comes to have is the one that is decorated. A hub's handler is
-/// made when the hub is mapped, and the node must not start before the host does; so what needs it is looked up by the first connection.
+/// Decorates a hub's lifetime manager with presence. Doing this here instead of at registration lets a backplane be added before or after
+/// <c>AddPresence</c>. Services that need the tracker are resolved on the first connection, because this handler is created when the hub is
+/// mapped, and the node must not start before the host.
 /// </summary>
 internal sealed class PresenceHubConnectionHandler<THub> : LateHubConnectionHandler<THub>
     where THub : Hub

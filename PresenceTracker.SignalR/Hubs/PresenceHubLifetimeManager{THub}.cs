@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>
-/// Tells when a hub connection of this node begins and ends, and leaves all else to the manager that the application has, with a backplane
-/// or without. Presence sends nothing through it: each node tells its own connections, so a backplane would only carry everything twice.
+/// Reports connects and disconnects to <see cref="HubConnections"/>, and delegates everything to the application's lifetime manager.
+/// Presence events bypass it: each node notifies its own connections, so a backplane would only duplicate them.
 /// </summary>
 internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> inner, Lazy<HubConnections> connections)
     : HubLifetimeManager<THub>
@@ -18,7 +18,7 @@ internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> 
         return inner.OnConnectedAsync(connection);
     }
 
-    /// <summary>The connection's presences are listed until their leave grace is over, unless their key comes back before.</summary>
+    /// <summary>Starts the leave grace of the connection's presences. If their key rejoins in time, it never appears offline.</summary>
     public override async Task OnDisconnectedAsync(HubConnectionContext connection)
     {
         try

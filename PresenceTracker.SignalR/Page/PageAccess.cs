@@ -33,14 +33,14 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
         if (caller.IsAnonymous && options.Value.ApiKey is not null)
             return Problems.Unauthorized(http.Response);
 
-        // Without a key or users there is nothing to tell an operator by, as on a development machine.
+        // With neither an API key nor authentication, as on a development machine, operators cannot be identified, so the page is open.
         if (caller.IsAnonymous && !await policy.CanAuthenticateAsync())
         {
             policy.CheckRules(caller, topic: null, key: null)?.Throw();
             return await next(context);
         }
 
-        // The page asks for the key after a 401. An application that relies on the key alone has authenticated operators too.
+        // A 401 makes the page prompt for the key. If only the key protects the page, authenticated users need that prompt too.
         if (options.Value.ApiKey is not null && metadata.GetMetadata<IAuthorizeData>() is null)
             return Problems.Unauthorized(http.Response);
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Phoenix;
 
-/// <summary>Writes JSON into a buffer that each thread uses again: a new one takes ten times as much memory as a short text.</summary>
+/// <summary>Writes JSON with a reused per-thread buffer. A new buffer would allocate ten times the size of a short payload.</summary>
 internal static class JsonText
 {
     private const int KeptBytesMax = 16 * 1024;
@@ -15,7 +15,7 @@ internal static class JsonText
     {
         var (buffer, writer) = _kept ?? New();
 
-        // Whoever writes may need another text for that.
+        // Take the buffer out of the cache, because the callback may call this method recursively.
         _kept = null;
         write(writer);
         writer.Flush();

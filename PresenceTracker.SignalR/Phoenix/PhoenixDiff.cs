@@ -1,12 +1,12 @@
 namespace PresenceTracker.SignalR.Phoenix;
 
 /// <summary>
-/// A diff as Phoenix clients apply it: all joins first, then all leaves, each presence told by its ref. What came and went within the diff
-/// is in neither; a presence that went and came back with the same ref was never gone.
+/// A diff as Phoenix clients apply it: all joins, then all leaves, with presences identified by ref. A join and a leave of the same ref
+/// cancel out, in either order.
 /// </summary>
 internal sealed class PhoenixDiff
 {
-    /// <param name="changes">Of one topic, in order.</param>
+    /// <param name="changes">The changes of one topic, in order.</param>
     public PhoenixDiff(IReadOnlyList<PresenceEvent> changes)
     {
         // In a small room, almost every diff has one change, which nothing can cancel.
@@ -49,7 +49,7 @@ internal sealed class PhoenixDiff
         }
     }
 
-    /// <summary>Those of one key stand side by side.</summary>
+    /// <summary>The metas, grouped by key.</summary>
     public PhoenixMeta[] Joins { get; }
 
     /// <inheritdoc cref="Joins"/>
@@ -65,5 +65,5 @@ internal sealed class PhoenixDiff
 }
 
 /// <summary>An item of a key's <c>metas</c>.</summary>
-/// <param name="Previous">The state of the presence that readers had before; null if it is new to them, or leaves.</param>
+/// <param name="Previous">The version of the presence that an update replaces; null for a new presence or a leave.</param>
 internal readonly record struct PhoenixMeta(Presence Presence, Presence? Previous = null);

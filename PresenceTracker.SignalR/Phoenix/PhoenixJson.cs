@@ -17,7 +17,7 @@ internal static class PhoenixJson
     private const string NodeName = "phx_node";
     private const string SinceName = "phx_since";
 
-    // The names of both refs, with their quotes and commas.
+    // Room for the property names phx_ref and phx_ref_prev, with their punctuation.
     private const int RefNamesBytesMax = 40;
 
     // The key, the ref and the punctuation of a typical presence.
@@ -27,7 +27,7 @@ internal static class PhoenixJson
 
     private static readonly SearchValues<byte> WhiteSpace = SearchValues.Create(" \t\r\n"u8);
 
-    /// <summary>For writers of this JSON.</summary>
+    /// <summary>Writer options that escape only what JSON requires.</summary>
     public static JsonWriterOptions WriterOptions { get; } = new() { Encoder = new PlainJsonEncoder() };
 
     /// <summary>Writes all presences of a topic: <c>{key: {"metas": [meta]}}</c>.</summary>
@@ -88,7 +88,7 @@ internal static class PhoenixJson
         json.WriteEndObject();
     }
 
-    /// <param name="metas">Those of one key stand side by side.</param>
+    /// <param name="metas">Must be grouped by key.</param>
     private static void WriteKeys(
         Utf8JsonWriter json,
         IEnumerable<PhoenixMeta> metas,
@@ -165,7 +165,7 @@ internal static class PhoenixJson
         {
             foreach (var member in meta.RootElement.EnumerateObject())
             {
-                // A field of a user's own may be called so too; the node's word is the one to be read.
+                // If the meta has its own phx_node or phx_since, the server's value replaces it.
                 if (
                     !(extras.HasFlag(MetaExtras.Node) && member.NameEquals(NodeName))
                     && !(extras.HasFlag(MetaExtras.Since) && member.NameEquals(SinceName))
@@ -187,7 +187,7 @@ internal static class PhoenixJson
             json.WriteString(NodeName, presence.Node.Address);
         }
 
-        // A node of the former release does not tell it.
+        // Presences from nodes of older releases have no join time.
         if (extras.HasFlag(MetaExtras.Since) && presence.SinceUnixSeconds > 0)
         {
             json.WriteNumber(SinceName, presence.SinceUnixSeconds);
@@ -197,7 +197,7 @@ internal static class PhoenixJson
     }
 
     /// <summary>
-    /// Copies the text of the meta instead of taking it apart: that would be most of the work for the state of a large room.
+    /// Copies the meta's bytes and appends the refs. Parsing each meta would dominate the cost of encoding a large topic.
     /// </summary>
     private static void WriteAsItIs(Utf8JsonWriter json, Presence presence, Presence? previous)
     {
@@ -228,7 +228,7 @@ internal static class PhoenixJson
 
     private static bool HasPlainRef(Presence presence) => WriterOptions.Encoder!.FindFirstCharacterToEncodeUtf8(presence.RefUtf8.Span) < 0;
 
-    /// <summary>Whether the text is as the writer would write it: without escapes, and without white space between values.</summary>
+    /// <summary>Whether the JSON has no escapes and no whitespace between tokens, so that rewriting it would change nothing.</summary>
     private static bool IsWrittenAlike(ReadOnlySpan<byte> json)
     {
         if (json.Contains((byte)'\\'))
@@ -246,15 +246,15 @@ internal static class PhoenixJson
     }
 }
 
-/// <summary>What the server tells beside the <c>phx_ref</c> of each meta, to those who ask for it.</summary>
+/// <summary>Optional fields that a client can request next to the <c>phx_ref</c> of each meta.</summary>
 [Flags]
 internal enum MetaExtras
 {
     None = 0,
 
-    /// <summary><c>phx_node</c>: the node that tracks it, for people who watch a cluster.</summary>
+    /// <summary><c>phx_node</c>: the address of the node that tracks the presence, for diagnostics.</summary>
     Node = 1,
 
-    /// <summary><c>phx_since</c>: since when it is listed, in Unix seconds.</summary>
+    /// <summary><c>phx_since</c>: when the presence was first listed, in Unix seconds.</summary>
     Since = 2,
 }

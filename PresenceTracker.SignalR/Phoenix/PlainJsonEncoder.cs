@@ -4,8 +4,8 @@ using System.Text.Encodings.Web;
 namespace PresenceTracker.SignalR.Phoenix;
 
 /// <summary>
-/// Leaves text in JSON as people wrote it, and escapes only what JSON does not take. The encoders of .NET also escape emoji and some
-/// spaces: that makes them three times as long, and there are clients that compare the name of a topic without undoing it.
+/// Escapes only the characters that JSON requires. The built-in encoders also escape emoji and some spaces, which triples their size and
+/// breaks clients that compare topic names without unescaping them.
 /// </summary>
 internal sealed class PlainJsonEncoder : JavaScriptEncoder
 {
@@ -28,7 +28,7 @@ internal sealed class PlainJsonEncoder : JavaScriptEncoder
             if (!char.IsSurrogate(text[at]))
                 continue;
 
-            // Half of a pair that stands alone is replaced by whoever calls this.
+            // Report an unpaired surrogate, so that the caller replaces it.
             if (at + 1 == textLength || !char.IsSurrogatePair(text[at], text[at + 1]))
                 return at;
             at++;

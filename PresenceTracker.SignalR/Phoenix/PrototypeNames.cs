@@ -8,10 +8,10 @@ namespace PresenceTracker.SignalR.Phoenix;
 /// </summary>
 internal static class PrototypeNames
 {
-    // Has no width, so that people read the name as it is.
+    // A zero-width space, so that the escaped key looks unchanged when displayed.
     private const char Mark = '\u200B';
 
-    // Nobody can have the key __proto__.
+    // __proto__ is omitted, because the tracker rejects it as a key.
     private static readonly FrozenSet<string>.AlternateLookup<ReadOnlySpan<char>> Names = FrozenSet
         .ToFrozenSet([
             "constructor",
@@ -32,7 +32,8 @@ internal static class PrototypeNames
     public static bool Has(string key) => Names.Contains(key.AsSpan().TrimEnd(Mark));
 
     /// <summary>
-    /// The key as sent to Phoenix clients. An affected key gets one more mark than it already has, so no two keys collide.
+    /// The key as sent to Phoenix clients. An affected key gets a zero-width space appended, even if it already ends in one, so no two keys
+    /// collide.
     /// </summary>
     public static string Marked(string key) => Has(key) ? key + Mark : key;
 }

@@ -125,7 +125,9 @@ internal sealed class CopyLimiter(long bytesMax)
 
         public long Bytes => bytes;
 
-        /// <summary>For how long others have waited while its client was reading it. Counted by <see cref="StallMonitor"/>.</summary>
+        /// <summary>
+        /// The <see cref="StallMonitor"/> ticks during which this copy waited for its client and blocked other reservations.
+        /// </summary>
         public int BlockingTicks { get; set; }
 
         public LinkedListNode<Reservation> Node => field ??= new(this);

@@ -42,7 +42,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
     {
         lock (_gate)
         {
-            // A source of presence can always send one payload, and one that awaits each payload needs no limit.
+            // A presence source's first pending payload is exempt from the limit. So are awaited payloads, which cannot pile up.
             var isCounted = source.Overflow != Overflow.Collapse || (source.Pending > 0 && finished is null);
             var isDiscarded = source.IsEnded || (_isClosed && source.Overflow != Overflow.Disconnect);
             if (isDiscarded || (isCounted && !TryMakeRoom(source, payload)))

@@ -60,7 +60,8 @@ internal sealed class SendBudget : IDisposable
 
     public void Dispose() => Stalls.Dispose();
 
-    // The newest writes keep up to three quarters of the pool, and those of stalled clients only half.
+    // Looks at each client's first message, and keeps the most recent ones up to 3/4 of the pool (1/2 for stalled clients). Of the rest, it
+    // frees those that are large or whose client is stalled.
     private void FreeOldestWrites(List<Outbox> waiting)
     {
         HashSet<SharedPayload> kept = [];

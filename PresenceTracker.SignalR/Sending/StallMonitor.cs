@@ -10,7 +10,7 @@ internal sealed class StallMonitor : IDisposable
     private const int TicksPerSecond = 4;
     private const int GraceTicks = 2 * TicksPerSecond;
 
-    // Below a 2 Mbit/s line.
+    // The slowest accepted download rate, slightly below 2 Mbit/s.
     private const int BytesPerSecondMin = 200_000;
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1) / TicksPerSecond;
@@ -52,7 +52,7 @@ internal sealed class StallMonitor : IDisposable
     }
 
     /// <summary>Awaits a write that waits for the client to read.</summary>
-    /// <param name="bytes">The size of a large write. If its transport shows no progress, it gets the time that a slow line needs.</param>
+    /// <param name="bytes">The size of a large write. If the transport does not report progress, the deadline grows with this size.</param>
     public async ValueTask WatchAsync(Outbox outbox, ValueTask write, long bytes)
     {
         Blocked? blocked;

@@ -147,7 +147,7 @@ internal sealed partial class ConnectionPresences
         }
     }
 
-    /// <returns>The meta with the application's fields.</returns>
+    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
     private async Task<Meta> AuthorizeAsync(JoinRequest request, JoinedTopic? before)
     {
         _tracker.Settings.CheckTopic(request.Topic);
@@ -251,6 +251,6 @@ internal sealed partial class ConnectionPresences
         );
     }
 
-    /// <param name="Key">The key whose right to be tracked covers the feed; null if the client needs the right to list.</param>
+    /// <param name="Key">The key that was authorized for server tracking; null if the client needs list access instead.</param>
     private sealed record UserFeed(string Topic, string? Key, FeedSubscriber Subscriber);
 }

@@ -18,8 +18,10 @@ internal sealed partial class ConnectionPresences
         return SendAsync(topic, name, Serialize(payload), joinable: null, except: null);
     }
 
-    /// <summary>Publishes a message. Other calls of the connection do not wait while another node has no room for it.</summary>
-    /// <param name="joinable">A key that the connection can send under if it may join with it; null if it must be present.</param>
+    /// <summary>
+    /// Publishes a message. It waits for backpressure from other nodes outside the call lock, so other calls can proceed.
+    /// </summary>
+    /// <param name="joinable">The sender key to use if the connection is not present but may join under it; null for none.</param>
     /// <param name="except">The sender's own listener, if it does not want the message back.</param>
     public async Task SendAsync(string topic, string name, ReadOnlyMemory<byte> json, string? joinable, MessageListener? except)
     {

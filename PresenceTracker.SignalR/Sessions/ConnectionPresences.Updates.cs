@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-// New metas of the connection's presences, of which the last within the update interval is published.
+// Meta updates. They are throttled: of several within one update interval, only the last is published.
 internal sealed partial class ConnectionPresences
 {
     private TimeSpan UpdateInterval => Session.Registry.Options.UpdateInterval;
@@ -47,7 +47,7 @@ internal sealed partial class ConnectionPresences
         var meta = await AuthorizeMetaAsync(topic, joined, joined.ClientMeta);
         if (!meta.Utf8.Span.SequenceEqual((joined.PendingMeta ?? joined.Meta).Utf8.Span))
         {
-            // No client would retry this update, so it takes the path that retries by itself.
+            // No client would retry this update, so schedule it as a delayed update, which is retried automatically.
             joined.PendingMeta = meta;
             ScheduleUpdate(topic, joined, joined.UntilNextUpdate(UpdateInterval, _time));
         }
@@ -85,7 +85,7 @@ internal sealed partial class ConnectionPresences
         return joined.Ref!;
     }
 
-    /// <returns>The meta with the application's fields.</returns>
+    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
     private async ValueTask<Meta> AuthorizeMetaAsync(string topic, JoinedTopic joined, Meta clientMeta)
     {
         var caller = _client.Caller;

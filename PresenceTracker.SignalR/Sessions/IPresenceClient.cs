@@ -5,7 +5,7 @@ namespace PresenceTracker.SignalR.Sessions;
 /// <summary>The wire format of a connection that joins topics: a hub connection or a socket.</summary>
 internal interface IPresenceClient : ISessionClient, IFeedClient
 {
-    /// <summary>Whether the client wants to know since when each presence is listed.</summary>
+    /// <summary>Whether the client has requested the join time (<c>phx_since</c>) of each presence.</summary>
     bool WantsSince => false;
 
     /// <summary>For a lost connection, the time since the client's last sign of life.</summary>

@@ -4,7 +4,7 @@ namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>The presence that a connection wants in a topic, and what it wants to receive. Every join, watch and track is one.</summary>
 /// <param name="Key">The key to be present under; null for no presence.</param>
-/// <param name="Feed">Null to keep receiving the same.</param>
+/// <param name="Feed">What the client receives from the topic; null keeps its current feed.</param>
 internal sealed record JoinRequest(string Topic, string? Key, Meta Meta, FeedKind? Feed)
 {
     public CallOrigin Origin { get; init; }

@@ -58,7 +58,9 @@ internal sealed class JoinedTopic(ITopicFollower follower, string? key, string? 
         interval == TimeSpan.Zero
         || (_updateChecks ??= new TokenBucket(UpdateChecksBurst, 1 / interval.TotalSeconds)).TryTake(time.GetElapsedTime(0));
 
-    /// <summary>Whether the connection has not asked for the topic's messages since its join, which has counted as a call.</summary>
+    /// <summary>
+    /// Returns true once per join. The first listen is exempt from the call rate limit, because the join was already counted.
+    /// </summary>
     public bool TryTakeFirstListen() => !_hasListened && (_hasListened = true);
 
     public void OnUpdatePublished(string @ref, Meta meta, TimeProvider time) =>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>What connections do, for traces; under the same name as what the tracker does.</summary>
+/// <summary>Creates tracing activities for client calls, under the same source name as the tracker's.</summary>
 internal static class PresenceActivities
 {
     private static readonly ActivitySource Source = new("PresenceTracker");

@@ -4,19 +4,19 @@ using System.Text.Json;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// Clients of Supabase for Dart and C# write what they say beside the name of the event, and not into a payload. Supabase hands that on as
-/// it is.
+/// Handles broadcasts whose fields are next to <c>event</c> instead of inside <c>payload</c>. Supabase's Dart and C# clients send this flat
+/// format, and Supabase forwards it unchanged.
 /// </summary>
 internal static class FlatBroadcast
 {
-    /// <returns>The payload, as JSON; all of the broadcast if it has none and says something beside its name.</returns>
+    /// <returns>The whole broadcast if it is flat; otherwise its <c>payload</c>.</returns>
     public static ReadOnlyMemory<byte> ContentOf(JsonElement broadcast) =>
         SaysMore(broadcast) ? JsonMarshal.GetRawUtf8Value(broadcast).ToArray() : SocketJoin.JsonIn(broadcast, "payload");
 
-    /// <summary>Whether this was said so, under that name, on whichever node.</summary>
+    /// <summary>Whether a message payload, possibly from another node, is a flat broadcast with this event name.</summary>
     public static bool Is(ReadOnlyMemory<byte> said, string name)
     {
-        // Few have it, and the others are not read for this.
+        // Avoids parsing in the common case.
         if (said.Span.IndexOf("\"event\""u8) < 0)
             return false;
 

@@ -13,22 +13,22 @@ using PresenceTracker.SignalR.Phoenix;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// Phoenix's transport for clients that no WebSocket reaches, and for those that gave up on one: phoenix.js with <c>longPollFallbackMs</c>
-/// never goes back. Every answer has the status 200, and in its body the one that clients look at.
+/// Phoenix's long-polling transport, for clients that cannot use a WebSocket. With <c>longPollFallbackMs</c>, phoenix.js switches to it
+/// permanently after a WebSocket failure. The HTTP status is always 200; clients read the status in the body.
 /// </summary>
-/// <param name="services">Those of the application: a connection outlives the requests that it is made of.</param>
+/// <param name="services">The application's root provider, because a session outlives its requests.</param>
 internal sealed partial class LongPollEndpoint(IServiceProvider services)
 {
-    // Each lives for seconds after its last request, and costs whoever opens it one request.
+    // Bounded, because a single request opens a session that lives for several seconds.
     private const int ConnectionsMax = 10_000;
 
-    // As phoenix.js sends them; each frame has the limit of one.
+    // The largest batch that phoenix.js posts. The frame size limit applies to each frame separately.
     private const int FramesMax = 100;
     private const int BodyBytesMax = 1024 * 1024;
 
     private const int ChunkBytes = 16 * 1024;
 
-    // Where newer clients have it, instead of the query.
+    // Newer clients send the session token in this header instead of the query.
     private const string TokenHeader = "X-Phoenix-LongPoll-Token";
 
     private static readonly Refusal NoSession = new(
@@ -40,11 +40,11 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     private readonly ILogger _logger = services.GetRequiredService<ILogger<LongPollEndpoint>>();
     private readonly CancellationToken _stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 
-    /// <summary>Phoenix's word for a client that may not connect; it tries again later.</summary>
+    /// <summary>Rejects a connection as Phoenix does, with 403 in the body. The client retries later.</summary>
     public static Task ForbidAsync(HttpResponse response, Refusal refusal) =>
         AnswerAsync(response, StatusCodes.Status403Forbidden, refusal: refusal);
 
-    /// <summary>Whether it belongs to a connection that is open: only who was let in knows the token of one.</summary>
+    /// <summary>Whether the request has the token of an open session. Only a client that was allowed to connect knows one.</summary>
     public bool IsOfOpen(HttpRequest request) => _sockets.ContainsKey(TokenOf(request));
 
     public async Task HandleAsync(HttpContext context)
@@ -66,7 +66,8 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         }
         else
         {
-            // Phoenix answers 410 and a new token. phoenix.js before 1.8 goes on with that, and never joins its channels again.
+            // Phoenix returns 410 with a new token here, but phoenix.js before 1.8 then never rejoins its channels. A 500 makes it
+            // reconnect.
             await AnswerAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: NoSession);
         }
     }
@@ -131,7 +132,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             return new(PresenceErrorCode.TooLarge, $"The body exceeds the limit of {BodyBytesMax} bytes.");
         }
 
-        // One on each line; older clients send one alone.
+        // One frame per line. Older clients send a single frame.
         using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, upload.Evicted);
         var rest = body.AsMemory();
         for (var frames = 0; !rest.IsEmpty; frames++)
@@ -209,12 +210,12 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             }
             catch (Exception fault)
             {
-                // Nobody waits for it: of a WebSocket, the server would log it.
+                // No request awaits this task, so the web server would not log the exception.
                 LogFault(fault);
             }
             finally
             {
-                // Else a client that was put out would not hear of it, and join again.
+                // Let the client fetch the last frames, or a kicked client would miss phx_close and rejoin.
                 await socket.TakenAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 _sockets.TryRemove(token, out _);
             }

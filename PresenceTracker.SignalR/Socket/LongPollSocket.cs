@@ -4,22 +4,22 @@ using System.Threading.Channels;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// The frames of a client that asks for them by one request after the other and posts its own, as a WebSocket: behind it nothing is
-/// different. Requests may come at the same time; reading and sending are each for one caller.
+/// Adapts a long-polling session to <see cref="WebSocket"/>, so that both transports share the protocol code. Polls and posts can be
+/// concurrent. On the server side, it supports one reader and one sender at a time.
 /// </summary>
-/// <param name="pool">Counts the frames whose senders do not wait for them. While it is full, every sender waits.</param>
+/// <param name="pool">Counts buffered frames. While it is full, each sender waits until its frame has been consumed.</param>
 internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSocket
 {
-    /// <summary>How long a request waits for frames; as Phoenix has it, whose clients wait for twice as long.</summary>
+    /// <summary>How long a poll waits for frames. The same as in Phoenix, whose clients time out after twice as long.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
 
-    // Per second.
+    // The slowest download rate that the idle timeout allows for.
     private const int SlowLineBytes = 10_000;
 
     // A client polls again as soon as it has its response.
     private static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
 
-    // With the gap, this is the idle timeout of a WebSocket. By default, phoenix.js gives up on a response after 20 s.
+    // Together with the gap above, this equals the WebSocket idle timeout. By default, phoenix.js abandons a response after 20 s.
     private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(55);
 
     private const int PostsMax = 4;
@@ -42,7 +42,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     /// <summary>Limits the requests that buffer a body. phoenix.js sends one at a time.</summary>
     public SemaphoreSlim Posts { get; } = new(PostsMax, PostsMax);
 
-    /// <summary>Cancelled when the client has not asked for too long.</summary>
+    /// <summary>Canceled when the client has stopped polling.</summary>
     public CancellationToken Gone => _idle.Token;
 
     public override WebSocketCloseStatus? CloseStatus => null;
@@ -75,7 +75,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         }
         catch (OperationCanceledException)
         {
-            // Nothing has happened meanwhile.
+            // The poll timed out without frames.
         }
 
         var frames = new List<PolledFrame>();
@@ -84,7 +84,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
             frames.Add(frame);
         }
 
-        // The client polls again when it has read all of this, which takes long on a slow line.
+        // The client polls again only after it has downloaded these frames, so extend the idle timeout according to their size.
         var readTime = TimeSpan.FromSeconds(frames.Sum(frame => frame.Length) / SlowLineBytes);
         _idle.CancelAfter(GapMax + (readTime < ReadTimeMax ? readTime : ReadTimeMax));
         return frames;
@@ -118,17 +118,17 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
             await Task.WhenAny(frame.Written.Task, _closed.Task).WaitAsync(Gone);
     }
 
-    /// <summary>Completes when the client has taken what was sent before the end, or asks for it no more.</summary>
+    /// <summary>Closes the socket, and waits until the client has fetched the queued frames or stopped polling.</summary>
     public Task TakenAsync()
     {
         Abort();
         return Gone.IsCancellationRequested ? Task.CompletedTask : _outbox.Reader.Completion.WaitAsync(GapMax, time);
     }
 
-    /// <returns>False if the connection is over.</returns>
+    /// <returns>False if the connection has ended.</returns>
     public async Task<bool> PostAsync(byte[] frame, WebSocketMessageType type, CancellationToken cancellationToken)
     {
-        // The session rejects a frame that is too long by its start, and needs nothing else of it.
+        // Truncate an oversized frame. The session needs only its beginning to reject it.
         if (frame.Length > SocketConnection.FrameBytesMax)
             frame = frame[..(SocketConnection.FrameBytesMax + 1)];
         var posted = new PostedFrame(frame, type, TryPool(frame.Length) ? null : NewSignal());
@@ -226,7 +226,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
     private bool TryPool(int bytes) => !pool.IsFull && AddToPool(bytes);
 
-    /// <summary>A frame has left the session's queue. It was counted in the pool, unless its sender waits for this signal.</summary>
+    /// <summary>Releases the pool bytes of a dequeued frame or, if the frame was not counted in the pool, wakes its sender.</summary>
     private void Passed(int bytes, TaskCompletionSource? signal)
     {
         if (signal is null)

@@ -36,13 +36,13 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
 
         AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
 
-        // What is said of the one holds for the other, such as who may connect.
+        // One group, so that conventions such as authorization apply to both WebSockets and long polling.
         var group = endpoints.MapGroup("");
         var pipeline = endpoints.CreateApplicationBuilder();
         pipeline.UseWebSockets();
         pipeline.Run(AcceptAsync);
 
-        // By whatever method: in HTTP/2, which browsers speak with a server that has a certificate, a WebSocket begins with CONNECT.
+        // Map all HTTP methods: over HTTP/2, which browsers use with TLS, a WebSocket starts with CONNECT instead of GET.
         DirectUpgrade.OfferTo(group.Map(pattern, pipeline.Build())).WithDisplayName("Presence socket").ExcludeFromDescription();
         if (pattern.EndsWith(WebSocketPath, StringComparison.Ordinal))
         {
@@ -78,7 +78,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         var services = context.RequestServices;
         if (services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested)
         {
-            // Clients of Phoenix wait longer after each attempt that fails, and not at all after one that opened a socket.
+            // Reject before the upgrade: Phoenix clients back off after a failed attempt, but reset their backoff once a socket opens.
             await Refusal.Stopping.ToProblem(context.Response).ExecuteAsync(context);
             return;
         }

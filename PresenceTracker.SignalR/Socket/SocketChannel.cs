@@ -1,20 +1,20 @@
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>A topic that a client of Phoenix Channels has joined.</summary>
-/// <param name="topic">As the client calls it.</param>
-/// <param name="joinRef">Names the join in its frames, as JSON.</param>
-/// <param name="join">What it asked for.</param>
+/// <param name="topic">The topic name that the client uses.</param>
+/// <param name="joinRef">The ref that identifies this join in frames, as raw JSON.</param>
+/// <param name="join">The parsed join request.</param>
 internal sealed class SocketChannel(SocketConnection connection, string topic, string? joinRef, SocketJoin join)
 {
     public string Topic { get; } = topic;
 
     public string? JoinRef { get; } = joinRef;
 
-    /// <summary>Whether the client has named its join itself. If not, whatever it says in the topic is meant for this join.</summary>
+    /// <summary>Whether the client sent a join ref. If not, all its frames for the topic belong to this join.</summary>
     public bool IsNamedByClient { get; init; } = true;
 
     /// <summary>
-    /// The name of the last join that the server refused as too fast. The client takes itself to be in that one, and leaves by this name.
+    /// The ref of the last rejoin that was rate limited. The client considers that join current, and uses its ref to leave.
     /// </summary>
     public string? RefusedJoinRef { get; set; }
 
@@ -25,17 +25,17 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
 
     public ChannelMessages Messages => field ??= new(connection, this);
 
-    /// <summary>Of a client of Supabase that names no key: its key, unless it has signed in.</summary>
+    /// <summary>A random key for a Supabase client that specifies none. It is used only if the client has no user id.</summary>
     public string? MadeKey { get; } = join is { IsRealtime: true, Key: null } ? Guid.NewGuid().ToString() : null;
 
     public string Room => Join.Room;
 
-    /// <summary>Whether the client speaks the dialect of Supabase.</summary>
+    /// <summary>Whether the client uses the Supabase Realtime protocol.</summary>
     public bool IsRealtime => Join.IsRealtime;
 
-    /// <summary>Whether what the client says under this name of a join is meant for this one.</summary>
+    /// <summary>Whether a frame with this join ref belongs to this channel.</summary>
     public bool IsCalled(string joinRef) => !IsNamedByClient || joinRef == JoinRef || joinRef == RefusedJoinRef;
 
-    /// <summary>What comes first in each frame that is pushed to it.</summary>
+    /// <summary>The encoded prefix of every frame that is pushed to this channel.</summary>
     public ReadOnlyMemory<byte> PushStart { get; } = SocketFrames.PushStart(connection.Version, joinRef, topic);
 }

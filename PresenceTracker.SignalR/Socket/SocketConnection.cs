@@ -11,23 +11,23 @@ namespace PresenceTracker.SignalR.Socket;
 /// <param name="time">Used to detect a client that has sent or received nothing for too long.</param>
 internal sealed class SocketConnection(WebSocket socket, SocketVersion version, TimeProvider time) : IDisposable
 {
-    /// <summary>The code with which Phoenix drains a server: the client is to come back.</summary>
+    /// <summary>The close code that Phoenix uses to drain a server. Clients reconnect after it.</summary>
     public const WebSocketCloseStatus ServiceRestart = (WebSocketCloseStatus)1012;
 
-    /// <summary>As long as a message between nodes; metas and names are far shorter.</summary>
+    /// <summary>The size limit of an incoming frame. Metas, topics and keys have much lower limits.</summary>
     public const int FrameBytesMax = 64 * 1024;
 
-    // A longer frame is passed over up to here, and refused: clients whose connection is closed for a join connect and send it again,
-    // without end.
+    // An oversized frame up to this size is skipped and gets an error reply. If the connection were closed instead, the client would
+    // reconnect and resend an oversized join forever.
     private const int PassedBytesMax = 1024 * 1024;
 
-    // Of a frame that is passed over, its refs, topic and event are within this.
+    // The part of an oversized frame that is kept: enough for its refs, topic and event.
     private const int StartBytes = 4 * 1024;
 
     // A long frame is written in parts, each with its own timeout. A stalled client holds a pooled copy of one part and its header.
     private const int WriteBytesMax = (16 * 1024) - 16;
 
-    // How often to look whether all is read that has arrived. What waits for a slow authorizer takes longer.
+    // How many times a close checks whether all received frames have been handled. A slow authorizer can outlast this.
     private const int LooksMax = 80;
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
@@ -41,7 +41,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     private byte[] _buffer = new byte[512];
     private volatile bool _isClosing;
 
-    // Whether the reader has had all that has arrived.
+    // Whether the reader has consumed all received data.
     private volatile bool _isWaiting;
 
     public SocketVersion Version { get; } = version;
@@ -53,7 +53,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// <summary>Watches the writes for a stall. Null until the connection has a session.</summary>
     public Outbox? Outbox { get; set; }
 
-    /// <summary>Who sends nothing for so long is dropped. As Phoenix has it: clients send a heartbeat every 30 s.</summary>
+    /// <summary>A client that sends nothing for this long is disconnected, as in Phoenix. Clients send a heartbeat every 30 s.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>How long the client had been silent when the server dropped it; zero if the client closed the connection.</summary>
@@ -71,7 +71,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 continue;
             }
 
-            // Some clients send all that they have as binary.
+            // Some clients send JSON in binary frames, so the frame type alone does not identify the format.
             if (isBinary && message.Span is not [(byte)'[' or (byte)'{', ..])
             {
                 return SocketFrame.FromBinary(message.Span, isCut);
@@ -98,9 +98,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
         return null;
     }
 
-    /// <summary>Completes when the connection has room for more. A client that takes nothing for 30 s is dropped.</summary>
-    /// <param name="frame">Of it no copy is made, if it is long: many connections send the same.</param>
-    /// <param name="start">What of the frame comes before that, for this client alone.</param>
+    /// <summary>Completes when the connection has room for more. A client that reads nothing for 30 s is disconnected.</summary>
+    /// <param name="frame">Can be shared by many connections. At most its first chunk is copied.</param>
+    /// <param name="start">A prefix that is specific to this client.</param>
     public async Task SendAsync(ReadOnlyMemory<byte> frame, ReadOnlyMemory<byte> start = default)
     {
         await _writeLock.WaitAsync();
@@ -131,14 +131,15 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                     start = default;
                 }
 
-                // Nearly always there is room, and nothing to wait for. A token that can be cancelled would cost each write a registration.
+                // Most writes complete synchronously, so only the others get a timer. A cancelable token would cost every write a
+                // registration.
                 var writing = socket.SendAsync(part, WebSocketMessageType.Text, frame.IsEmpty, CancellationToken.None);
                 using var overdue = writing.IsCompleted
                     ? null
                     : Time.CreateTimer(_ => Abort(), null, WriteTimeout, Timeout.InfiniteTimeSpan);
                 await WatchAsync(writing);
 
-                // After a fault the WebSocket may still read the buffer, so the pool does not get it back then.
+                // Not in a finally block: after a failure, the WebSocket may still be reading the buffer.
                 if (joined is not null)
                     ArrayPool<byte>.Shared.Return(joined);
             } while (!frame.IsEmpty);
@@ -184,8 +185,10 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
         }
     }
 
-    /// <summary>As <see cref="CloseAsync"/>, but what has arrived by now is read first, if that takes no longer than two seconds.</summary>
-    /// <param name="farewell">What the client is sent before. One that has not taken it within 2 s is cut off.</param>
+    /// <summary>
+    /// Like <see cref="CloseAsync"/>, but first waits up to 2 s for the reader to handle the frames that have already arrived.
+    /// </summary>
+    /// <param name="farewell">The writes that must precede the close. If they take more than 2 s, the connection is aborted.</param>
     public async Task CloseAfterReadingAsync(Task farewell, WebSocketCloseStatus code, string reason)
     {
         try
@@ -226,7 +229,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     }
 
     /// <returns>
-    /// Valid until the next call, and only the start of a message that is too long; null when the connection is closed or broken.
+    /// The message, truncated if it is oversized, and valid until the next call; null when the connection is closed or broken.
     /// </returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<(ReadOnlyMemory<byte> Message, bool IsBinary, bool IsCut)?> ReceiveMessageAsync()
@@ -248,7 +251,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                     _end.CancelAfter(IdleTimeout);
                     if (_isClosing)
                     {
-                        // Whoever closes meanwhile has said how long to wait, and that has just been taken back.
+                        // The line above may have overwritten the shorter timeout of a concurrent close, so restore it.
                         _end.CancelAfter(CloseTimeout);
                     }
                 }
@@ -277,7 +280,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 }
                 else if (received.EndOfMessage)
                 {
-                    // Behind the start of one that is too long stands some later part of it.
+                    // For an oversized message, only the header is valid. Later parts have overwritten the rest of the buffer.
                     return (
                         _buffer.AsMemory(0, passed > 0 ? StartBytes : length),
                         received.MessageType == WebSocketMessageType.Binary,

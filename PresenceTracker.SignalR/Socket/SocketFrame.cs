@@ -5,17 +5,15 @@ using System.Text.Unicode;
 
 namespace PresenceTracker.SignalR.Socket;
 
-/// <summary>
-/// A frame from a client. Its refs are kept as JSON, because some clients number theirs, and look for the same in the answer.
-/// </summary>
-/// <param name="JoinRef">The ref of the join that the frame belongs to; null is taken as the present one.</param>
-/// <param name="Ref">Names the reply; null wants none.</param>
+/// <summary>A frame from a client. Refs are kept as raw JSON, because some clients send numbers and expect numbers in the reply.</summary>
+/// <param name="JoinRef">The ref of the join that the frame belongs to; null means the current join.</param>
+/// <param name="Ref">Correlates the reply with this frame; null if the client sent none.</param>
 internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string Topic, string Event, JsonElement Payload)
 {
     private const string PersistUnsupported =
         "persist is not supported: this server does not store messages. Remove it from the broadcast.";
 
-    // A meta has 32 levels, and stands up to three levels deep.
+    // The 32 levels of a meta, plus up to three levels of envelope.
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = 35, AllowDuplicateProperties = false };
 
     private static readonly JsonDocumentOptions AnyDepth = new() { MaxDepth = SocketConnection.FrameBytesMax };
@@ -30,10 +28,10 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     private static Refusal Unreadable =>
         Refusal.Invalid("The payload has a duplicate JSON property, or a meta nested more than 32 levels deep.");
 
-    /// <summary>It cannot be read, and is left without an answer.</summary>
+    /// <summary>Whether the frame could not be parsed. Such a frame is ignored without a reply.</summary>
     public bool IsUnread { get; private init; }
 
-    /// <summary>Why its payload was not read; null if it was.</summary>
+    /// <summary>Why the payload was rejected; null if it was parsed.</summary>
     public Refusal? Fault { get; private init; }
 
     /// <summary>Whether <see cref="Fault"/> names a Supabase feature that this server does not support.</summary>
@@ -42,7 +40,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     /// <returns>Null if it is not a frame of this version.</returns>
     public static SocketFrame? Parse(ReadOnlySpan<byte> utf8, SocketVersion version)
     {
-        // The parser takes such text as it comes, and cannot read it later.
+        // The parser accepts invalid UTF-8, and would only fail later when a string is read.
         if (!Utf8.IsValid(utf8) || HasInvalidLiteral(utf8))
         {
             return null;
@@ -54,7 +52,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         }
         catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
         {
-            // The second is thrown for a member with half of a surrogate pair in its name, which cannot be compared with the others.
+            // The duplicate check throws InvalidOperationException for a property name with an unpaired surrogate.
             return WithoutPayload(utf8, version);
         }
     }
@@ -73,7 +71,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
             : this;
 
     /// <summary>
-    /// Of a frame that is too long, what names the answer. Those of version 1 have it behind the payload, and are left unread.
+    /// Reads the refs, topic and event from the beginning of an oversized frame, for the error reply. A version 1 frame has its ref after
+    /// the payload, so it counts as unreadable.
     /// </summary>
     public static SocketFrame FromStart(ReadOnlySpan<byte> utf8)
     {
@@ -104,13 +103,13 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     }
 
     /// <summary>
-    /// Newer clients of Supabase send all broadcasts in binary frames (kind 3), and those of Phoenix buffers (kind 0). Of the latter, which
-    /// are not served, the frame that is returned has no event and no payload: it is for the answer alone.
+    /// Parses a binary frame: a Supabase broadcast (kind 3), or a Phoenix push with a binary payload (kind 0). Kind 0 is not supported, so
+    /// its result has only the refs and topic that an error reply needs.
     /// </summary>
-    /// <param name="isCut">It is too long, and this is its start.</param>
+    /// <param name="isCut">Whether this is only the beginning of an oversized frame.</param>
     public static SocketFrame FromBinary(ReadOnlySpan<byte> frame, bool isCut)
     {
-        // The kind, and then the lengths of join_ref, ref, topic and event; Supabase has two bytes more.
+        // Header bytes: the kind, then the lengths of join_ref, ref, topic and event. Supabase adds metadata length and payload encoding.
         var start = frame is [0 or 3, _, _, _, _, ..]
             ? frame[0] == 0
                 ? 5
@@ -174,8 +173,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     private static bool AsksToPersist(JsonElement json) =>
         json.TryGetProperty("persist", out var persist) && persist.ValueKind is not (JsonValueKind.False or JsonValueKind.Null);
 
-    /// <summary>A broadcast as older clients send it: <c>{"event", "payload"}</c>.</summary>
-    /// <param name="rest">Its name, what the client says about it, and the payload.</param>
+    /// <summary>Converts a binary broadcast to the JSON that older clients send: <c>{"event", "payload"}</c>.</summary>
+    /// <param name="rest">The event name, the metadata and the payload.</param>
     private static JsonElement BroadcastIn(ReadOnlySpan<byte> frame, ReadOnlySpan<byte> rest)
     {
         var name = Strict.GetString(rest[..frame[4]]);
@@ -195,8 +194,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     }
 
     /// <summary>
-    /// Whether there is a word that JSON does not have. The parser would say so too, but repeats all that follows it several times in what
-    /// it throws: a frame of 64 KB cost half a megabyte.
+    /// Whether the text has an unquoted token that is not valid JSON. The parser detects this too, but copies the remaining text into its
+    /// exception several times, which allocates 500 KB for a 64 KB frame.
     /// </summary>
     private static bool HasInvalidLiteral(ReadOnlySpan<byte> utf8)
     {
@@ -213,7 +212,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         return false;
     }
 
-    /// <param name="isCut">The frame may go on behind it.</param>
+    /// <param name="isCut">Whether the input ends here, so that the literal may be incomplete.</param>
     private static bool IsWrong(ReadOnlySpan<byte> literal, bool isCut)
     {
         if (literal.IsEmpty || literal[0] is (byte)'-' or (>= (byte)'0' and <= (byte)'9'))
@@ -235,8 +234,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     }
 
     /// <summary>
-    /// Of a frame that is JSON, but none that a meta can be. To close the connection would be no answer: phoenix.js connects and sends it
-    /// again.
+    /// Parses the envelope of a frame whose payload is too deep or has duplicate properties, for an error reply. If the connection were
+    /// closed instead, phoenix.js would reconnect and resend the frame.
     /// </summary>
     private static SocketFrame? WithoutPayload(ReadOnlySpan<byte> utf8, SocketVersion version)
     {
@@ -264,12 +263,12 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         }
         catch (InvalidOperationException)
         {
-            // The name of a topic that was cut within an emoji has half of it at its end, escaped, and cannot be repeated in an answer.
+            // A topic that the client truncated in the middle of an emoji ends in an unpaired surrogate, which a reply cannot echo.
             return new SocketFrame { IsUnread = true };
         }
     }
 
-    // What follows the payload is left alone, as Phoenix does.
+    // Elements after the payload are ignored, as in Phoenix.
     private static SocketFrame? FromArray(JsonElement json) =>
         json.ValueKind == JsonValueKind.Array && json.GetArrayLength() >= 5 ? From(json[0], json[1], json[2], json[3], json[4]) : null;
 

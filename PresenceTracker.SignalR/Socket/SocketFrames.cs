@@ -27,7 +27,7 @@ internal static class SocketFrames
             json.WriteEndObject();
         });
 
-    /// <summary>The join is over, and the client is to join again.</summary>
+    /// <summary>Encodes <c>phx_error</c>, which ends the join and makes the client rejoin.</summary>
     public static ReadOnlyMemory<byte> Crashed(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
         Encode(version, joinRef, joinRef, topic, "phx_error", json =>
         {
@@ -49,14 +49,14 @@ internal static class SocketFrames
             json.WriteEndObject();
         });
 
-    /// <param name="joinRef">As JSON, as the client has sent it; null if it has sent none.</param>
+    /// <param name="joinRef">The client's join ref as raw JSON; null if it sent none.</param>
     public static byte[] PushStart(SocketVersion version, string? joinRef, string topic)
     {
         var name = PhoenixJson.WriterOptions.Encoder!.Encode(topic);
         return Encoding.UTF8.GetBytes(version == SocketVersion.V2 ? $"[{joinRef ?? "null"},null,\"{name}\"," : $"{{\"topic\":\"{name}\",");
     }
 
-    /// <param name="payload">JSON.</param>
+    /// <param name="payload">The payload as UTF-8 JSON.</param>
     public static byte[] PushRest(SocketVersion version, string name, ReadOnlySpan<byte> payload)
     {
         var text = PhoenixJson.WriterOptions.Encoder!.Encode(name);
@@ -79,8 +79,8 @@ internal static class SocketFrames
             json.WriteEndObject();
         });
 
-    /// <param name="joinRef">As JSON, as the client has sent it; null if there is none.</param>
-    /// <param name="ref">As <paramref name="joinRef"/>.</param>
+    /// <param name="joinRef">The client's join ref as raw JSON; null if it sent none.</param>
+    /// <param name="ref">The ref of the client's frame as raw JSON; null if there is none.</param>
     private static byte[] Encode(
         SocketVersion version,
         string? joinRef,

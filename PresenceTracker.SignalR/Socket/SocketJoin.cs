@@ -4,30 +4,30 @@ using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Socket;
 
-/// <summary>What a client asks for when it joins a topic.</summary>
-/// <param name="Room">The topic of the tracker.</param>
-/// <param name="Key">Under which it is to be present, now or when it says so; null if it names none.</param>
-/// <param name="Meta">Null if it tracks nothing yet.</param>
+/// <summary>A parsed <c>phx_join</c> request.</summary>
+/// <param name="Room">The topic's name in the tracker.</param>
+/// <param name="Key">The key to track, now or on a later <c>track</c> event; null if the client specifies none.</param>
+/// <param name="Meta">Null if the join itself tracks no presence.</param>
 internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
 {
-    // Topics of clients of Supabase Realtime. Their private channels have the same names as the public ones, and are other rooms.
+    // Supabase uses one prefix for public and private channels. They must stay separate, so private ones get their own in the tracker.
     public const string RealtimePrefix = "realtime:";
     private const string PrivatePrefix = "realtime-private:";
     private const string PrivateConfig = "config: {private: true}";
 
-    /// <summary>Whether the client speaks the dialect of Supabase.</summary>
+    /// <summary>Whether the client uses the Supabase Realtime protocol.</summary>
     public bool IsRealtime { get; private init; }
 
     /// <summary>Whether the client receives the topic's presences.</summary>
     public bool WantsPresence { get; private init; } = true;
 
-    /// <summary>Of a client of Supabase: whether it is sent its own broadcasts too.</summary>
+    /// <summary>Supabase's <c>broadcast.self</c>: whether the client receives its own broadcasts.</summary>
     public bool HearsItself { get; private init; }
 
-    /// <summary>Of a client of Supabase: whether its broadcasts are answered.</summary>
+    /// <summary>Supabase's <c>broadcast.ack</c>: whether the server acknowledges the client's broadcasts.</summary>
     public bool WantsAnswers { get; private init; }
 
-    /// <returns>What clients of the socket call the topic of the tracker.</returns>
+    /// <returns>The name that socket clients use for a tracker topic.</returns>
     public static string TopicOf(string room) =>
         room.StartsWith(PrivatePrefix, StringComparison.Ordinal) ? RealtimePrefix + room[PrivatePrefix.Length..] : room;
 
@@ -42,7 +42,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         var config = Member(payload, "config");
         if (IsSet(payload, "private", otherwise: false) && !IsSet(config ?? default, "private", otherwise: false))
         {
-            // They would be in the public room without knowing it.
+            // Otherwise the client would silently join the public channel.
             throw Refusal.Invalid($"private: true must be inside config. Join {topic} with {PrivateConfig}.").ToException();
         }
 
@@ -50,11 +50,11 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     }
 
     /// <summary>The member of a payload as a meta; an empty one if there is none.</summary>
-    /// <exception cref="InvalidMetaException">It is no JSON object that can be a meta.</exception>
+    /// <exception cref="InvalidMetaException">The member is not a valid meta.</exception>
     public static Meta MetaIn(JsonElement payload, string member) =>
         Member(payload, member) is { ValueKind: not JsonValueKind.Null } meta ? Metas.Parse(WithoutRefs(meta)) : Meta.Empty;
 
-    /// <returns>Null if the payload has no such text.</returns>
+    /// <returns>Null if the member is missing or is not a string.</returns>
     public static string? TextIn(JsonElement payload, string member) =>
         Member(payload, member) is { ValueKind: JsonValueKind.String } text ? Readable(text) : null;
 
@@ -109,7 +109,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
             : throw Refusal.Invalid("The key must be a string.").ToException();
     }
 
-    // It is tracked when it says so.
+    // A Supabase join has no meta. The client is listed only after it sends a track event.
     private static SocketJoin OfRealtime(string topic, JsonElement payload)
     {
         var config = Member(payload, "config") ?? default;
@@ -147,7 +147,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         };
     }
 
-    // Supabase takes texts too.
+    // Like Supabase, this also accepts the strings "true" and "false".
     private static bool IsSet(JsonElement json, string name, bool otherwise) =>
         Member(json, name) switch
         {

@@ -46,7 +46,7 @@ internal sealed partial class SocketSession
 
         if (join.Key is not null)
         {
-            // Also for a client that tracks later, so that the error arrives where it names the key.
+            // Validate now even if the client tracks later, so that the error is the reply to the frame that contains the key.
             _tracker.Settings.CheckKey(join.Key);
         }
 

@@ -72,7 +72,7 @@ internal sealed partial class SocketSession
         }
         finally
         {
-            // Only now: until its feed has ended, its state may be on its way.
+            // Remove the channel last, because its feed may still send the state until it has ended.
             Forget(channel);
         }
     }

@@ -2,12 +2,12 @@ using System.Diagnostics;
 
 namespace PresenceTracker.SignalR.Socket;
 
-// What clients of Supabase say in a channel that they have joined.
+// Handles the events that Supabase clients send on a joined channel.
 internal sealed partial class SocketSession
 {
     private static readonly TimeSpan RateLimitNoticeInterval = TimeSpan.FromSeconds(1);
 
-    // The last user that a token named, even if a later token named none.
+    // The id of the last authenticated user, kept even if a later token is anonymous.
     private string? _lastUser;
     private long _rateLimitNoticeAt;
 
@@ -15,13 +15,12 @@ internal sealed partial class SocketSession
 
     public void DropExpiredToken() => _user.DropToken();
 
-    // Nobody can come back under a key that the server has made.
+    // A generated key is never reused after a reconnect, so it needs no leave grace.
     public TimeSpan? LeaveGraceOf(string topic, string key) =>
         _channels.GetValueOrDefault(SocketJoin.TopicOf(topic))?.MadeKey == key ? TimeSpan.Zero : null;
 
     /// <summary>
-    /// As Supabase has it: names in any case, and what it does not know is left without an answer, because clients leave the channel upon
-    /// an error.
+    /// As in Supabase, event names are case-insensitive, and unknown events get no reply, because an error makes clients leave the channel.
     /// </summary>
     private async Task HandleRealtimeAsync(SocketFrame frame, SocketChannel channel)
     {
@@ -115,7 +114,7 @@ internal sealed partial class SocketSession
         }
     }
 
-    // Only now: the token of a user may come after the join.
+    // Resolved on each use, because the user's token can arrive after the join.
     private string KeyOf(SocketChannel channel) => channel.Join.Key ?? Caller.UserId ?? channel.MadeKey!;
 
     private static bool IsCalled(string? name, string expected) => string.Equals(name, expected, StringComparison.OrdinalIgnoreCase);

@@ -23,7 +23,7 @@ internal sealed partial class SocketSession : IPresenceClient
     // By the client's name for the topic. Read by the feeds too. Small, because most connections join few topics.
     private readonly ConcurrentDictionary<string, SocketChannel> _channels = new(concurrencyLevel: 1, capacity: 3, StringComparer.Ordinal);
 
-    // Of these the one that was joined last: for most clients it is the only one, and found without a look-up for each message.
+    // The most recently joined channel. Most clients have only one, so this saves a dictionary lookup per message.
     private SocketChannel? _latest;
     private readonly Lock _gate = new();
     private Task _closing = Task.CompletedTask;
@@ -71,9 +71,7 @@ internal sealed partial class SocketSession : IPresenceClient
         await session.RunAsync();
     }
 
-    /// <summary>
-    /// Until the connection ends. Its presences are listed until their leave grace is over, unless their key comes back before.
-    /// </summary>
+    /// <summary>Handles frames until the connection ends, and then starts the leave grace of its presences.</summary>
     public async Task RunAsync()
     {
         try
@@ -103,14 +101,14 @@ internal sealed partial class SocketSession : IPresenceClient
         }
     }
 
-    /// <summary>The node stops, and its clients are to come back, to another one.</summary>
+    /// <summary>Closes the connection during shutdown, so that the client reconnects to another node.</summary>
     public void Stop() => Close("The server is stopping. Connect again.");
 
     public TimeSpan Silence => _connection.Silence;
 
     public void Abort()
     {
-        // The feeds end with the tracker, which leaves before the host tells of its own end.
+        // During shutdown, the tracker can stop and end the feeds before ApplicationStopping reaches this session.
         if (_tracker.Stopped.IsCompleted)
             Stop();
         else
@@ -157,7 +155,7 @@ internal sealed partial class SocketSession : IPresenceClient
 
         if (frame is { Topic: "phoenix", Event: "heartbeat" })
         {
-            // Also one without a ref: there are clients that take a silent server for dead.
+            // Reply even without a ref, because some clients disconnect from a silent server.
             await _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame));
             return;
         }
@@ -170,7 +168,7 @@ internal sealed partial class SocketSession : IPresenceClient
         }
         catch (TrackerStoppedException)
         {
-            // An answer would be taken for a refusal, upon which some clients leave for good.
+            // Close instead of replying with an error, after which some clients never rejoin.
             Stop();
         }
         catch (Exception refused) when (Refusal.Of(refused) is { } refusal)
@@ -180,11 +178,11 @@ internal sealed partial class SocketSession : IPresenceClient
         }
         catch (OperationCanceledException) when (Aborted.IsCancellationRequested)
         {
-            // Nobody waits for the answer any more.
+            // The client has disconnected.
         }
         catch (Exception fault)
         {
-            // For example an authorizer of the application that throws.
+            // For example, the application's authorizer has thrown.
             LogFault(fault, LogText.Escape(frame.Event));
             await RefuseAsync(frame, frame.Event == Join ? Refusal.Internal with { Message = "join crashed" } : Refusal.Internal);
         }
@@ -208,7 +206,7 @@ internal sealed partial class SocketSession : IPresenceClient
             case var _ when channel is null:
                 throw new PresenceRefusedException("unmatched topic", PresenceErrorCode.NotJoined);
             case var _ when frame.JoinRef is not null && !channel.IsCalled(frame.JoinRef):
-                // Meant for a join that is over.
+                // The frame belongs to an earlier join, so ignore it.
                 break;
             case Leave:
                 await LeaveAsync(frame, channel);
@@ -244,7 +242,7 @@ internal sealed partial class SocketSession : IPresenceClient
         await SendClosedAsync(channel);
     }
 
-    // Some clients join and leave without a ref, and wait for the answer all the same.
+    // Some clients join and leave without a ref, and still wait for a reply.
     private static bool WantsNoAnswer(SocketFrame frame) => frame.Ref is null && frame.Event is not (Join or Leave);
 
     private Task ReplyAsync(SocketFrame frame, string? @ref = null) =>

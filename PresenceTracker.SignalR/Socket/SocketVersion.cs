@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Socket;
 
-/// <summary>How frames are written: Phoenix's serializers, chosen by the query's <c>vsn</c>.</summary>
+/// <summary>The frame format: a Phoenix serializer version, selected by the <c>vsn</c> query parameter.</summary>
 internal enum SocketVersion
 {
     /// <summary><c>{"topic","event","payload","ref"}</c></summary>
@@ -14,7 +14,7 @@ internal static class SocketVersions
 {
     public static Refusal Unsupported { get; } = Refusal.Invalid("The query parameter vsn must be 1.0.0 or 2.0.0.");
 
-    /// <returns>Null if no serializer goes by this version.</returns>
+    /// <returns>Null if the version is not supported.</returns>
     public static SocketVersion? Of(string? vsn) =>
         vsn switch
         {
