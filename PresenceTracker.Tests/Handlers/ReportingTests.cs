@@ -28,6 +28,17 @@ public sealed class ReportingTests
     }
 
     [Fact]
+    public void Without_faults_a_join_reaches_the_receiver_within_100_ms()
+    {
+        var cluster = new ReportingScenario(nodes: 3);
+
+        // This call advances the time by 100 ms.
+        cluster.Join(0, "ann");
+
+        Assert.Equal(Rooms, cluster.Receiver.Fold.Online.Count());
+    }
+
+    [Fact]
     public void Node_that_joins_causes_no_extra_events()
     {
         var cluster = new ReportingScenario(nodes: 3, running: 2);

@@ -171,8 +171,15 @@ public sealed class WebhookTests(ITestOutputHelper output)
             Assert.Equal("nodeDown", (string)told["reason"]!)
         );
 
-        // Whoever is told twice can see it.
-        Assert.Equal((2 * Users) + gone.Count, backend.Events.Select(told => (string)told["id"]!).Distinct().Count());
+        // Repeated events keep their ids. The joins that follow the reset for the crash have new ones.
+        var originals = backend.Events.Where(told =>
+            backend.Resets.Select(TimeOf).All(reset => reset < killed || TimeOf(told) <= reset) || (string)told["event"]! == "left"
+        );
+        Assert.Equal((2 * Users) + gone.Count, originals.Select(told => (string)told["id"]!).Distinct().Count());
+        await Expect.UntilAsync(
+            () => backend.Resets.Any(reset => TimeOf(reset) > killed) && backend.Online.Count == (2 * Users) - gone.Count,
+            "the reset and the joins that follow it"
+        );
 
         var streamed = new HashSet<(string, string)>();
         while (streamed.Count < (2 * Users) + gone.Count)
@@ -228,6 +235,8 @@ public sealed class WebhookTests(ITestOutputHelper output)
             _clock.Advance(wait);
         return _clock.GetElapsedTime(began);
     }
+
+    private static DateTimeOffset TimeOf(JsonObject change) => change["at"]!.GetValue<DateTimeOffset>();
 
     private static List<string> Keys(string kind) => [.. Enumerable.Range(0, Users).Select(n => $"{kind} {n}")];
 

@@ -72,6 +72,7 @@ public sealed class PresenceTrackerExtension : IExtension
             Ports = new PeerPorts(HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config) },
             AnswerWait = nodeSetup.HasValue ? nodeSetup.Value.AnswerWait : LeaseActor.Options.AnswerWait,
         };
+        runtime.Ports.DialFailed = error => runtime.Background.ReportFailure("port-probe", error);
         runtime.Gauges.Observe(serializer);
 
         // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.

@@ -34,6 +34,9 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
 
     public PeerResolver Resolver { get; init; } = PeerResolver.Ipv4;
 
+    /// <summary>Receives the unexpected exceptions of connection attempts, which then count as failed.</summary>
+    public Action<Exception>? DialFailed { get; set; }
+
     /// <summary>Whether ports can be probed with this node's transport. False for a custom transport, and without remoting.</summary>
     public bool CanProbe(Address self) => self.Port is not null && self.Protocol == (tls is null ? "akka.tcp" : "akka.ssl.tcp");
 
@@ -159,6 +162,12 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         catch (Exception unreachable) when (unreachable is OperationCanceledException or ArgumentException)
         {
             return SocketError.TimedOut;
+        }
+        catch (Exception error)
+        {
+            // A probe that never completes would block all later messages to the address.
+            DialFailed?.Invoke(error);
+            return SocketError.SocketError;
         }
     }
 
