@@ -125,7 +125,7 @@ internal sealed class Simulation
         Advance(StartsWithin + _cluster.Options.FaultPhaseDuration, Second);
         _cluster.Workload.Stop();
         _cluster.Faults.StopFaults();
-        _cluster.Receiver.Calm();
+        _cluster.Receiver.EndFaults();
         _faultsEndedAt = _cluster.Events.Now;
     }
 

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// A receiver skips known ids. So an id names one change of one presence, and is not used again once a
-/// node has reported the opposite change.
+/// A receiver skips known ids. So an id names one change of one presence, and is not used again once a node has reported the
+/// opposite change.
 /// </summary>
 internal sealed class EventIdChecker : Checker
 {

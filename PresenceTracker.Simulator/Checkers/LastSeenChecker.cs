@@ -3,8 +3,7 @@ namespace PresenceTracker.Simulator.Checkers;
 /// <summary>
 /// From the deadline on, all nodes give the same last-seen time for each key. If the node on which the key left last still runs, and clocks
 /// are right, the time is not earlier than the owner's last sign of life. It is not later than that leave, unless a node that knew of the
-/// leave still listed the key afterwards.
-/// A new node that has loaded the table knows every key that all its peers knew at its start.
+/// leave still listed the key afterwards. A new node that has loaded the table knows every key that its peers all knew at its start.
 /// </summary>
 internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
 {

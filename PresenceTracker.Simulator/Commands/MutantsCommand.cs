@@ -55,9 +55,9 @@ internal static class MutantsCommand
         }
 
         var hunt = new MutantHunt(sources, usesClientSimulation ? typeof(ClientSimulation) : typeof(Simulation));
-        if (hunt.RunSound(BaselineSeeds) is { } baselineFailure)
+        if (hunt.RunBaseline(BaselineSeeds) is { } baselineFailure)
         {
-            output.WriteLine($"Seed {baselineFailure.Seed} fails without a planted bug: {baselineFailure.What}");
+            output.WriteLine($"Seed {baselineFailure.Seed} fails without a planted bug: {baselineFailure.Message}");
             return UsageError;
         }
 
@@ -70,7 +70,7 @@ internal static class MutantsCommand
             output.WriteLine(
                 finding is null
                     ? Text($"{mutant.Name}: NOT FOUND in {seeds} seeds, {watch.Elapsed.TotalSeconds:f1} s")
-                    : Text($"{mutant.Name}: seed {finding.Seed}, {watch.Elapsed.TotalSeconds:f1} s, {FirstLine(finding.What)}")
+                    : Text($"{mutant.Name}: seed {finding.Seed}, {watch.Elapsed.TotalSeconds:f1} s, {FirstLine(finding.Message)}")
             );
         }
 
@@ -86,7 +86,7 @@ internal static class MutantsCommand
         foreach (var (mutant, finding) in results)
         {
             output.WriteLine(
-                $"| `{mutant.Name}` | {mutant.Story} | {finding?.By ?? "nothing"} | "
+                $"| `{mutant.Name}` | {mutant.Description} | {finding?.FoundBy ?? "nothing"} | "
                     + $"{finding?.Seed.ToString(CultureInfo.InvariantCulture) ?? "-"} |"
             );
         }

@@ -3,7 +3,7 @@ using System.Runtime.Loader;
 
 namespace PresenceTracker.Simulator.Mutants;
 
-/// <summary>The cores and the simulator with a planted bug, loaded beside this program's own, until this is disposed.</summary>
+/// <summary>A copy of the protocol and the simulator with a planted bug. Disposing it unloads the assemblies.</summary>
 internal sealed class MutantAssemblies : IDisposable
 {
     private readonly AssemblyLoadContext _context = new("mutant", isCollectible: true);
@@ -14,7 +14,7 @@ internal sealed class MutantAssemblies : IDisposable
     /// <param name="simulation">Which kind of run: <see cref="Simulation"/> or <see cref="ClientSimulation"/>.</param>
     public MutantAssemblies(IReadOnlyList<byte[]> images, Type simulation)
     {
-        // What they refer to is looked for among them first, then among this program's own, which have the same names.
+        // References resolve to these assemblies first, and only then to the originals with the same names.
         var loaded = images.Select(image => _context.LoadFromStream(new MemoryStream(image))).ToList();
         var run = loaded[^1].GetType(simulation.FullName!, throwOnError: true)!.GetMethod(nameof(Simulation.Run))!;
         _run = seed => run.Invoke(null, [seed, false, null])!;
@@ -23,8 +23,8 @@ internal sealed class MutantAssemblies : IDisposable
     }
 
     /// <summary>Runs a seed with the planted bug.</summary>
-    /// <returns>Null if nothing was found.</returns>
-    public (string By, string What)? Run(ulong seed)
+    /// <returns>The checker that failed and its message; null if the seed passed.</returns>
+    public (string FoundBy, string Message)? Run(ulong seed)
     {
         var report = _run(seed);
         return _failure.GetValue(report) is string what ? ((string)_foundBy.GetValue(report)!, what) : null;

@@ -31,14 +31,14 @@ internal static class MutantCatalog
 }
 
 /// <summary>A planted bug.</summary>
-/// <param name="Story">What went wrong where, or what the bug does to which rule of ours.</param>
-internal sealed record Mutant(string Name, string Story, ImmutableArray<SourceEdit> Edits);
+/// <param name="Description">The system that had the bug, and its effect.</param>
+internal sealed record Mutant(string Name, string Description, ImmutableArray<SourceEdit> Edits);
 
 /// <summary>One change of one file.</summary>
 /// <param name="File">Relative to the root of the repository.</param>
-/// <param name="Text">What is replaced; stands in the file exactly once.</param>
+/// <param name="Text">The text to replace, which must occur exactly once in the file.</param>
 internal sealed record SourceEdit(string File, string Text, string Replacement)
 {
-    /// <summary>How often the text stands in a source.</summary>
+    /// <summary>Counts the occurrences of the text in the source.</summary>
     public int CountIn(string source) => source.Split(Text).Length - 1;
 }

@@ -4,14 +4,14 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace PresenceTracker.Simulator.Mutants;
 
-/// <summary>Compiles the cores and the simulator anew, with the edits of a mutant. What is not edited is read and parsed once.</summary>
-/// <param name="simulation">What is run with them.</param>
+/// <summary>Compiles the protocol and the simulator with the edits of a mutant. Unchanged files are parsed only once.</summary>
+/// <param name="simulation">The type of simulation to run.</param>
 internal sealed class MutantCompiler(SourceTree sources, Type simulation)
 {
     public const string Protocol = "PresenceTracker.Protocol";
     public const string Simulator = "PresenceTracker.Simulator";
 
-    // What the SDK adds to each file; the projects name the rest.
+    // The implicit usings of the SDK. The project files list the others.
     private const string Implicit = """
         global using System;
         global using System.Collections.Generic;
@@ -21,7 +21,7 @@ internal sealed class MutantCompiler(SourceTree sources, Type simulation)
         global using System.Threading.Tasks;
         """;
 
-    // Who drives the runs does not run in them.
+    // The code that starts simulations is not needed in the compiled copy.
     private static readonly ImmutableArray<string> Drivers =
     [
         $"{Simulator}/Commands/",
@@ -40,9 +40,9 @@ internal sealed class MutantCompiler(SourceTree sources, Type simulation)
         select MetadataReference.CreateFromFile(path),
     ];
 
-    /// <summary>The cores and the simulator with those edits, loaded beside this program's own.</summary>
+    /// <summary>Compiles and loads a copy of the protocol and the simulator with these edits.</summary>
     /// <exception cref="InvalidOperationException">
-    /// A text to be replaced does not stand in its file exactly once, or what came of it does not compile.
+    /// A text to replace does not occur exactly once in its file, or the result does not compile.
     /// </exception>
     public MutantAssemblies Compile(ImmutableArray<SourceEdit> edits)
     {

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Mutants;
 
-/// <summary>Runs planted bugs until something finds them.</summary>
-/// <param name="simulation">Which kind of run is to find them.</param>
+/// <summary>Runs seeds against a planted bug until a checker fails.</summary>
+/// <param name="simulation">The type of simulation to run.</param>
 internal sealed class MutantHunt(SourceTree sources, Type simulation)
 {
     private const int ProgressSeeds = 100;
@@ -9,10 +9,10 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
 
     private readonly MutantCompiler _compiler = new(sources, simulation);
 
-    /// <returns>What is found without any bug, which shows that the hunt itself is sound; null if nothing is.</returns>
-    public MutantFinding? RunSound(int seeds) => Run([], seeds, _ => { });
+    /// <returns>The first failure of the unmodified sources; null if all seeds pass, as they should.</returns>
+    public MutantFinding? RunBaseline(int seeds) => Run([], seeds, _ => { });
 
-    /// <param name="progress">Told now and then how many seeds have found nothing.</param>
+    /// <param name="progress">Periodically receives the number of seeds that have passed.</param>
     /// <returns>Null if no seed found it.</returns>
     public MutantFinding? Run(Mutant mutant, int seedsMax, Action<int> progress) => Run(mutant.Edits, seedsMax, progress);
 
@@ -44,8 +44,8 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
     }
 }
 
-/// <summary>What found a planted bug.</summary>
-/// <param name="Seed">The first that did, of those from 1 on.</param>
-/// <param name="By">The checker, or the exception of a core that found its own state broken.</param>
-/// <param name="What">What was wrong.</param>
-internal sealed record MutantFinding(ulong Seed, string By, string What);
+/// <summary>The failure that revealed a planted bug.</summary>
+/// <param name="Seed">The first seed that failed.</param>
+/// <param name="FoundBy">The name of the checker or exception.</param>
+/// <param name="Message">The failure message.</param>
+internal sealed record MutantFinding(ulong Seed, string FoundBy, string Message);

@@ -9,7 +9,7 @@ internal sealed class SourceTree
 
     public string Root { get; }
 
-    /// <returns>Null if this program does not lie in a repository.</returns>
+    /// <returns>Null if the program does not run from a clone of the repository.</returns>
     public static SourceTree? Find()
     {
         for (var folder = new DirectoryInfo(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
@@ -23,7 +23,7 @@ internal sealed class SourceTree
         return null;
     }
 
-    /// <summary>The sources of a project, relative to the root, in the same order everywhere; none that a build has made.</summary>
+    /// <summary>Returns a project's source files, sorted and relative to the root. Generated files are excluded.</summary>
     public IEnumerable<string> FilesOf(string project) =>
         from file in Directory.EnumerateFiles(Path.Combine(Root, project), "*.cs", SearchOption.AllDirectories)
         let path = Path.GetRelativePath(Root, file).Replace('\\', '/')

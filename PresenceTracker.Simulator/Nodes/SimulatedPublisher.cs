@@ -23,7 +23,7 @@ internal sealed class SimulatedPublisher(SimulatedNode node) : SimulatedPart(nod
                 foreach (var diff in batch.Diffs)
                 {
                     Publish(diff);
-                    Node.Reporter?.Take(diff);
+                    Node.Reporter?.OnDiff(diff);
                 }
 
                 break;

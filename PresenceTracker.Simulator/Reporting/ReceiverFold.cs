@@ -1,16 +1,15 @@
 namespace PresenceTracker.Simulator.Reporting;
 
 /// <summary>
-/// Who is online, for a receiver that follows the manual of release 0.2.0: it skips known ids, keeps
-/// the time of the last key change of each
-/// topic and key, skips older changes, and on a reset closes every session that began earlier. Times are Unix milliseconds.
+/// The records of a receiver that follows the manual of release 0.2.0. It skips known ids, keeps the latest key change of each topic and
+/// key, and on a reset closes every session that began earlier. Times are Unix milliseconds.
 /// </summary>
 internal sealed class ReceiverFold
 {
     private readonly SortedSet<string> _ids = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (long At, long? OnlineSince)> _keys = new(StringComparer.Ordinal);
 
-    /// <summary>As <see cref="NameOf"/> writes them.</summary>
+    /// <summary>The online keys, as <see cref="NameOf"/> writes them.</summary>
     public IEnumerable<string> Online => _keys.Where(key => key.Value.OnlineSince is not null).Select(key => key.Key);
 
     public static string NameOf(string topic, string key) => $"{topic}/{key}";

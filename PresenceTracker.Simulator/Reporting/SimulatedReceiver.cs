@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Reporting;
 /// <summary>The backend to which all nodes report. It can be down, slow, reject requests, or store a request and then fail.</summary>
 internal sealed class SimulatedReceiver(SimulatedCluster cluster)
 {
-    // Any number. The receiver has its own generator, so that it does not change what is drawn for the cluster.
+    // An arbitrary number. The receiver has its own generator, so that it does not change what is drawn for the cluster.
     private const ulong Salt = 0x7265636569766572;
 
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(20);
@@ -15,7 +15,7 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
 
     private readonly Prng _prng = new(cluster.Options.Seed ^ Salt);
     private readonly SortedDictionary<string, LastReport> _lastReports = new(StringComparer.Ordinal);
-    private bool _isCalm;
+    private bool _haveFaultsEnded;
 
     public ReceiverHealth Health { get; set; }
 
@@ -32,7 +32,7 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
             ChangeHealth();
     }
 
-    public void Calm() => (_isCalm, Health) = (true, ReceiverHealth.Healthy);
+    public void EndFaults() => (_haveFaultsEnded, Health) = (true, ReceiverHealth.Healthy);
 
     public void Send(SimulatedNode from, IReadOnlyList<KeyEvent> events, Action<bool> completed) =>
         Attempt(from, completed, () => Store(from, events));
@@ -83,7 +83,7 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
 
     private void ChangeHealth() => cluster.Events.After(EpisodeMax * _prng.NextDouble(), () =>
         {
-            if (_isCalm)
+            if (_haveFaultsEnded)
                 return;
 
             Health = _prng.Pick(Enum.GetValues<ReceiverHealth>());

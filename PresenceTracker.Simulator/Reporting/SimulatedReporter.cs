@@ -44,7 +44,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
     /// <summary>Waits for the batches that are on their way to the publisher. In production, the snapshot comes from the shards.</summary>
     public void Start() => node.Schedule(TimeSpan.FromMilliseconds(1) + (2 * node.Slowness), () => Start(waited: TimeSpan.Zero));
 
-    public void Take(TopicDiff diff)
+    public void OnDiff(TopicDiff diff)
     {
         _topics[diff.Topic] = diff.After;
         if (Core is null)
@@ -125,10 +125,10 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
     {
         List<ReportingEffect> effects = [];
         Core!.Handle(input, node.Clock.Now, node.Cluster.UnixMillisecondsOf(node.Slot), effects);
-        effects.ForEach(Carry);
+        effects.ForEach(Execute);
     }
 
-    private void Carry(ReportingEffect effect)
+    private void Execute(ReportingEffect effect)
     {
         var cluster = node.Cluster;
         switch (effect)

@@ -7,9 +7,9 @@ public sealed class FirstChangeTests
 {
     private const string Room = "room:1";
 
-    /// <summary>On many nodes, because it was a matter of who is first.</summary>
+    /// <summary>Uses many nodes, because the subscription could race with the first change.</summary>
     [Fact]
-    public Task A_handler_is_told_of_every_change_after_the_node_is_ready() =>
+    public Task Handler_receives_every_change_after_the_node_is_ready() =>
         Task.WhenAll(
             Enumerable
                 .Range(0, 20)

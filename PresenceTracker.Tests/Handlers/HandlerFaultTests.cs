@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Actors;
 
 namespace PresenceTracker.Tests.Handlers;
 
-/// <summary>Handlers on a node of two shards, and what the log says of them.</summary>
+/// <summary>How handlers react to failures of a node with two shards, and what is logged.</summary>
 public sealed class HandlerFaultTests : VirtualTimeTest
 {
     private const int ShardCount = 2;
@@ -23,28 +23,28 @@ public sealed class HandlerFaultTests : VirtualTimeTest
         )
     {
         _loggers = LoggerFactory.Create(logging => logging.AddProvider(_log));
-        _service = Serve(_handler);
+        _service = CreateService(_handler);
     }
 
     [Fact]
-    public async Task A_shard_that_crashes_before_the_handler_is_told_of_it_is_asked_again()
+    public async Task Subscription_is_retried_if_its_shard_crashes()
     {
-        await StartInCrashAsync(_service, Room);
+        await StartDuringShardCrashAsync(_service, Room);
 
-        // What happens before the subscription has begun is not told.
-        var told = _handler.Changes.ReadAsync().AsTask();
+        // Changes from before the subscription are not delivered.
+        var received = _handler.Changes.ReadAsync().AsTask();
         using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
-        for (var n = 0; !told.IsCompleted; n++)
+        for (var n = 0; !received.IsCompleted; n++)
         {
-            Assert.False(timeout.IsCancellationRequested, $"the handler was told nothing of {n} changes");
+            Assert.False(timeout.IsCancellationRequested, $"the handler received none of {n} changes");
             await Tracker.TrackOrUpdateAsync(Room, "alice", _owner, new { n }).InTime();
         }
 
-        Assert.Equal("alice", (await told).Presence.Key);
+        Assert.Equal("alice", (await received).Presence.Key);
     }
 
     [Fact]
-    public async Task A_shard_that_stays_down_is_reported_at_once_and_the_handler_is_told_of_the_others()
+    public async Task Permanently_failed_shard_is_logged_and_the_other_shards_still_deliver()
     {
         var down = StableHash.ShardOf(Room, ShardCount);
         var topic = Enumerable.Range(0, 100).Select(i => $"topic {i}").First(topic => StableHash.ShardOf(topic, ShardCount) != down);
@@ -66,7 +66,7 @@ public sealed class HandlerFaultTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_node_that_leaves_is_no_reason_to_warn()
+    public async Task Graceful_leave_logs_no_warning()
     {
         var supervisor = await (await StartedAsync()).ResolveOne(Expect.WaitTimeout);
         var isTerminated = supervisor.WatchAsync();
@@ -80,7 +80,7 @@ public sealed class HandlerFaultTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_node_that_fails_is_reported_once()
+    public async Task Node_failure_is_logged_once()
     {
         await StartedAsync();
 
@@ -99,12 +99,12 @@ public sealed class HandlerFaultTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task One_that_one_node_runs_begins_on_a_node_that_is_full_and_whose_shard_crashes_then()
+    public async Task OneNode_handler_starts_on_a_full_node_despite_a_shard_crash()
     {
         await Tracker.Ready.InTime();
         await Tracker.TrackAsync(Room, "ann", _owner, new { n = 1 }).InTime();
-        var service = Serve(_oneNodeHandler);
-        await StartInCrashAsync(service, Tracker.HandlersTopic);
+        var service = CreateService(_oneNodeHandler);
+        await StartDuringShardCrashAsync(service, Tracker.HandlersTopic);
 
         Assert.Equal("ann", (await _oneNodeHandler.Changes.ReadAsync().AsTask().InTime()).Presence.Key);
         Assert.Single(_oneNodeHandler.Resets);
@@ -112,10 +112,10 @@ public sealed class HandlerFaultTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task One_that_can_never_begin_is_reported()
+    public async Task Handler_that_cannot_start_is_logged()
     {
         await Tracker.Ready.InTime();
-        await Serve(new HandlerWithALongName()).StartingAsync(default);
+        await CreateService(new HandlerWithALongName()).StartingAsync(default);
 
         var (level, text) = await _log.NextAsync();
 
@@ -129,21 +129,21 @@ public sealed class HandlerFaultTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task A_node_of_which_a_shard_stays_down_leaves_its_share_to_others()
+    public async Task Node_with_a_permanently_failed_shard_stops_being_a_reporter()
     {
         var down = 1 - StableHash.ShardOf(Tracker.HandlersTopic, ShardCount);
         await Tracker.Ready.InTime();
-        await Serve(_oneNodeHandler).StartingAsync(default);
-        await Expect.UntilAsync(() => Tracker.List(Tracker.HandlersTopic).MetaCount == 1, "the node to tell events");
+        await CreateService(_oneNodeHandler).StartingAsync(default);
+        await Expect.UntilAsync(() => Tracker.List(Tracker.HandlersTopic).MetaCount == 1, "the node to register as a reporter");
 
         await TakeDownAsync($"shard-{down}");
 
-        await Expect.UntilAsync(() => Tracker.List(Tracker.HandlersTopic).MetaCount == 0, "the node to leave that to others");
+        await Expect.UntilAsync(() => Tracker.List(Tracker.HandlersTopic).MetaCount == 0, "the node to remove its registration");
     }
 
-    /// <summary>However late it is told: what others tell of the same key is put into order by it.</summary>
+    /// <summary>Receivers use this time to order the events that several nodes report for one key.</summary>
     [Fact]
-    public async Task An_event_says_when_it_happened()
+    public async Task Event_has_the_time_of_the_change_and_not_of_its_delivery()
     {
         await using var events = await Tracker.SubscribeEventsAsync().InTime();
         await Tracker.TrackAsync(Room, "ann", _owner).InTime();
@@ -163,15 +163,15 @@ public sealed class HandlerFaultTests : VirtualTimeTest
         _loggers.Dispose();
     }
 
-    private PresenceHandlerService Serve(IPresenceHandler handler) =>
+    private PresenceHandlerService CreateService(IPresenceHandler handler) =>
         new(Tracker, [handler], _loggers.CreateLogger<PresenceHandlerService>());
 
-    private async Task StartInCrashAsync(PresenceHandlerService service, string topic)
+    private async Task StartDuringShardCrashAsync(PresenceHandlerService service, string topic)
     {
         var shard = await ActorAsync($"shard-{StableHash.ShardOf(topic, ShardCount)}");
         var ownerWatch = (IInternalActorRef)await ActorAsync("owner-watch");
 
-        // The shard cannot come back before the owner watch goes on, so the subscription waits in the epoch that crashes next.
+        // The shard cannot recover while the owner watch is suspended, so the subscription waits in the epoch that crashes next.
         ownerWatch.Suspend();
         shard.Tell(Crash.Delivery);
         var starting = service.StartingAsync(CancellationToken.None);

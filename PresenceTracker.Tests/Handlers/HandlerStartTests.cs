@@ -44,7 +44,7 @@ public sealed class HandlerStartTests() : SeveralNodesTest(count: 2)
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task Node_reports_the_changes_of_the_time_in_which_it_waited_for_an_older_node_without_the_handler()
+    public async Task Changes_are_reported_that_happen_while_the_node_waits_for_an_older_node_to_register()
     {
         var younger = A.Self.Incarnation < B.Self.Incarnation ? B : A;
         using var service = new PresenceHandlerService(younger, [_handler], NullLogger<PresenceHandlerService>.Instance);

@@ -3,7 +3,7 @@ using PresenceTracker.Handlers;
 
 namespace PresenceTracker.Tests.Handlers;
 
-/// <summary>Handlers on three nodes, of which each event is told to one.</summary>
+/// <summary>Three nodes that share the events of one handler.</summary>
 public sealed class OneNodeHandlerTests : IAsyncLifetime
 {
     private const int Rooms = 30;
@@ -13,7 +13,7 @@ public sealed class OneNodeHandlerTests : IAsyncLifetime
 
     private readonly Owner _owner = Owner.Connection("c1");
     private readonly List<IHost> _hosts = [];
-    private readonly List<(int Host, PresenceEvent Change)> _told = [];
+    private readonly List<(int Host, PresenceEvent Change)> _received = [];
 
     public async Task InitializeAsync()
     {
@@ -23,7 +23,7 @@ public sealed class OneNodeHandlerTests : IAsyncLifetime
             _hosts.Add(await NodeHost.StartAsync(Settings, seed, services => services.AddPresenceHandler<OneNodeHandler>()));
         }
 
-        // While a node is new, others tell too what it tells.
+        // While a node is new, other nodes duplicate its events.
         await Expect.UntilAsync(
             () =>
                 _hosts.All(host =>
@@ -31,18 +31,18 @@ public sealed class OneNodeHandlerTests : IAsyncLifetime
                         .List(Tracker.HandlersTopic)
                         .Count(node => node.Meta.ToString().Contains("behindSeconds\":0", StringComparison.Ordinal)) == _hosts.Count
                 ),
-            "all to rely on each other"
+            "all reporters to register"
         );
 
-        // The handlers hear of it at the same time as of the first round, and so before the second.
+        // The reporters may see the registrations during the first round of joins, but certainly before the second.
         for (var round = 1; round <= 2; round++)
         {
             await TrackerOf(_hosts[0])
                 .TrackManyAsync([.. Enumerable.Range(0, Rooms).Select(n => new TrackRequest($"{round}:{n}", "ann", _owner, Meta.Empty))]);
-            await ToldAsync(() => _told.Select(one => one.Change.Id).Distinct().Count() == round * Rooms);
+            await ReceiveUntilAsync(() => _received.Select(entry => entry.Change.Id).Distinct().Count() == round * Rooms);
         }
 
-        _told.Clear();
+        _received.Clear();
     }
 
     public async Task DisposeAsync()
@@ -55,67 +55,72 @@ public sealed class OneNodeHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Each_event_is_told_to_one_node_in_its_order_and_all_nodes_take_part()
+    public async Task Each_event_is_delivered_once_and_in_order_and_all_nodes_take_part()
     {
-        await AllRoomsAsync((tracker, room) => tracker.TrackAsync(room, "ann", _owner));
-        await AllRoomsAsync((tracker, room) => tracker.UpdateAsync(room, "ann", _owner, new { isAway = true }));
-        await AllRoomsAsync((tracker, room) => tracker.UntrackAsync(room, "ann", _owner));
+        await ChangeAllRoomsAsync((tracker, room) => tracker.TrackAsync(room, "ann", _owner));
+        await ChangeAllRoomsAsync((tracker, room) => tracker.UpdateAsync(room, "ann", _owner, new { isAway = true }));
+        await ChangeAllRoomsAsync((tracker, room) => tracker.UntrackAsync(room, "ann", _owner));
 
-        Assert.Equal(3 * Rooms, _told.Select(one => one.Change.Id).Distinct().Count());
-        Assert.Equal(3 * Rooms, _told.Count);
-        Assert.Equal([0, 1, 2], _told.Select(one => one.Host).Distinct().Order());
-        Assert.All(_told.GroupBy(one => one.Change.Presence.Topic), room =>
-            Assert.Equal([PresenceEventKind.Joined, PresenceEventKind.Updated, PresenceEventKind.Left], room.Select(one => one.Change.Kind))
+        Assert.Equal(3 * Rooms, _received.Select(entry => entry.Change.Id).Distinct().Count());
+        Assert.Equal(3 * Rooms, _received.Count);
+        Assert.Equal([0, 1, 2], _received.Select(entry => entry.Host).Distinct().Order());
+        Assert.All(_received.GroupBy(entry => entry.Change.Presence.Topic), room =>
+            Assert.Equal(
+                [PresenceEventKind.Joined, PresenceEventKind.Updated, PresenceEventKind.Left],
+                room.Select(entry => entry.Change.Kind)
+            )
         );
     }
 
     [Fact]
-    public async Task What_a_node_holds_leaves_with_it_and_others_tell_that()
+    public async Task Other_nodes_report_the_leaves_of_a_stopped_node()
     {
-        await AllRoomsAsync((_, room) => TrackerOf(_hosts[2]).TrackAsync(room, "ben", _owner));
-        _told.Clear();
+        await ChangeAllRoomsAsync((_, room) => TrackerOf(_hosts[2]).TrackAsync(room, "ben", _owner));
+        _received.Clear();
 
         await _hosts[2].StopAsync().InTime();
 
-        await ToldAsync(() =>
-            _told.Where(one => one.Change.Kind == PresenceEventKind.Left).Select(one => one.Change.Presence.Topic).Distinct().Count()
-            == Rooms
+        await ReceiveUntilAsync(() =>
+            _received
+                .Where(entry => entry.Change.Kind == PresenceEventKind.Left)
+                .Select(entry => entry.Change.Presence.Topic)
+                .Distinct()
+                .Count() == Rooms
         );
-        Assert.All(_told.Where(one => one.Change.Kind == PresenceEventKind.Left), one =>
-            Assert.Equal(LeaveReason.NodeLeft, one.Change.Reason)
+        Assert.All(_received.Where(entry => entry.Change.Kind == PresenceEventKind.Left), entry =>
+            Assert.Equal(LeaveReason.NodeLeft, entry.Change.Reason)
         );
     }
 
     [Fact]
-    public void Only_the_first_node_says_that_nobody_was_there_to_tell() =>
-        Assert.Equal([1, 0, 0], _hosts.Select(host => HandlerOf(host).Resets.Count));
+    public void Only_the_first_node_sends_a_reset() => Assert.Equal([1, 0, 0], _hosts.Select(host => HandlerOf(host).Resets.Count));
 
-    /// <summary>Does something in each room, by one node after the other, and waits until as many events are told.</summary>
-    private async Task AllRoomsAsync(Func<Tracker, string, Task> call)
+    /// <summary>Makes one change in each room, through alternating nodes, and waits for the events.</summary>
+    private async Task ChangeAllRoomsAsync(Func<Tracker, string, Task> call)
     {
-        var before = _told.Count;
+        var before = _received.Count;
         for (var n = 0; n < Rooms; n++)
         {
             await call(TrackerOf(_hosts[n % _hosts.Count]), $"room:{n}");
         }
 
-        await ToldAsync(() => _told.Count >= before + Rooms);
+        await ReceiveUntilAsync(() => _received.Count >= before + Rooms);
     }
 
-    private Task ToldAsync(Func<bool> isAll) =>
+    private Task ReceiveUntilAsync(Func<bool> isComplete) =>
         Expect.UntilAsync(
             () =>
             {
                 for (var n = 0; n < _hosts.Count; n++)
                 {
                     while (HandlerOf(_hosts[n]).Changes.TryRead(out var change))
-                        _told.Add((n, change));
+                        _received.Add((n, change));
                 }
 
-                return isAll();
+                return isComplete();
             },
-            "all events to be told",
-            () => string.Join('\n', _told.Select(one => $"{one.Host}: {one.Change}"))
+            "all events to arrive",
+            () => string.Join('\n', _received.Select(entry => $"{entry.Host}: {entry.Change}"))
         );
 
     private static Tracker TrackerOf(IHost host) => host.Services.GetRequiredService<Tracker>();

@@ -16,9 +16,9 @@ public sealed class PresenceHandlerTests : IAsyncLifetime
 
     private Tracker B => _b.Services.GetRequiredService<Tracker>();
 
-    private EveryNodeHandler AllAtA => _a.Services.GetServices<IPresenceHandler>().OfType<EveryNodeHandler>().Single();
+    private EveryNodeHandler EveryNodeOnA => _a.Services.GetServices<IPresenceHandler>().OfType<EveryNodeHandler>().Single();
 
-    private OwnNodeHandler OwnAtA => _a.Services.GetServices<IPresenceHandler>().OfType<OwnNodeHandler>().Single();
+    private OwnNodeHandler OwnNodeOnA => _a.Services.GetServices<IPresenceHandler>().OfType<OwnNodeHandler>().Single();
 
     public async Task InitializeAsync()
     {
@@ -36,25 +36,25 @@ public sealed class PresenceHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_handler_on_every_node_is_told_what_happens_to_whom_where_and_why()
+    public async Task EveryNode_handler_receives_remote_joins_updates_and_leaves()
     {
         await B.TrackAsync(Room, "bob", _owner, new { n = 1 });
-        var joined = await NextAsync(AllAtA);
+        var joined = await NextAsync(EveryNodeOnA);
         Assert.Equal((PresenceEventKind.Joined, null), (joined.Kind, joined.LeaveReason));
         await B.UpdateAsync(Room, "bob", _owner, new { n = 2 });
-        var updated = await NextAsync(AllAtA);
+        var updated = await NextAsync(EveryNodeOnA);
         Assert.Null(updated.LeaveReason);
         Assert.Equal(
             (PresenceEventKind.Updated, """{"n":1}""", """{"n":2}"""),
             (updated.Kind, updated.Previous!.Meta.ToString(), updated.Presence.Meta.ToString())
         );
         await B.UntrackAsync(Room, "bob", _owner);
-        var left = await NextAsync(AllAtA);
+        var left = await NextAsync(EveryNodeOnA);
         Assert.Equal((PresenceEventKind.Left, LeaveReason.Untracked, B.Self), (left.Kind, left.LeaveReason, left.Presence.Node));
     }
 
     [Fact]
-    public async Task On_a_node_that_starts_a_handler_is_told_of_those_who_come_and_not_of_those_who_were_there()
+    public async Task Handler_on_a_new_node_receives_no_joins_for_existing_presences()
     {
         await A.TrackManyAsync([.. Enumerable.Range(0, 1_000).Select(n => new TrackRequest($"room:{n}", "ann", _owner, Meta.Empty))]);
         using var c = await StartAsync(A.Self.Address);
@@ -72,23 +72,23 @@ public sealed class PresenceHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_handler_tells_the_first_and_the_last_device_of_a_key_from_the_others_whichever_node_they_are_on()
+    public async Task Key_change_marks_the_first_and_last_device_across_nodes()
     {
         var other = Owner.Connection("c2");
         await A.TrackAsync(Room, "ann", _owner);
-        Assert.Equal((PresenceEventKind.Joined, KeyChange.Came), await NextWithKeyAsync(AllAtA));
+        Assert.Equal((PresenceEventKind.Joined, KeyChange.Came), await NextWithKeyAsync(EveryNodeOnA));
         await B.TrackAsync(Room, "ann", other);
-        Assert.Equal((PresenceEventKind.Joined, KeyChange.None), await NextWithKeyAsync(AllAtA));
+        Assert.Equal((PresenceEventKind.Joined, KeyChange.None), await NextWithKeyAsync(EveryNodeOnA));
         await A.UpdateAsync(Room, "ann", _owner, new { n = 1 });
-        Assert.Equal((PresenceEventKind.Updated, KeyChange.None), await NextWithKeyAsync(AllAtA));
+        Assert.Equal((PresenceEventKind.Updated, KeyChange.None), await NextWithKeyAsync(EveryNodeOnA));
         await A.UntrackAsync(Room, "ann", _owner);
-        Assert.Equal((PresenceEventKind.Left, KeyChange.None), await NextWithKeyAsync(AllAtA));
+        Assert.Equal((PresenceEventKind.Left, KeyChange.None), await NextWithKeyAsync(EveryNodeOnA));
         await B.UntrackAsync(Room, "ann", other);
-        Assert.Equal((PresenceEventKind.Left, KeyChange.Went), await NextWithKeyAsync(AllAtA));
+        Assert.Equal((PresenceEventKind.Left, KeyChange.Went), await NextWithKeyAsync(EveryNodeOnA));
     }
 
     [Fact]
-    public async Task Of_many_changes_at_once_one_join_and_one_leave_are_those_of_the_key()
+    public async Task Batch_of_changes_has_one_Came_and_one_Went_per_key()
     {
         var owners = Enumerable.Range(0, 5).Select(n => Owner.Connection($"c{n}")).ToList();
         await A.TrackManyAsync([.. owners.Select(owner => new TrackRequest(Room, "ann", owner, Meta.Empty))]);
@@ -96,13 +96,13 @@ public sealed class PresenceHandlerTests : IAsyncLifetime
         var leaves = new List<KeyChange>();
         foreach (var _ in owners)
         {
-            joins.Add((await NextWithKeyAsync(AllAtA)).Key);
+            joins.Add((await NextWithKeyAsync(EveryNodeOnA)).Key);
         }
 
         await Task.WhenAll(owners.Select(owner => A.UntrackAsync(Room, "ann", owner)));
         foreach (var _ in owners)
         {
-            leaves.Add((await NextWithKeyAsync(AllAtA)).Key);
+            leaves.Add((await NextWithKeyAsync(EveryNodeOnA)).Key);
         }
 
         Assert.Equal([KeyChange.Came, .. Enumerable.Repeat(KeyChange.None, owners.Count - 1)], joins);
@@ -110,52 +110,52 @@ public sealed class PresenceHandlerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_handler_of_its_own_node_is_told_of_that_alone()
+    public async Task OwnNode_handler_receives_only_local_events()
     {
         await B.TrackAsync(Room, "bob", _owner);
-        Assert.Equal("bob", (await NextAsync(AllAtA)).Presence.Key);
+        Assert.Equal("bob", (await NextAsync(EveryNodeOnA)).Presence.Key);
         await A.TrackAsync(Room, "alice", _owner);
 
-        Assert.Equal("alice", (await NextAsync(OwnAtA)).Presence.Key);
+        Assert.Equal("alice", (await NextAsync(OwnNodeOnA)).Presence.Key);
     }
 
     [Fact]
-    public async Task One_that_throws_is_told_of_the_next()
+    public async Task Handler_that_throws_receives_the_next_event()
     {
         await A.TrackAsync(Room, "mallory", _owner);
         await A.TrackAsync(Room, "alice", _owner);
 
-        Assert.Equal("alice", (await NextAsync(AllAtA)).Presence.Key);
-        Assert.Equal("alice", (await NextAsync(OwnAtA)).Presence.Key);
+        Assert.Equal("alice", (await NextAsync(EveryNodeOnA)).Presence.Key);
+        Assert.Equal("alice", (await NextAsync(OwnNodeOnA)).Presence.Key);
     }
 
     [Fact]
-    public async Task One_that_is_slow_delays_nobody_and_is_led_to_the_present_state()
+    public async Task Slow_handler_delays_no_other_handler_and_catches_up_with_a_net_change()
     {
         var gate = new TaskCompletionSource();
-        AllAtA.Gate = gate.Task;
+        EveryNodeOnA.Gate = gate.Task;
         for (var i = 0; i < 10 * QueueDiffs; i++)
         {
             await A.TrackAsync(Room, $"user {i}", _owner);
-            Assert.Equal($"user {i}", (await NextAsync(OwnAtA)).Presence.Key);
+            Assert.Equal($"user {i}", (await NextAsync(OwnNodeOnA)).Presence.Key);
             await A.UntrackAsync(Room, $"user {i}", _owner);
-            Assert.Equal($"user {i}", (await NextAsync(OwnAtA)).Presence.Key);
+            Assert.Equal($"user {i}", (await NextAsync(OwnNodeOnA)).Presence.Key);
         }
 
         await A.TrackAsync(Room, "last", _owner);
         gate.SetResult();
 
         var present = new HashSet<string>();
-        var told = 0;
+        var received = 0;
         while (!present.Contains("last"))
         {
-            var change = await NextAsync(AllAtA);
+            var change = await NextAsync(EveryNodeOnA);
             Assert.True(change.Kind == PresenceEventKind.Joined ? present.Add(change.Presence.Key) : present.Remove(change.Presence.Key));
-            told++;
+            received++;
         }
 
         Assert.Equal(["last"], present);
-        Assert.InRange(told, 1, 5 * QueueDiffs);
+        Assert.InRange(received, 1, 5 * QueueDiffs);
     }
 
     private static Task<IHost> StartAsync(string? seed = null) =>

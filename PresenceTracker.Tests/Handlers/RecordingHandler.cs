@@ -3,18 +3,18 @@ using PresenceTracker.Handlers;
 
 namespace PresenceTracker.Tests.Handlers;
 
-/// <summary>Keeps what it is told, and throws at whoever is called Mallory.</summary>
+/// <summary>Records its events, and throws for the key "mallory".</summary>
 internal abstract class RecordingHandler : IPresenceHandler
 {
     private readonly Channel<PresenceEvent> _changes = Channel.CreateUnbounded<PresenceEvent>();
     private readonly Channel<KeyChange> _keys = Channel.CreateUnbounded<KeyChange>();
 
-    /// <summary>What it is told waits for it.</summary>
+    /// <summary>Each call waits for this task.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
 
     public ChannelReader<PresenceEvent> Changes => _changes.Reader;
 
-    /// <summary>What each of the changes was to its key.</summary>
+    /// <summary>The key change of each event.</summary>
     public ChannelReader<KeyChange> Keys => _keys.Reader;
 
     public async ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
@@ -30,7 +30,7 @@ internal abstract class RecordingHandler : IPresenceHandler
     }
 }
 
-/// <summary>Says nothing of nodes, and so is told on every one.</summary>
+/// <summary>Uses the default scope.</summary>
 internal sealed class EveryNodeHandler : RecordingHandler;
 
 internal sealed class OwnNodeHandler : RecordingHandler, IPresenceHandler
@@ -42,7 +42,7 @@ internal sealed class OneNodeHandler : RecordingHandler, IPresenceHandler
 {
     public PresenceHandlerScope Scope => PresenceHandlerScope.OneNode;
 
-    /// <summary>The times that it was given with resets.</summary>
+    /// <summary>The time of each reset.</summary>
     public ConcurrentQueue<DateTimeOffset> Resets { get; } = new();
 
     public ValueTask ResetAsync(DateTimeOffset before, CancellationToken cancellationToken)

@@ -127,7 +127,7 @@ public sealed class ReportingCoreTests
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 1)]
-    public void Standby_copy_is_kept_until_its_reporter_has_been_heard(bool isReplicating, int repeated)
+    public void Standby_copy_is_kept_until_a_later_status_of_its_reporter_arrives(bool isReplicating, int repeated)
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         AddPeer();
@@ -214,7 +214,7 @@ public sealed class ReportingCoreTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Node_that_reported_everyone_reports_the_leaves_of_a_member_that_the_owner_no_longer_lists(bool hasOwnerMetIt)
+    public void Node_that_reported_all_keys_reports_the_leaves_of_a_member_that_the_owner_no_longer_lists(bool hasOwnerMetIt)
     {
         AddPeer();
         var viewWithoutMember = OwnStatus.View;

@@ -8,20 +8,20 @@ using PresenceTracker.Simulator.Reporting;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>A backend on this machine that takes webhooks, and checks them as Standard Webhooks has it.</summary>
+/// <summary>A local webhook receiver that verifies requests according to Standard Webhooks.</summary>
 internal sealed class WebhookBackend : IAsyncDisposable
 {
     public const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 
     private readonly WebApplication _app;
     private readonly ReceiverFold _fold = new();
-    private int _refusals;
-    private int _refusalStatus;
+    private int _failures;
+    private int _failureStatus;
     private int _bytesMax;
 
     private WebhookBackend(WebApplication app) => _app = app;
 
-    /// <summary>What a Host is started with to tell it.</summary>
+    /// <summary>The arguments that make a Host send webhooks to this receiver.</summary>
     public string[] Arguments =>
         [
             "--webhook-url",
@@ -30,13 +30,13 @@ internal sealed class WebhookBackend : IAsyncDisposable
             Secret,
         ];
 
-    /// <summary>In the order of their arrival.</summary>
+    /// <summary>The joins, updates and leaves, in order of arrival.</summary>
     public ConcurrentQueue<JsonObject> Events { get; } = new();
 
-    /// <summary>Those that say that nobody was there to tell.</summary>
+    /// <summary>The reset events.</summary>
     public ConcurrentQueue<JsonObject> Resets { get; } = new();
 
-    /// <summary>The id of each request, also of those that were refused.</summary>
+    /// <summary>The id of each request, including rejected ones.</summary>
     public ConcurrentQueue<string> Requests { get; } = new();
 
     /// <summary>While this is set, every request is answered with 503.</summary>
@@ -54,15 +54,15 @@ internal sealed class WebhookBackend : IAsyncDisposable
 
     /// <summary>The ids under which two different events have arrived.</summary>
     public IEnumerable<string> ReusedIds =>
-        from told in Events
-        group $"{told["event"]} {told["topic"]} {told["key"]} {told["ref"]}" by (string)told["id"]! into sameId
+        from change in Events
+        group $"{change["event"]} {change["topic"]} {change["key"]} {change["ref"]}" by (string)change["id"]! into sameId
         where sameId.Distinct().Count() > 1
         select sameId.Key;
 
     /// <param name="certificate">For HTTPS; null for HTTP.</param>
     public static async Task<WebhookBackend> StartAsync(
-        int refusals = 0,
-        int refusalStatus = StatusCodes.Status503ServiceUnavailable,
+        int failures = 0,
+        int failureStatus = StatusCodes.Status503ServiceUnavailable,
         int bytesMax = int.MaxValue,
         X509Certificate2? certificate = null,
         string address = "127.0.0.1"
@@ -78,20 +78,21 @@ internal sealed class WebhookBackend : IAsyncDisposable
         var app = builder.Build();
         var backend = new WebhookBackend(app)
         {
-            _refusals = refusals,
-            _refusalStatus = refusalStatus,
+            _failures = failures,
+            _failureStatus = failureStatus,
             _bytesMax = bytesMax,
         };
-        app.MapPost("/presence", backend.TakeAsync);
+        app.MapPost("/presence", backend.ReceiveAsync);
         await app.StartAsync().InTime();
         return backend;
     }
 
-    public IEnumerable<(string Event, string Key)> Told => Events.Select(told => ((string)told["event"]!, (string)told["key"]!));
+    public IEnumerable<(string Event, string Key)> KindsAndKeys =>
+        Events.Select(change => ((string)change["event"]!, (string)change["key"]!));
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
-    private async Task<IResult> TakeAsync(HttpRequest request)
+    private async Task<IResult> ReceiveAsync(HttpRequest request)
     {
         var body = await new StreamReader(request.Body).ReadToEndAsync();
         var signed = $"{request.Headers["webhook-id"]}.{request.Headers["webhook-timestamp"]}.{body}";
@@ -101,28 +102,28 @@ internal sealed class WebhookBackend : IAsyncDisposable
         Requests.Enqueue($"{request.Headers["webhook-id"]}");
         if (body.Length > _bytesMax)
             return Results.StatusCode(StatusCodes.Status413PayloadTooLarge);
-        if (IsDown || Interlocked.Decrement(ref _refusals) >= 0)
-            return Results.StatusCode(_refusalStatus);
+        if (IsDown || Interlocked.Decrement(ref _failures) >= 0)
+            return Results.StatusCode(_failureStatus);
 
-        foreach (var told in JsonNode.Parse(body)!["data"]!["events"]!.AsArray())
+        foreach (var change in JsonNode.Parse(body)!["data"]!["events"]!.AsArray())
         {
-            Fold(told!);
-            ((string)told!["event"]! == "reset" ? Resets : Events).Enqueue(told.AsObject());
+            Fold(change!);
+            ((string)change!["event"]! == "reset" ? Resets : Events).Enqueue(change.AsObject());
         }
 
         return Results.Ok();
     }
 
-    private void Fold(JsonNode told)
+    private void Fold(JsonNode change)
     {
-        var (id, at) = ((string)told["id"]!, told["at"]!.GetValue<DateTimeOffset>().ToUnixTimeMilliseconds());
-        var came = told["keyChange"] is { } change ? (string)change! == "came" : (bool?)null;
+        var (id, at) = ((string)change["id"]!, change["at"]!.GetValue<DateTimeOffset>().ToUnixTimeMilliseconds());
+        var came = change["keyChange"] is { } keyChange ? (string)keyChange! == "came" : (bool?)null;
         lock (_fold)
         {
-            if ((string)told["event"]! == "reset")
+            if ((string)change["event"]! == "reset")
                 _fold.Reset(id, at);
             else
-                _fold.Apply(id, ReceiverFold.NameOf((string)told["topic"]!, (string)told["key"]!), came, at);
+                _fold.Apply(id, ReceiverFold.NameOf((string)change["topic"]!, (string)change["key"]!), came, at);
         }
     }
 }

@@ -37,8 +37,8 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         await crowd.MoveDuringAsync(Eventually.HoldsAsync("both sides to report the other's users", TimeSpan.FromSeconds(60), () =>
             {
                 var down = backend
-                    .Events.Where(told => (string?)told["reason"] == "nodeDown")
-                    .Select(told => (string)told["node"]!)
+                    .Events.Where(change => (string?)change["reason"] == "nodeDown")
+                    .Select(change => (string)change["node"]!)
                     .Distinct();
                 return Task.FromResult(down.Count() == 3 ? null : string.Join(", ", down));
             }));

@@ -4,7 +4,7 @@ using PresenceTracker.Host;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>What backends in other languages are told: by webhooks, by the stream of events, and when they ask who was there.</summary>
+/// <summary>Webhooks, the event stream and last-seen times of the standalone server.</summary>
 public sealed class WebhookTests(ITestOutputHelper output)
 {
     private const int Users = 30;
@@ -14,37 +14,37 @@ public sealed class WebhookTests(ITestOutputHelper output)
     private readonly FakeTimeProvider _clock = new();
 
     [Fact]
-    public async Task A_batch_that_is_not_taken_is_sent_again()
+    public async Task Failed_batch_is_retried()
     {
-        await using var backend = await WebhookBackend.StartAsync(refusals: 2);
+        await using var backend = await WebhookBackend.StartAsync(failures: 2);
         await using var node = await HostNode.StartAsync(backend.Arguments);
 
         var joined = await node.PutAsync("room:1", "ann", """{"device":"phone"}""");
 
         await Expect.UntilAsync(() => !backend.Events.IsEmpty, "ann's join");
-        var told = Assert.Single(backend.Events);
-        var since = told["since"]!.GetValue<DateTimeOffset>();
+        var change = Assert.Single(backend.Events);
+        var since = change["since"]!.GetValue<DateTimeOffset>();
         Assert.InRange(since, DateTimeOffset.UtcNow - Expect.WaitTimeout, DateTimeOffset.UtcNow);
-        told.Remove("since");
-        var at = told["at"]!.GetValue<DateTimeOffset>();
+        change.Remove("since");
+        var at = change["at"]!.GetValue<DateTimeOffset>();
         Assert.InRange(at, DateTimeOffset.UtcNow - Expect.WaitTimeout, DateTimeOffset.UtcNow);
-        told.Remove("at");
+        change.Remove("at");
         Assert.Equal(
             $$$"""{"id":"{{{joined}}}-joined","event":"joined","topic":"room:1","key":"ann","keyChange":"came","meta":{"device":"phone"},"ref":"{{{joined}}}","node":"{{{node.Tracker.Self.Address}}}"}""",
-            told.ToJsonString()
+            change.ToJsonString()
         );
 
-        // The node was alone when it started, and nobody could have told who left before. That was sent first, and refused twice.
+        // The first node of a cluster begins with a reset, which the receiver rejected twice.
         var reset = Assert.Single(backend.Resets);
         Assert.Equal(["id", "event", "at"], reset.Select(field => field.Key));
-        Assert.True(reset["at"]!.GetValue<DateTimeOffset>() < at, "what is told after a reset is later");
+        Assert.True(reset["at"]!.GetValue<DateTimeOffset>() < at, "The join must be later than the reset.");
         Assert.Equal([3, 1], backend.Requests.GroupBy(id => id).Select(requests => requests.Count()));
     }
 
     [Fact]
     public async Task Node_that_receives_410_stops_being_a_reporter()
     {
-        await using var backend = await WebhookBackend.StartAsync(refusals: 1, refusalStatus: 410);
+        await using var backend = await WebhookBackend.StartAsync(failures: 1, failureStatus: 410);
         await using var node = await HostNode.StartAsync(backend.Arguments);
 
         // A node registers before its first request.
@@ -56,9 +56,9 @@ public sealed class WebhookTests(ITestOutputHelper output)
         Assert.Single(backend.Requests);
     }
 
-    /// <summary>Express takes 100 KB, if nobody has told it otherwise.</summary>
+    /// <summary>Express accepts 100 KB by default.</summary>
     [Fact]
-    public async Task A_batch_that_is_too_long_is_sent_in_parts()
+    public async Task Batch_that_is_too_large_is_split()
     {
         await using var backend = await WebhookBackend.StartAsync(bytesMax: 20_000);
         await using var node = await HostNode.StartAsync(backend.Arguments);
@@ -68,12 +68,15 @@ public sealed class WebhookTests(ITestOutputHelper output)
 
         await node.PostLinesAsync(line);
 
-        await Expect.UntilAsync(() => backend.Events.Select(told => (string)told["key"]!).Distinct().Count() == 100, "all to be told");
+        await Expect.UntilAsync(
+            () => backend.Events.Select(change => (string)change["key"]!).Distinct().Count() == 100,
+            "all events to arrive"
+        );
     }
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task Of_a_backend_whose_certificate_is_not_trusted_the_log_says_what_is_wrong_with_it()
+    public async Task Untrusted_receiver_certificate_is_logged_with_the_cause()
     {
         using var authority = new TestAuthority();
         using var certificate = authority.Sign(DateTimeOffset.UtcNow.AddDays(1));
@@ -87,7 +90,7 @@ public sealed class WebhookTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_meta_with_line_breaks_is_one_event_of_the_stream()
+    public async Task Meta_with_line_breaks_is_one_stream_event()
     {
         await using var node = await HostNode.StartAsync();
         await node.PutAsync("room:1", "ann", "{\"device\":\r\n\"phone\"}\n");
@@ -98,7 +101,7 @@ public sealed class WebhookTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task An_update_says_which_ref_it_replaces()
+    public async Task Update_event_has_the_previous_ref()
     {
         await using var node = await HostNode.StartAsync();
         var joined = await node.PutAsync("room:1", "ann");
@@ -108,17 +111,17 @@ public sealed class WebhookTests(ITestOutputHelper output)
 
         var updated = await node.PutAsync("room:1", "ann", """{"device":"phone"}""");
 
-        var told = await events.NextAsync("updated");
-        Assert.Equal((updated, joined), ((string)told["ref"]!, (string)told["previousRef"]!));
+        var change = await events.NextAsync("updated");
+        Assert.Equal((updated, joined), ((string)change["ref"]!, (string)change["previousRef"]!));
     }
 
-    /// <summary>The nodes that send webhooks are in a topic, which is nobody's room.</summary>
+    /// <summary>The nodes that send webhooks register in an internal topic.</summary>
     [Fact]
-    public async Task The_topics_of_the_cluster_itself_are_in_no_list_of_topics()
+    public async Task Internal_topics_are_not_listed()
     {
         await using var backend = await WebhookBackend.StartAsync();
         await using var node = await HostNode.StartAsync(backend.Arguments);
-        await Expect.UntilAsync(() => node.Tracker.Count(Tracker.HandlersTopic).Metas > 0, "the node to be there");
+        await Expect.UntilAsync(() => node.Tracker.Count(Tracker.HandlersTopic).Metas > 0, "the node to register");
         await node.PutAsync("room:1", "ann");
 
         Assert.Equal("""{"topics":[{"topic":"room:1","keys":1,"metas":1}]}""", (await node.GetAsync("/api/topics?limit=1")).ToJsonString());
@@ -126,7 +129,7 @@ public sealed class WebhookTests(ITestOutputHelper output)
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public Task Every_event_reaches_the_backend_also_those_around_the_death_of_a_Host() =>
+    public Task Every_event_reaches_the_receiver_when_a_Host_crashes() =>
         MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(1), DeliverAroundACrashAsync);
 
     private static async Task DeliverAroundACrashAsync()
@@ -136,9 +139,9 @@ public sealed class WebhookTests(ITestOutputHelper output)
         foreach (var host in cluster.Hosts)
             host.Http.DefaultRequestHeaders.Authorization = new("Bearer", "secret");
         var (a, b, c) = (cluster.Hosts[0], cluster.Hosts[1], cluster.Hosts[2]);
-        await Eventually.HoldsAsync("all to rely on each other", WaitTimeout, async () =>
+        await Eventually.HoldsAsync("all reporters to agree", WaitTimeout, async () =>
         {
-            // While a node is new, others tell too what it tells.
+            // While a node is new, other nodes duplicate its events.
             var seen = await Task.WhenAll(
                 cluster.Hosts.Select(host => host.Http.GetStringAsync("api/presences?topic=presence%3Ahandlers"))
             );
@@ -152,7 +155,7 @@ public sealed class WebhookTests(ITestOutputHelper output)
 
         for (var n = 0; n < Users; n++)
             await cluster.Hosts[n % 3].PutAsync($"room:{n}", $"user {n}", lease: "10m");
-        await ToldAsync(backend, "joined", Keys("user"));
+        await WaitForEventsAsync(backend, "joined", Keys("user"));
         Assert.Equal(Users, backend.Events.Count);
 
         // A Host may report its own joins before it has replicated them.
@@ -161,21 +164,21 @@ public sealed class WebhookTests(ITestOutputHelper output)
         await a.KillAsync();
         var killed = DateTimeOffset.UtcNow;
 
-        // Some of these were for the dead one to tell.
+        // Some of these topics are still assigned to the killed Host.
         for (var n = 0; n < Users; n++)
             await (n % 2 == 0 ? b : c).PutAsync($"room:{n}", $"guest {n}", lease: "10m");
-        await ToldAsync(backend, "joined", Keys("guest"));
+        await WaitForEventsAsync(backend, "joined", Keys("guest"));
         var gone = Keys("user").Where((_, n) => n % 3 == 0).ToList();
-        await ToldAsync(backend, "left", gone);
-        Assert.All(backend.Events.Where(told => (string)told["event"]! == "left"), told =>
-            Assert.Equal("nodeDown", (string)told["reason"]!)
+        await WaitForEventsAsync(backend, "left", gone);
+        Assert.All(backend.Events.Where(change => (string)change["event"]! == "left"), change =>
+            Assert.Equal("nodeDown", (string)change["reason"]!)
         );
 
         // Repeated events keep their ids. The joins that follow the reset for the crash have new ones.
-        var originals = backend.Events.Where(told =>
-            backend.Resets.Select(TimeOf).All(reset => reset < killed || TimeOf(told) <= reset) || (string)told["event"]! == "left"
+        var originals = backend.Events.Where(change =>
+            backend.Resets.Select(TimeOf).All(reset => reset < killed || TimeOf(change) <= reset) || (string)change["event"]! == "left"
         );
-        Assert.Equal((2 * Users) + gone.Count, originals.Select(told => (string)told["id"]!).Distinct().Count());
+        Assert.Equal((2 * Users) + gone.Count, originals.Select(change => (string)change["id"]!).Distinct().Count());
         await Expect.UntilAsync(
             () => backend.Resets.Any(reset => TimeOf(reset) > killed) && backend.Online.Count == (2 * Users) - gone.Count,
             "the reset and the joins that follow it"
@@ -185,10 +188,10 @@ public sealed class WebhookTests(ITestOutputHelper output)
         while (streamed.Count < (2 * Users) + gone.Count)
         {
             var next = (await events.NextAsync())!.Value;
-            Assert.True(streamed.Add((next.EventType, (string)JsonNode.Parse(next.Data)!["key"]!)), "the stream tells each event once");
+            Assert.True(streamed.Add((next.EventType, (string)JsonNode.Parse(next.Data)!["key"]!)), "The stream repeated an event.");
         }
 
-        Assert.Equal(backend.Told.Distinct().Order(), streamed.Order());
+        Assert.Equal(backend.KindsAndKeys.Distinct().Order(), streamed.Order());
 
         // The webhook and the stream do not show that the third Host has processed this leave.
         await Eventually.HoldsAsync("user 0 to be offline with a last seen time", WaitTimeout, async () =>
@@ -202,14 +205,14 @@ public sealed class WebhookTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_backend_that_is_down_is_asked_for_an_hour_and_one_that_refuses_for_a_minute()
+    public void Outage_is_retried_for_an_hour_and_rejection_for_a_minute()
     {
         Assert.InRange(TimeoutFor(isRejection: false, new WebhookRetries(_clock)), TimeSpan.FromMinutes(58), TimeSpan.FromMinutes(60));
         Assert.InRange(TimeoutFor(isRejection: true, new WebhookRetries(_clock)), TimeSpan.FromSeconds(45), TimeSpan.FromSeconds(60));
     }
 
     [Fact]
-    public void The_minute_of_one_that_refuses_begins_when_it_does()
+    public void Retry_time_for_rejections_starts_at_the_first_rejection()
     {
         var retries = new WebhookRetries(_clock);
         for (var began = _clock.GetTimestamp(); _clock.GetElapsedTime(began) < TimeSpan.FromMinutes(10); )
@@ -240,10 +243,10 @@ public sealed class WebhookTests(ITestOutputHelper output)
 
     private static List<string> Keys(string kind) => [.. Enumerable.Range(0, Users).Select(n => $"{kind} {n}")];
 
-    private static Task ToldAsync(WebhookBackend backend, string what, List<string> keys) =>
+    private static Task WaitForEventsAsync(WebhookBackend backend, string what, List<string> keys) =>
         Eventually.HoldsAsync($"all {what}", WaitTimeout, () =>
         {
-            var missing = keys.Except(backend.Told.Where(told => told.Event == what).Select(told => told.Key)).ToList();
-            return Task.FromResult(missing.Count == 0 ? null : $"missing are {string.Join(", ", missing)}");
+            var missing = keys.Except(backend.KindsAndKeys.Where(change => change.Event == what).Select(change => change.Key)).ToList();
+            return Task.FromResult(missing.Count == 0 ? null : $"missing: {string.Join(", ", missing)}");
         });
 }

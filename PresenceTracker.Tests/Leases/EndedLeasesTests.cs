@@ -8,7 +8,7 @@ public sealed class EndedLeasesTests
     private readonly EndedLeases _ended = new(max: 3, KeptFor);
 
     [Fact]
-    public void The_latest_end_of_a_lease_counts_also_when_the_earlier_one_is_forgotten()
+    public void Latest_end_of_a_lease_is_kept_when_an_earlier_one_is_evicted()
     {
         Assert.False(End("alice", 1));
         Assert.False(End("alice", 2));
@@ -20,7 +20,7 @@ public sealed class EndedLeasesTests
     }
 
     [Fact]
-    public void The_oldest_is_forgotten_for_a_new_one_too_many()
+    public void Oldest_end_is_evicted_at_the_limit()
     {
         End("alice", 1);
         End("bob", 2);
@@ -32,7 +32,7 @@ public sealed class EndedLeasesTests
     }
 
     [Fact]
-    public void What_is_over_its_time_is_no_loss()
+    public void Expired_end_does_not_count_as_evicted()
     {
         End("alice", 1);
         End("bob", 2);
@@ -43,7 +43,7 @@ public sealed class EndedLeasesTests
     }
 
     [Fact]
-    public void What_is_over_its_time_is_forgotten_though_nothing_else_ends()
+    public void End_expires_even_if_no_other_lease_ends()
     {
         End("alice", 1);
         Assert.Equal(At(1), EndOf("alice", KeptFor.TotalSeconds));
@@ -55,7 +55,7 @@ public sealed class EndedLeasesTests
     }
 
     [Fact]
-    public void A_lease_that_lives_again_has_no_end_but_a_later_one()
+    public void Forgetting_an_end_keeps_a_later_end_of_the_same_lease()
     {
         End("alice", 1);
         End("alice", 2);
@@ -68,7 +68,7 @@ public sealed class EndedLeasesTests
     }
 
     [Fact]
-    public void An_end_does_not_count_for_whoever_took_over_what_was_tracked_after_it()
+    public void End_does_not_apply_to_a_takeover_of_a_lease_that_was_tracked_again()
     {
         End("alice", 1);
         _ended.TrackedAgain(Id("alice"), term: 3);

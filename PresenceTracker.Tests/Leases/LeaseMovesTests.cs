@@ -1,99 +1,102 @@
 namespace PresenceTracker.Tests.Leases;
 
 /// <summary>
-/// Where a lease is in the end, whatever happens to its holders. What was ended stays ended, also with holders that could not hear of it,
-/// and what is renewed afterwards stays. <see cref="RandomLeaseTests"/> try it at random.
+/// Which node holds a lease after faults. An ended lease stays ended even if its holder missed the end, unless it is renewed later.
+/// <see cref="RandomLeaseTests"/> checks the same with random faults.
 /// </summary>
 public sealed class LeaseMovesTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReplicationTime = TimeSpan.FromMilliseconds(500);
 
-    // Longer than a request and its answer are under way.
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    // Longer than the round trip of a request.
+    private static readonly TimeSpan RoundTripTime = TimeSpan.FromMilliseconds(50);
 
-    private readonly LeaseWorld _world = new(nodes: 3);
+    private readonly LeaseCluster _cluster = new(nodes: 3);
 
-    private LeaseNode A => _world.Nodes[0];
+    private LeaseNode A => _cluster.Nodes[0];
 
-    private LeaseNode B => _world.Nodes[1];
+    private LeaseNode B => _cluster.Nodes[1];
 
-    private LeaseNode C => _world.Nodes[2];
+    private LeaseNode C => _cluster.Nodes[2];
 
     [Fact]
-    public void Renewals_through_any_node_leave_the_lease_where_it_is_and_tell_nobody()
+    public void Renewal_through_any_node_keeps_the_holder_and_causes_no_event()
     {
-        Begin();
+        TrackOnA();
         for (var i = 0; i < 10; i++)
         {
             (i % 2 == 0 ? B : C).Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-            _world.Run(LeaseWorld.Duration / 3);
+            _cluster.Run(LeaseCluster.Duration / 3);
         }
 
         Assert.Equal((A.Id, 1), OnlyHolder());
-        Assert.All(_world.Nodes, node => Assert.Empty(node.Told));
+        Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
     }
 
     [Fact]
-    public void An_end_through_another_node_is_one_leave()
+    public void End_through_another_node_causes_one_leave()
     {
-        Begin();
+        TrackOnA();
         TrackStatus? ended = null;
 
         C.End(status => ended = status);
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
 
         Assert.Equal(TrackStatus.Untracked, ended);
-        Assert.All(_world.Nodes, node =>
-            Assert.Equal((PresenceEventKind.Left, LeaveReason.Untracked), Assert.Single(node.Told.Select(told => (told.Kind, told.Reason))))
+        Assert.All(_cluster.Nodes, node =>
+            Assert.Equal(
+                (PresenceEventKind.Left, LeaveReason.Untracked),
+                Assert.Single(node.Events.Select(told => (told.Kind, told.Reason)))
+            )
         );
     }
 
     [Fact]
-    public void Of_two_take_overs_at_once_one_stays_and_the_old_holder_yields_when_it_is_back()
+    public void One_of_two_concurrent_takeovers_wins_and_the_old_holder_yields_when_it_returns()
     {
-        Begin();
-        _world.CutOff(A);
+        TrackOnA();
+        _cluster.Isolate(A);
         B.Renew();
         C.Renew();
-        _world.Run(Second - TimeSpan.FromMilliseconds(1));
-        Assert.All(_world.Nodes, node => Assert.Empty(node.Told));
-        _world.Run(Moment);
+        _cluster.Run(Second - TimeSpan.FromMilliseconds(1));
+        Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
+        _cluster.Run(ReplicationTime);
 
         // Both have term 2, and the higher node wins.
         Assert.Equal([(A.Id, 1), (C.Id, 2)], B.Listed.Select(presence => (presence.Node, presence.Term)).Order());
         Heal();
 
         Assert.Equal((C.Id, 2), OnlyHolder());
-        Assert.All(_world.Nodes, node =>
-            Assert.All(node.Told, told =>
+        Assert.All(_cluster.Nodes, node =>
+            Assert.All(node.Events, told =>
                 Assert.True(told.Kind == PresenceEventKind.Joined || told.Reason == LeaveReason.Replaced, $"{told}")
             )
         );
     }
 
     [Fact]
-    public void Who_moves_is_seen_to_join_once_and_to_leave_once_as_replaced()
+    public void Moved_lease_causes_one_join_and_one_Replaced_leave()
     {
-        Begin();
-        _world.CutOff(A);
+        TrackOnA();
+        _cluster.Isolate(A);
         B.Renew();
-        _world.Run(2 * Second);
+        _cluster.Run(2 * Second);
         Heal();
 
         Assert.Equal((B.Id, 2), OnlyHolder());
         Assert.Equal(
             [(PresenceEventKind.Joined, B.Id, default), (PresenceEventKind.Left, A.Id, LeaveReason.Replaced)],
-            C.Told.Select(told => (told.Kind, told.Presence.Node, told.Reason))
+            C.Events.Select(told => (told.Kind, told.Presence.Node, told.Reason))
         );
     }
 
     [Fact]
-    public void A_node_that_was_down_yields_to_who_took_its_lease_over_meanwhile()
+    public void Returning_node_yields_to_the_node_that_took_over_its_lease()
     {
-        BeginAndCutOffA();
+        TrackOnAAndIsolateIt();
         C.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         Assert.Equal(2, Assert.Single(B.Listed).Term);
         Heal();
 
@@ -101,218 +104,218 @@ public sealed class LeaseMovesTests
     }
 
     [Fact]
-    public void An_end_that_is_forwarded_to_a_dead_holder_is_unanswered_and_the_lease_runs_out()
+    public void End_sent_to_a_dead_holder_is_unanswered_and_the_lease_expires()
     {
-        Begin();
-        _world.CutOff(A);
+        TrackOnA();
+        _cluster.Isolate(A);
         TrackStatus? ended = null;
         B.End(status => ended = status);
-        _world.Run(Second - TimeSpan.FromMilliseconds(1));
+        _cluster.Run(Second - TimeSpan.FromMilliseconds(1));
         Assert.Null(ended);
-        _world.Run(TimeSpan.FromMilliseconds(5));
+        _cluster.Run(TimeSpan.FromMilliseconds(5));
         Assert.Equal(TrackStatus.Unanswered, ended);
 
-        _world.Heal();
-        _world.Run(LeaseWorld.Duration);
+        _cluster.Heal();
+        _cluster.Run(LeaseCluster.Duration);
 
-        Assert.All(_world.Nodes, node => Assert.Equal(LeaveReason.LeaseExpired, Assert.Single(node.Told).Reason));
+        Assert.All(_cluster.Nodes, node => Assert.Equal(LeaveReason.LeaseExpired, Assert.Single(node.Events).Reason));
     }
 
     [Fact]
-    public void A_crash_of_the_holders_shard_keeps_lease_and_term_and_tells_nobody()
+    public void Crash_of_the_holders_shard_keeps_the_lease_and_term_and_causes_no_event()
     {
-        Begin();
-        _world.CutOff(A);
+        TrackOnA();
+        _cluster.Isolate(A);
         B.Renew();
-        _world.Run(2 * Second);
+        _cluster.Run(2 * Second);
         Heal();
         Assert.Equal((B.Id, 2), OnlyHolder());
-        _world.Nodes.ForEach(node => node.Told.Clear());
+        _cluster.Nodes.ForEach(node => node.Events.Clear());
 
         B.Crash();
-        _world.Run(3 * Second);
+        _cluster.Run(3 * Second);
         C.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
 
         Assert.Equal((B.Id, 2), OnlyHolder());
-        Assert.Empty(A.Told);
-        Assert.Empty(C.Told);
+        Assert.Empty(A.Events);
+        Assert.Empty(C.Events);
     }
 
     [Fact]
-    public void A_holder_whose_shard_crashed_while_it_was_cut_off_yields_with_its_old_term()
+    public void Holder_whose_shard_crashed_during_a_partition_keeps_its_old_term_and_yields()
     {
-        Begin();
-        _world.CutOff(A);
+        TrackOnA();
+        _cluster.Isolate(A);
         C.Renew();
-        _world.Run(2 * Second);
+        _cluster.Run(2 * Second);
         A.Crash();
-        _world.Run(Second);
+        _cluster.Run(Second);
         Assert.Equal(1, Assert.Single(A.Listed).Term);
         Heal();
 
         Assert.Equal((C.Id, 2), OnlyHolder());
     }
 
-    /// <summary>So the next renewal has to come before what stays has run out; else it tracks the lease anew.</summary>
+    /// <summary>The next renewal must arrive before the remaining lease expires. Otherwise it tracks the lease again.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_renewal_that_reaches_a_holder_right_before_it_yields_lengthens_nothing(bool isNextInTime)
+    public void Renewal_at_a_holder_that_is_about_to_yield_does_not_extend_the_lease(bool isNextInTime)
     {
         const int Left = 8;
-        BeginAndCutOffA();
+        TrackOnAAndIsolateIt();
         C.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
-        _world.Run(LeaseWorld.Duration / 2);
+        _cluster.Run(LeaseCluster.Duration / 2);
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _world.Run((LeaseWorld.Duration / 2) - (Left * Second));
+        _cluster.Run((LeaseCluster.Duration / 2) - (Left * Second));
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _world.Heal();
-        _world.RunUntil(() => A.Listed.All(presence => presence.Node == C.Id), "the old holder yields");
+        _cluster.Heal();
+        _cluster.RunUntil(() => A.Listed.All(presence => presence.Node == C.Id), "the old holder yields");
         Assert.Equal((C.Id, 2), OnlyHolder());
 
         if (isNextInTime)
             A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _world.Run(Left * Second);
+        _cluster.Run(Left * Second);
         if (isNextInTime)
         {
             Assert.Equal((C.Id, 2), OnlyHolder());
             return;
         }
 
-        AllListNothing();
+        AssertNotListed();
         A.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         Assert.Equal(A.Id, OnlyHolder().Node);
     }
 
     [Theory]
     [InlineData(true, TrackStatus.Untracked)]
     [InlineData(false, TrackStatus.NotTracked)]
-    public void What_was_ended_while_its_old_holder_was_down_does_not_come_back_with_it(bool isTakenOver, TrackStatus expected)
+    public void Lease_ended_while_its_holder_was_down_does_not_return_with_the_holder(bool isTakenOver, TrackStatus expected)
     {
-        BeginAndCutOffA();
+        TrackOnAAndIsolateIt();
         if (isTakenOver)
         {
             B.Renew();
-            _world.Run(Moment);
+            _cluster.Run(ReplicationTime);
         }
 
         C.End(status => Assert.Equal(expected, status));
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         Heal();
 
-        AllListNothing();
+        AssertNotListed();
     }
 
     [Fact]
-    public void An_end_through_a_holder_that_does_not_know_of_the_next_one_ends_that_too()
+    public void End_through_an_outdated_holder_also_ends_the_lease_at_the_new_holder()
     {
-        BeginAndCutOffA();
+        TrackOnAAndIsolateIt();
         B.Renew();
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         A.End(status => Assert.Equal(TrackStatus.Untracked, status));
         Heal();
 
-        AllListNothing();
+        AssertNotListed();
     }
 
     [Fact]
-    public void What_the_old_holder_renews_after_the_end_stays()
+    public void Lease_renewed_by_the_old_holder_after_the_end_stays()
     {
-        BeginAndCutOffA();
+        TrackOnAAndIsolateIt();
         C.End();
-        _world.Run(TimeSpan.FromMilliseconds(1));
+        _cluster.Run(TimeSpan.FromMilliseconds(1));
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         Heal();
 
         Assert.Equal(A.Id, OnlyHolder().Node);
     }
 
     [Fact]
-    public void What_the_old_holder_renewed_before_the_end_does_not()
+    public void Lease_renewed_by_the_old_holder_before_the_end_is_removed()
     {
-        BeginAndCutOffA();
+        TrackOnAAndIsolateIt();
         A.Renew();
-        _world.Run(Pause);
+        _cluster.Run(RoundTripTime);
         C.End();
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         Heal();
 
-        AllListNothing();
+        AssertNotListed();
     }
 
     [Fact]
-    public void What_its_holder_was_asked_to_renew_before_the_end_and_reads_after_it_does_not()
+    public void Renewal_sent_before_the_end_and_processed_after_it_does_not_restore_the_lease()
     {
-        Begin();
+        TrackOnA();
         C.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _world.Run(Moment);
-        A.StandStill();
+        _cluster.Run(ReplicationTime);
+        A.Pause();
         C.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
-        _world.RunUntil(() => C.UpCount == 1, "the others hold the holder for down");
+        _cluster.RunUntil(() => C.UpCount == 1, "the other nodes mark the holder as down");
         C.End();
-        _world.Run(2 * Second);
-        A.GoOn();
+        _cluster.Run(2 * Second);
+        A.Resume();
         Heal();
 
-        AllListNothing();
+        AssertNotListed();
     }
 
     [Fact]
-    public void What_is_tracked_anew_right_after_the_end_stays()
+    public void Lease_tracked_again_right_after_the_end_stays()
     {
-        Begin();
+        TrackOnA();
         B.End(status =>
         {
             Assert.Equal(TrackStatus.Untracked, status);
             C.Renew();
         });
-        _world.Run(3 * Second);
+        _cluster.Run(3 * Second);
 
         Assert.Equal(C.Id, OnlyHolder().Node);
     }
 
     [Fact]
-    public void A_crash_of_the_old_holders_shard_does_not_count_as_a_renewal()
+    public void Crash_of_the_old_holders_shard_does_not_count_as_a_renewal()
     {
-        BeginAndCutOffA();
+        TrackOnAAndIsolateIt();
         C.End();
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         A.Crash();
         Heal();
 
-        AllListNothing();
+        AssertNotListed();
     }
 
-    /// <summary>A holds the lease, and everybody has heard of it.</summary>
-    private void Begin()
+    /// <summary>Tracks the lease on A, and waits until all nodes list it.</summary>
+    private void TrackOnA()
     {
         A.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
-        _world.Run(Moment);
+        _cluster.Run(ReplicationTime);
         Assert.Equal((A.Id, 1), OnlyHolder());
-        _world.Nodes.ForEach(node => node.Told.Clear());
+        _cluster.Nodes.ForEach(node => node.Events.Clear());
     }
 
-    private void BeginAndCutOffA()
+    private void TrackOnAAndIsolateIt()
     {
-        Begin();
-        _world.CutOff(A);
-        _world.RunUntil(() => B.Listed.Count + C.Listed.Count == 0, "the others hold the holder for down");
+        TrackOnA();
+        _cluster.Isolate(A);
+        _cluster.RunUntil(() => B.Listed.Count + C.Listed.Count == 0, "the other nodes mark the holder as down");
     }
 
     private void Heal()
     {
-        _world.Heal();
-        _world.RunUntilAllMeet();
+        _cluster.Heal();
+        _cluster.RunUntilConnected();
     }
 
-    private void AllListNothing() => Assert.All(_world.Nodes, node => Assert.Empty(node.Listed));
+    private void AssertNotListed() => Assert.All(_cluster.Nodes, node => Assert.Empty(node.Listed));
 
     private (NodeId Node, int Term) OnlyHolder()
     {
-        var listed = _world.Nodes.Select(node => Assert.Single(node.Listed)).Select(presence => (presence.Node, presence.Term)).ToList();
+        var listed = _cluster.Nodes.Select(node => Assert.Single(node.Listed)).Select(presence => (presence.Node, presence.Term)).ToList();
         return Assert.Single(listed.Distinct());
     }
 }

@@ -34,9 +34,9 @@ public sealed class MutantTests
     {
         var hunt = new MutantHunt(Sources, typeof(PresenceTracker.Simulator.Simulation));
 
-        Assert.Null(hunt.RunSound(BaselineSeeds));
+        Assert.Null(hunt.RunBaseline(BaselineSeeds));
         var finding = hunt.Run(Named("dead-replicas-kept"), SeedsMax, _ => { });
-        Assert.Equal("IdleChecker", finding?.By);
+        Assert.Equal("IdleChecker", finding?.FoundBy);
     }
 
     private static Mutant Named(string name) => All.Single(mutant => mutant.Name == name);

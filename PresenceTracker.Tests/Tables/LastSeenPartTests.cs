@@ -42,7 +42,7 @@ public sealed class LastSeenPartTests : IPartContext
     }
 
     [Fact]
-    public void A_leave_on_a_node_of_the_former_release_replaces_an_earlier_report()
+    public void A_leave_on_a_node_of_release_0_2_replaces_an_earlier_report()
     {
         Report(Start);
         _now += 20 * Second;

@@ -7,24 +7,24 @@ using PresenceTracker.Simulator.Workloads;
 namespace PresenceTracker.Tests.Leases;
 
 /// <summary>A few simulated nodes that know each other, and one lease.</summary>
-internal sealed class LeaseWorld : Checker
+internal sealed class LeaseCluster : Checker
 {
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);
 
     private readonly SimulatedCluster _cluster;
     private readonly Prng _prng;
 
-    public LeaseWorld(int nodes, ulong seed = 1)
+    public LeaseCluster(int nodes, ulong seed = 1)
     {
         _prng = new Prng(seed);
         _cluster = new SimulatedCluster(SwarmOptions.Default(seed, nodes, shards: 1), [this]);
         _cluster.Workload.Stop();
         var lease = new MovingLease(new PresenceId("room:1", "alice", "lease:http"), Meta.Empty, Duration);
         Nodes = [.. Enumerable.Range(0, nodes).Select(slot => new LeaseNode(_cluster.StartNode(slot), lease))];
-        RunUntilAllMeet();
+        RunUntilConnected();
     }
 
-    public override string Rule => "none: this one tells the tests";
+    public override string Rule => "every event is recorded";
 
     public List<LeaseNode> Nodes { get; }
 
@@ -37,15 +37,15 @@ internal sealed class LeaseWorld : Checker
     public void RunUntil(Func<bool> holds, string what) =>
         _cluster.Events.RunUntil(holds, TimeSpan.FromMinutes(1), () => $"{what}: {this}", TimeSpan.FromMilliseconds(50));
 
-    /// <summary>Until each node holds all others as up, and has caught up.</summary>
-    public void RunUntilAllMeet()
+    /// <summary>Runs until each node sees all others as up, and has caught up.</summary>
+    public void RunUntilConnected()
     {
         RunUntil(() => Nodes.TrueForAll(node => node.IsReady && node.UpCount == Nodes.Count - 1), "all nodes know each other");
         Run(TimeSpan.FromSeconds(2));
     }
 
-    /// <summary>Nothing that the node sends arrives any more, and nothing that is sent to it.</summary>
-    public void CutOff(LeaseNode node)
+    /// <summary>Drops all messages to and from the node.</summary>
+    public void Isolate(LeaseNode node)
     {
         foreach (var (from, to) in Links().Where(link => link.From == node.Slot || link.To == node.Slot))
         {
@@ -59,13 +59,13 @@ internal sealed class LeaseWorld : Checker
         {
             while (_cluster.Network.Mend(from, to, FaultKind.Partition))
             {
-                // A node may have been cut off more than once.
+                // A node may have been isolated more than once.
             }
         }
     }
 
-    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch turn, bool isRelease) =>
-        Nodes[node.Slot].Told.AddRange(turn.Diffs.SelectMany(diff => diff.Events));
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease) =>
+        Nodes[node.Slot].Events.AddRange(batch.Diffs.SelectMany(diff => diff.Events));
 
     public override string ToString() => string.Join("; ", Nodes);
 
@@ -76,7 +76,7 @@ internal sealed class LeaseWorld : Checker
         select (node.Slot, other.Slot);
 }
 
-/// <summary>One of the nodes, whose callers keep or end the lease through it.</summary>
+/// <summary>A node through which the test renews or ends the lease.</summary>
 internal sealed class LeaseNode(SimulatedNode node, MovingLease lease)
 {
     public int Slot => node.Slot;
@@ -87,8 +87,8 @@ internal sealed class LeaseNode(SimulatedNode node, MovingLease lease)
 
     public int UpCount => node.Directory.Nodes.Count(other => other.State == MemberState.Up);
 
-    /// <summary>What a subscriber of the topic was told.</summary>
-    public List<PresenceEvent> Told { get; } = [];
+    /// <summary>The events that a subscriber of the topic has received.</summary>
+    public List<PresenceEvent> Events { get; } = [];
 
     public IReadOnlyCollection<Presence> Listed => node.Shards[0].View.Topic(lease.Id.Topic);
 
@@ -97,12 +97,12 @@ internal sealed class LeaseNode(SimulatedNode node, MovingLease lease)
     public void End(Action<TrackStatus>? answered = null) => lease.EndThrough(node, answered);
 
     /// <summary>The shard begins its next epoch.</summary>
-    public void Crash() => node.Shards[0].Restart(new InvalidOperationException("the test has it crash"));
+    public void Crash() => node.Shards[0].Restart(new InvalidOperationException("Injected crash."));
 
-    /// <summary>The node reads nothing and does nothing until it goes on; then it reads all that has come.</summary>
-    public void StandStill() => node.Pause();
+    /// <summary>Pauses the process. Its messages are queued until it resumes.</summary>
+    public void Pause() => node.Pause();
 
-    public void GoOn() => node.Resume();
+    public void Resume() => node.Resume();
 
     public override string ToString() =>
         $"{Id.Address} lists {string.Join(", ", Listed.Select(presence => $"{presence} of term {presence.Term}"))}";
