@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Components.Authorization;
 using Microsoft.AspNetCore.Components.Server.Circuits;
+using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -26,6 +27,11 @@ public static class PresenceServerSideBlazorBuilderExtensions
         {
             builder.Services.AddPresenceTracker();
         }
+
+        // Our handler records each circuit's last sign of life. The last registration wins, so replace only SignalR's default.
+        var handler = typeof(HubConnectionHandler<>);
+        if (builder.Services.LastOrDefault(service => service.ServiceType == handler)?.ImplementationType == handler)
+            builder.Services.AddSingleton(handler, typeof(LateHubConnectionHandler<>));
 
         SessionRegistry.AddTo(builder.Services);
         builder.Services.TryAddSingleton(services =>
