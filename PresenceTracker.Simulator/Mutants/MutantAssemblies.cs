@@ -3,10 +3,11 @@ using System.Runtime.Loader;
 
 namespace PresenceTracker.Simulator.Mutants;
 
-/// <summary>A copy of the protocol and the simulator with a planted bug. Disposing it unloads the assemblies.</summary>
-internal sealed class MutantAssemblies : IDisposable
+/// <summary>A copy of the protocol and the simulator with a planted bug.</summary>
+internal sealed class MutantAssemblies
 {
-    private readonly AssemblyLoadContext _context = new("mutant", isCollectible: true);
+    // Not collectible: long searches in a collectible context failed with null references that no replay of the seed showed.
+    private readonly AssemblyLoadContext _context = new("mutant");
     private readonly Func<ulong, object> _run;
     private readonly PropertyInfo _failure;
     private readonly PropertyInfo _foundBy;
@@ -29,6 +30,4 @@ internal sealed class MutantAssemblies : IDisposable
         var report = _run(seed);
         return _failure.GetValue(report) is string what ? ((string)_foundBy.GetValue(report)!, what) : null;
     }
-
-    public void Dispose() => _context.Unload();
 }

@@ -18,7 +18,7 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
 
     private MutantFinding? Run(ImmutableArray<SourceEdit> edits, int seedsMax, Action<int> progress)
     {
-        using var assemblies = _compiler.Compile(edits);
+        var assemblies = _compiler.Compile(edits);
         var tried = 0;
         foreach (var seeds in SeedsFor(edits).Take(seedsMax).Chunk(Environment.ProcessorCount))
         {
