@@ -14,15 +14,8 @@ internal sealed class FeedBatch
         (After, Metrics) = (diffs[^1].After, metrics);
         _changes = new FeedChanges[1 + snapshots.Count];
         _changes[0] = new FeedChanges(this, before.Version, diffs);
-
-        // A tracker subscription that fell behind omits changes that cancel out, and a snapshot may lie between them.
-        var hasGap = diffs[0].Before.Version > before.Version;
         for (var i = 0; i < snapshots.Count; i++)
-        {
-            var seen = snapshots[i];
-            var unseen = hasGap && seen.Version < After.Version ? [TopicDiff.Between(seen, After)] : DiffsSince(seen, diffs);
-            _changes[i + 1] = new FeedChanges(this, seen.Version, unseen);
-        }
+            _changes[i + 1] = new FeedChanges(this, snapshots[i].Version, DiffsSince(snapshots[i], diffs));
     }
 
     public TopicView After { get; }

@@ -51,6 +51,9 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         _subscription = await feeds.Tracker.SubscribeAsync(topic).ConfigureAwait(false);
         _view = _subscription.TakeSnapshot();
 
+        // Changes that cancel out for the feed do not for a subscriber whose snapshot lies between them.
+        _subscription.IncludesEmptyDiffs = true;
+
         // Suppress the execution context, so that the enricher does not run as the first subscriber.
         using (ExecutionContext.SuppressFlow())
             _running = Task.WhenAll(Task.Run(() => RunAsync(DeliverBatchesAsync)), Task.Run(() => RunAsync(DeliverSnapshotsAsync)));

@@ -51,6 +51,9 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
 
     internal bool IsDisposed => Volatile.Read(ref _isDisposed) != 0;
 
+    /// <summary>Whether the reader gets a diff after an overflow even if the changes that it missed cancel out.</summary>
+    internal bool IncludesEmptyDiffs { get; set; }
+
     private protected IActorRef Publisher { get; }
 
     /// <summary>
@@ -90,7 +93,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
 
                 var diff = item.Diff ?? Between(_readerState!, item.State!);
                 _readerState = item.State ?? After(_readerState!, diff);
-                if (!IsEmpty(diff))
+                if (IncludesEmptyDiffs || !IsEmpty(diff))
                 {
                     yield return diff;
                 }
