@@ -26,7 +26,14 @@ internal sealed partial class ConnectionPresences
     public async Task SendAsync(string topic, string name, ReadOnlyMemory<byte> json, string? joinable, MessageListener? except)
     {
         Session.TakeMessage(json.Length);
-        var key = await ExclusiveAsync(() => Session.CheckSendAsync(topic, ListedIn(topic)?.Key, joinable, name, _end.Token));
+        var key = await ExclusiveAsync(() =>
+        {
+            // A presence that only the server has tracked counts if the client itself could join with its key.
+            var presence = ListedIn(topic);
+            return presence is { HasClientJoined: false }
+                ? Session.CheckSendAsync(topic, key: null, joinable: presence.Key, name, _end.Token)
+                : Session.CheckSendAsync(topic, presence?.Key, joinable, name, _end.Token);
+        });
         var message = new TopicMessage(topic, name, json, key);
         except?.Skipped = message;
         try

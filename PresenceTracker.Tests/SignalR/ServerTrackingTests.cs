@@ -80,6 +80,15 @@ public sealed class ServerTrackingTests : EdgeTest
         Assert.Equal(["ann", "bob"], _app.Tracker.List(Topic).Keys);
     }
 
+    [Fact]
+    public async Task A_tracked_client_can_send_to_the_topic_only_if_it_may_join()
+    {
+        await _ann.RefusedAsync("Join the topic", "SendToTopic", Topic, "typing", true);
+
+        _authorizer.ClientsMayJoin = true;
+        await _ann.CallAsync("SendToTopic", Topic, "typing", true);
+    }
+
     internal sealed class AuditHub : PresenceHub
     {
         private readonly HubPresence _presence;
