@@ -119,6 +119,9 @@ internal sealed class CallbackSource(HubConnectionContext connection, Outbox out
     {
         private readonly WeakReference<SerializedHubMessage> _encoded = new(encoded);
 
+        // The encoding counts as a copy while it is written. Counting it earlier would make the diffs of every other topic collapse.
+        protected override long PooledBytes => 0;
+
         public ValueTask WriteToAsync(HubConnectionContext connection) =>
             _encoded.TryGetTarget(out var kept) ? connection.WriteAsync(kept) : connection.WriteAsync(message);
     }

@@ -15,6 +15,7 @@ internal sealed class ClientActivity : PipeReader, IDuplexPipe
     private readonly TimeProvider _time;
     private readonly CancellationToken _closed;
     private long _receivedAt;
+    private volatile bool _isAbortedByServer;
 
     private ClientActivity(ConnectionContext connection, TimeProvider time)
     {
@@ -31,6 +32,9 @@ internal sealed class ClientActivity : PipeReader, IDuplexPipe
 
     /// <summary>The time since the client's last sign of life. Closing the transport counts as one.</summary>
     public TimeSpan Silence => _closed.IsCancellationRequested ? TimeSpan.Zero : _time.GetElapsedTime(Volatile.Read(ref _receivedAt));
+
+    /// <summary>Whether the server has aborted the connection. SignalR cancels the read at once, but its token only later.</summary>
+    public bool IsAbortedByServer => _isAbortedByServer;
 
     public static void Watch(ConnectionContext connection, TimeProvider time) =>
         connection.Transport = OfConnection.Value = new ClientActivity(connection, time);
@@ -59,7 +63,12 @@ internal sealed class ClientActivity : PipeReader, IDuplexPipe
 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => _input.AdvanceTo(consumed, examined);
 
-    public override void CancelPendingRead() => _input.CancelPendingRead();
+    public override void CancelPendingRead()
+    {
+        if (!_closed.IsCancellationRequested)
+            _isAbortedByServer = true;
+        _input.CancelPendingRead();
+    }
 
     public override void Complete(Exception? exception = null) => _input.Complete(exception);
 }

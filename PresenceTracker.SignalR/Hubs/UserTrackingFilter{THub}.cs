@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -58,15 +59,29 @@ internal sealed class UserTrackingFilter<THub>(
         }
         catch (Exception failure) when (failure is not OperationCanceledException || !client.IsClosed)
         {
-            // With the leave grace, a rejected user who keeps retrying would stay online.
-            await client.Presences.LeaveAllAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await RemoveRejectedAsync(client);
             throw;
+        }
+
+        if (IsAbortedByHub(context.Context))
+        {
+            await RemoveRejectedAsync(client);
+            return;
         }
 
         // The callbacks start only now, so that a client that the hub rejects receives nothing.
         attempt ??= await TryTrackAsync(client);
         tracker.Background.Observe(nameof(UserTrackingFilter<>), Task.Run(() => RetryAndRunCallbacksAsync(client, attempt)));
     }
+
+    // A requested close aborts the connection too, but its client is expected to reconnect.
+    private static bool IsAbortedByHub(HubCallerContext connection) =>
+        ClientActivity.Current is { IsAbortedByServer: true }
+        && connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested.IsCancellationRequested != true;
+
+    // With the leave grace, a rejected user who keeps retrying would stay online.
+    private static async Task RemoveRejectedAsync(HubClient client) =>
+        await client.Presences.LeaveAllAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private async Task RetryAndRunCallbacksAsync(HubClient client, Attempt attempt)
     {

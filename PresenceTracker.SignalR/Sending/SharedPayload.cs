@@ -16,16 +16,19 @@ internal abstract class SharedPayload(long bytes)
 
     public bool IsLarge => Bytes > LargeBytes;
 
+    /// <summary>The size that counts against the pool.</summary>
+    protected virtual long PooledBytes => Bytes;
+
     public void Hold(BytePool pool)
     {
         if (Interlocked.Increment(ref _holders) == 1)
-            pool.Add(Bytes);
+            pool.Add(PooledBytes);
     }
 
     public void Release(BytePool pool)
     {
         if (Interlocked.Decrement(ref _holders) == 0)
-            pool.Add(-Bytes);
+            pool.Add(-PooledBytes);
     }
 }
 

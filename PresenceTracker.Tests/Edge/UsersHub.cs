@@ -12,6 +12,9 @@ internal sealed class UsersHub(HubPresence presence) : Hub
     /// <summary>A user that the hub's own code rejects.</summary>
     public const string Unwelcome = "unwelcome";
 
+    /// <summary>A user that the hub's own code rejects by aborting the connection.</summary>
+    public const string Aborted = "aborted";
+
     public static ISignalRServerBuilder AddTo(IServiceCollection services, Action<UserTrackingOptions>? configure = null) =>
         services
             .AddSignalR()
@@ -29,8 +32,12 @@ internal sealed class UsersHub(HubPresence presence) : Hub
         app.MapHub<UsersHub>(Path, options => options.TransportSendTimeout = TimeSpan.FromHours(1));
     }
 
-    public override Task OnConnectedAsync() =>
-        Context.UserIdentifier == Unwelcome ? throw new HubException("Go away.") : Task.CompletedTask;
+    public override Task OnConnectedAsync()
+    {
+        if (Context.UserIdentifier == Aborted)
+            Context.Abort();
+        return Context.UserIdentifier == Unwelcome ? throw new HubException("Go away.") : Task.CompletedTask;
+    }
 
     public Task Enter(string room, string status) => presence.TrackAsync(Context, room, key: null, new { status });
 

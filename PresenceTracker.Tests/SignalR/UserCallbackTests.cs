@@ -49,6 +49,20 @@ public sealed class UserCallbackTests : EdgeTest
         await ann.ReceivesAsync(trackAfterConnected ? ["online bob"] : ["online unwelcome", "offline unwelcome", "online bob"]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_user_whose_connection_the_hub_aborts_gets_no_leave_grace(bool trackAfterConnected)
+    {
+        await StartAsync(options => options.TrackAfterConnected = trackAfterConnected);
+        var ann = await ConnectAsync("ann", "list ann");
+
+        Assert.StartsWith("closed", await (await ConnectAsync(UsersHub.Aborted)).NextAsync(), StringComparison.Ordinal);
+
+        await ConnectAsync("bob", "list ann,bob");
+        await ann.ReceivesAsync(trackAfterConnected ? ["online bob"] : ["online aborted", "offline aborted", "online bob"]);
+    }
+
     [Fact]
     public async Task Hanging_list_callbacks_delay_no_other_client_and_time_out()
     {
@@ -94,6 +108,7 @@ public sealed class UserCallbackTests : EdgeTest
         );
         using var waiting = await RawHubSocket.ConnectAsync(new Uri(_app.Url, UsersHub.Path));
         await Expect.UntilAsync(() => sessions.Budget.Copies.Blockers().Length == 1, "the second list to wait");
+        Assert.False(sessions.Budget.Presence.IsFull, "Waiting lists must leave room for the diffs of other topics.");
 
         _time.Advance(TimeSpan.FromSeconds(4));
 
