@@ -29,7 +29,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
 
     [Theory]
     [MemberData(nameof(States))]
-    public async Task A_client_receives_and_sends_only_what_it_may_now(AccessState state)
+    public async Task Every_endpoint_enforces_the_current_access_rights(AccessState state)
     {
         var cells = cluster.Rows.Select((row, index) => new Cell(row, state, cluster, $"{state}-{index:00}")).ToList();
         try
@@ -148,7 +148,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
             Assert.DoesNotContain("too late", witness.Received, StringComparison.Ordinal);
             AssertCode(null, witness, cell);
 
-            // A user whose token has expired stays for the leave grace, to come back unnoticed.
+            // A user whose token has expired stays listed for the leave grace, so that a reconnect causes no leave.
             var stays = row.Joins && cell.State == AccessState.TokenExpired;
             if (stays)
                 Assert.True(Moderator.IsOnline(visitor.Key));
@@ -159,7 +159,8 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
         AssertCode(row.AsksAuthorizer || again is "Banned" or "TokenExpired" ? again : null, await cell.OpenAsync(visitor), cell);
     }
 
-    /// <returns>The codes with which the subscription ends and another one is refused; null where that does not happen.</returns>
+    /// <summary>Applies the cell's access change.</summary>
+    /// <returns>The expected error codes of the open subscription and of a new one; null if it is allowed.</returns>
     private async Task<(string? Ended, string? Again)> ChangeAsync(Cell cell, Probe client)
     {
         var (user, topic) = (cell.Visitor.User!, cell.Visitor.Topic);

@@ -64,7 +64,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
 
         _reading = ReadAsync();
         var presence = new { enabled = kind != ChannelKind.SupabaseBroadcast };
-        await AskAsync(
+        await SendAndWaitAsync(
             visitor,
             "join",
             "phx_join",
@@ -76,23 +76,23 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
             }
         );
         if (kind == ChannelKind.SupabaseTrack && Code is null)
-            await AskAsync(visitor, "track", "presence", new { @event = "track" });
+            await SendAndWaitAsync(visitor, "track", "presence", new { @event = "track" });
     }
 
     public override Task TrySendAsync(Visitor visitor, string text) =>
-        AskAsync(visitor, "late", IsSupabase ? "broadcast" : "said", new { @event = "said", payload = text });
+        SendAndWaitAsync(visitor, "late", IsSupabase ? "broadcast" : "said", new { @event = "said", payload = text });
 
     public override async Task<bool> TrySignOutAsync(Visitor visitor)
     {
         if (IsSupabase)
-            await AskAsync(visitor, "out", "access_token", new { access_token = "anon" });
+            await SendAndWaitAsync(visitor, "out", "access_token", new { access_token = "anon" });
         return IsSupabase;
     }
 
     public override async Task<bool> TryRenewTokenAsync(Visitor visitor)
     {
         if (IsSupabase)
-            await AskAsync(visitor, "renew", "access_token", new { access_token = visitor.Token });
+            await SendAndWaitAsync(visitor, "renew", "access_token", new { access_token = visitor.Token });
         return IsSupabase;
     }
 
@@ -105,7 +105,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
     }
 
     /// <summary>Waits for the reply, or for the end of the connection.</summary>
-    private async Task AskAsync(Visitor visitor, string @ref, string name, object payload)
+    private async Task SendAndWaitAsync(Visitor visitor, string @ref, string name, object payload)
     {
         var frame = JsonSerializer.Serialize<object[]>(["join", @ref, visitor.Topic, name, payload]);
         try
@@ -124,7 +124,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
     {
         try
         {
-            while (polls ? await PollAsync() : await _socket!.ReadAsync() is { } frame && Keep(frame)) { }
+            while (polls ? await PollAsync() : await _socket!.ReadAsync() is { } frame && RecordFrame(frame)) { }
 
             // A kick does not close a channel that is only watched, because the client may subscribe again.
             if (polls || _socket!.CloseReason == "removed")
@@ -134,7 +134,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
         catch (Exception ended)
             when (ended is OperationCanceledException or WebSocketException or ObjectDisposedException or TimeoutException)
         {
-            // The test is over, or the server has cut the connection.
+            // The test has ended, or the server has aborted the connection.
         }
 
         Record(Gone);
@@ -144,11 +144,11 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
     {
         var polled = (await _http.GetFromJsonAsync<JsonObject>(_path, _end.Token))!;
         foreach (var frame in polled["messages"]?.AsArray() ?? [])
-            Keep((string)frame!);
+            RecordFrame((string)frame!);
         return (int)polled["status"]! is 200 or 204;
     }
 
-    private bool Keep(string frame)
+    private bool RecordFrame(string frame)
     {
         Record(frame);
         return true;

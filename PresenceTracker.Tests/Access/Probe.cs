@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Access;
 /// <summary>A client of one endpoint with one subscription or request. It records everything that it receives, as text.</summary>
 internal abstract partial class Probe : IAsyncDisposable
 {
-    /// <summary>Stands for the code where the endpoint only gives a reason, or hides the topic.</summary>
+    /// <summary>A placeholder code for endpoints that return only a reason, or hide the topic.</summary>
     public const string NoCode = "NoCode";
 
     private readonly StringBuilder _received = new();
@@ -72,7 +72,7 @@ internal abstract partial class Probe : IAsyncDisposable
     private static partial Regex CodeMember();
 }
 
-/// <summary>A user of a probe, and where it goes.</summary>
+/// <summary>The user that a probe connects as, and the topic that it uses.</summary>
 /// <param name="User">Null for an anonymous client.</param>
 internal sealed record Visitor(AccessCluster Cluster, string Topic, string? User, DateTimeOffset? Expiry = null)
 {
@@ -83,7 +83,7 @@ internal sealed record Visitor(AccessCluster Cluster, string Topic, string? User
     public string Key => User ?? "guest";
 
     /// <summary>
-    /// The key that is in the topic from the start (0), or arrives at a later step. It is also the text of that step's message.
+    /// The marker key that is tracked in a step, and the text of that step's message. Marker 0 is present from the start.
     /// </summary>
     public string Mark(int step) => $"{Topic}-mark{step}";
 

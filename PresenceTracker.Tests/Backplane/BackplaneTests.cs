@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace PresenceTracker.Tests.Backplane;
 
 /// <summary>
-/// Three servers, of which two have presence too, with clients of both protocols, one of which polls: what one server can do they do
-/// together.
+/// Three servers with the backplane must behave like one. Two of them also use presence. The clients use JSON and MessagePack, and one uses
+/// long polling.
 /// </summary>
 public sealed class BackplaneTests : EdgeTest
 {
@@ -31,7 +31,7 @@ public sealed class BackplaneTests : EdgeTest
 
         foreach (var server in _servers)
         {
-            await Expect.UntilAsync(() => server.Tracker.Nodes.Count == 3, "all to know each other");
+            await Expect.UntilAsync(() => server.Tracker.Nodes.Count == 3, "all servers to know each other");
         }
 
         _clients.Add(Ending(await EchoClient.ConnectAsync(_servers[0], "json", "ann")));
@@ -40,31 +40,31 @@ public sealed class BackplaneTests : EdgeTest
         _clients.Add(Ending(await EchoClient.ConnectAsync(_servers[2], "messagepack", "ann")));
     }
 
-    // Each kind is followed by a word to all, so that who hears that next has not heard what was not for it.
+    // Each client asserts its exact sequence of messages, so the final broadcast exposes any misdelivered one.
     [Fact]
-    public async Task Every_way_to_address_clients_reaches_them_on_all_servers_and_nobody_else()
+    public async Task Each_client_selector_reaches_exactly_its_recipients_on_all_servers()
     {
         await Ann.CallAsync("All", "to all");
-        await HearAsync("to all", Ann, Bob, Cid, Dan);
+        await AssertReceivedAsync("to all", Ann, Bob, Cid, Dan);
         await Ann.CallAsync("Others", "to others");
-        await HearAsync("to others", Bob, Cid, Dan);
+        await AssertReceivedAsync("to others", Bob, Cid, Dan);
         await Ann.CallAsync("AllExcept", "except", new[] { Bob.Id, Ann.Id });
-        await HearAsync("except", Cid, Dan);
+        await AssertReceivedAsync("except", Cid, Dan);
         await Bob.CallAsync("Client", Cid.Id, "to one");
-        await HearAsync("to one", Cid);
+        await AssertReceivedAsync("to one", Cid);
         await Bob.CallAsync("ManyClients", new[] { Cid.Id, Bob.Id }, "to two");
-        await HearAsync("to two", Bob, Cid);
+        await AssertReceivedAsync("to two", Bob, Cid);
         await Cid.CallAsync("User", "ann", "to a user");
-        await HearAsync("to a user", Ann, Dan);
+        await AssertReceivedAsync("to a user", Ann, Dan);
         await Cid.CallAsync("ManyUsers", new[] { "ann", null, "bob", "ann" }, "to users");
-        await HearAsync("to users", Ann, Bob, Dan);
+        await AssertReceivedAsync("to users", Ann, Bob, Dan);
         await _servers[2].Context.Clients.All.SendAsync("Echo", "from outside a hub");
-        await HearAsync("from outside a hub", Ann, Bob, Cid, Dan);
-        await CloseATabOfAnnAsync();
+        await AssertReceivedAsync("from outside a hub", Ann, Bob, Cid, Dan);
+        await OpenAndCloseExtraTabAsync();
         await Cid.CallAsync("User", "ann", "to the rest of a user");
-        await HearAsync("to the rest of a user", Ann, Dan);
+        await AssertReceivedAsync("to the rest of a user", Ann, Dan);
         await Ann.CallAsync("All", "end");
-        await HearAsync("end", Ann, Bob, Cid, Dan);
+        await AssertReceivedAsync("end", Ann, Bob, Cid, Dan);
     }
 
     [Fact]
@@ -77,28 +77,28 @@ public sealed class BackplaneTests : EdgeTest
         await Ann.CallAsync("Add", "nobody", "red");
         await Dan.CallAsync("Add", Ann.Id, "of the first server");
         await Bob.CallAsync("Group", "of the first server", "to the first");
-        await HearAsync("to the first", Ann);
+        await AssertReceivedAsync("to the first", Ann);
         await Dan.CallAsync("Join", "blue");
         await Dan.CallAsync("Group", "red", "to red");
-        await HearAsync("to red", Ann, Bob, Cid);
+        await AssertReceivedAsync("to red", Ann, Bob, Cid);
         await Bob.CallAsync("OthersInGroup", "red", "to others in red");
-        await HearAsync("to others in red", Ann, Cid);
+        await AssertReceivedAsync("to others in red", Ann, Cid);
         await Bob.CallAsync("GroupExcept", "red", "except", new[] { Cid.Id, null });
-        await HearAsync("except", Ann, Bob);
+        await AssertReceivedAsync("except", Ann, Bob);
         await Bob.CallAsync("ManyGroups", new[] { "red", "blue" }, "to both");
-        await HearAsync("to both", Ann, Bob, Cid, Dan);
+        await AssertReceivedAsync("to both", Ann, Bob, Cid, Dan);
 
         await Ann.CallAsync("Remove", Cid.Id, "red");
         await Ann.CallAsync("Remove", Dan.Id, "red");
         await Bob.Connection.StopAsync();
         await Dan.CallAsync("Group", "red", "after");
-        await HearAsync("after", Ann);
+        await AssertReceivedAsync("after", Ann);
         await Ann.CallAsync("All", "end");
-        await HearAsync("end", Ann, Cid, Dan);
+        await AssertReceivedAsync("end", Ann, Cid, Dan);
     }
 
     [Fact]
-    public async Task Whoever_has_joined_hears_what_any_server_sends_after_that()
+    public async Task A_group_member_receives_messages_from_any_server_as_soon_as_its_join_returns()
     {
         for (var i = 0; i < 100; i++)
         {
@@ -109,7 +109,7 @@ public sealed class BackplaneTests : EdgeTest
     }
 
     [Fact]
-    public async Task What_one_server_sends_comes_in_order_a_long_text_whole_and_each_is_encoded_once()
+    public async Task Messages_from_one_server_arrive_complete_and_in_order_and_are_encoded_once()
     {
         var texts = Enumerable.Range(0, 300).Select(i => i % 100 == 50 ? new string('x', 300_000) : $"{i}").ToArray();
         foreach (var text in texts)
@@ -117,12 +117,12 @@ public sealed class BackplaneTests : EdgeTest
             await _servers[0].Context.Clients.All.SendAsync("Echo", text);
         }
 
-        await HearAllAsync(texts, Ann, Bob, Cid, Dan);
+        await AssertReceivedAllAsync(texts, Ann, Bob, Cid, Dan);
         Assert.Equal([texts.Length, 0, 0], _servers.Select(server => server.Json.Encoded.GetValueOrDefault("Echo")));
     }
 
     [Fact]
-    public async Task A_connection_that_fails_does_not_keep_its_group_from_hearing()
+    public async Task A_failing_connection_does_not_block_delivery_to_its_group()
     {
         var (input, output) = (new Pipe(), new Pipe());
         await output.Writer.CompleteAsync();
@@ -139,30 +139,30 @@ public sealed class BackplaneTests : EdgeTest
         await Cid.CallAsync("Join", "red");
         await Dan.CallAsync("Join", "red");
 
-        // One after the other: there is no order between what two servers send.
+        // Wait between the sends, because messages from different servers are not ordered.
         await Ann.CallAsync("Group", "red", "from another server");
-        await HearAsync("from another server", Cid, Dan);
+        await AssertReceivedAsync("from another server", Cid, Dan);
         await Cid.CallAsync("Group", "red", "from its own");
-        await HearAsync("from its own", Cid, Dan);
-        await Expect.UntilAsync(() => failing.ConnectionAborted.IsCancellationRequested, "its end");
+        await AssertReceivedAsync("from its own", Cid, Dan);
+        await Expect.UntilAsync(() => failing.ConnectionAborted.IsCancellationRequested, "the failing connection to be aborted");
     }
 
-    /// <summary>A hub that tells the others of somebody who has gone, with the token of that connection, cut them all off.</summary>
+    /// <summary>A hub may announce a disconnect with that connection's canceled token. This must not abort the recipients.</summary>
     [Fact]
-    public async Task What_is_sent_with_a_token_that_is_cancelled_arrives_and_nobody_is_cut_off()
+    public async Task A_send_with_a_canceled_token_is_delivered_and_closes_no_connection()
     {
         var cancelled = new CancellationToken(canceled: true);
         await _servers[2].Context.Clients.All.SendAsync("Echo", "ann has gone", cancelled);
         await _servers[2].Context.Clients.Client(Cid.Id).SendAsync("Echo", "to one", cancelled);
 
-        await HearAsync("ann has gone", Ann, Bob, Cid, Dan);
-        await HearAsync("to one", Cid);
+        await AssertReceivedAsync("ann has gone", Ann, Bob, Cid, Dan);
+        await AssertReceivedAsync("to one", Cid);
         await Cid.CallAsync("All", "still here");
-        await HearAsync("still here", Ann, Bob, Cid, Dan);
+        await AssertReceivedAsync("still here", Ann, Bob, Cid, Dan);
     }
 
     [Fact]
-    public async Task A_client_of_any_server_gives_results_errors_and_the_word_that_it_has_gone()
+    public async Task Client_invocations_report_results_errors_and_disconnects_across_servers()
     {
         foreach (var client in new[] { Ann, Bob, Cid })
         {
@@ -178,9 +178,9 @@ public sealed class BackplaneTests : EdgeTest
                 StringComparison.Ordinal
             );
             await Assert.ThrowsAsync<HubException>(() => remote.InvokeAsync<int>("Name", "no number", CancellationToken.None).InTime());
-            using var soon = new CancellationTokenSource();
-            var cancelled = remote.InvokeAsync<int>("Wait", soon.Token);
-            await soon.CancelAsync();
+            using var cancellation = new CancellationTokenSource();
+            var cancelled = remote.InvokeAsync<int>("Wait", cancellation.Token);
+            await cancellation.CancelAsync();
             Assert.Contains(
                 "canceled",
                 (await Assert.ThrowsAsync<HubException>(() => cancelled.InTime())).Message,
@@ -194,7 +194,7 @@ public sealed class BackplaneTests : EdgeTest
     }
 
     [Fact]
-    public async Task A_client_of_the_first_server_is_asked_by_the_last_and_can_return_a_large_result()
+    public async Task A_client_on_another_server_can_return_a_large_result()
     {
         Ann.Connection.On("Text", (int length) => new string('x', length));
         var ann = _servers[2].Context.Clients.Client(Ann.Id);
@@ -204,7 +204,7 @@ public sealed class BackplaneTests : EdgeTest
     }
 
     [Fact]
-    public async Task Others_go_on_when_a_server_stops_and_who_waits_for_its_client_is_told()
+    public async Task Stopping_a_server_fails_invocations_of_its_clients_and_leaves_other_servers_working()
     {
         Cid.Connection.On<int>("Wait", () => new TaskCompletionSource<int>().Task);
         var waiting = _servers[0].Context.Clients.Client(Cid.Id).InvokeAsync<int>("Wait", CancellationToken.None);
@@ -213,10 +213,10 @@ public sealed class BackplaneTests : EdgeTest
 
         await Assert.ThrowsAsync<IOException>(() => waiting.InTime());
         await Ann.CallAsync("All", "still here");
-        await HearAsync("still here", Ann, Bob);
+        await AssertReceivedAsync("still here", Ann, Bob);
     }
 
-    private async Task CloseATabOfAnnAsync()
+    private async Task OpenAndCloseExtraTabAsync()
     {
         await using var tab = await EchoClient.ConnectAsync(_servers[0], user: "ann");
         var (id, answer) = (tab.Id, "");
@@ -231,9 +231,9 @@ public sealed class BackplaneTests : EdgeTest
         }
     }
 
-    private static Task HearAsync(string text, params EchoClient[] clients) => HearAllAsync([text], clients);
+    private static Task AssertReceivedAsync(string text, params EchoClient[] clients) => AssertReceivedAllAsync([text], clients);
 
-    private static async Task HearAllAsync(string[] texts, params EchoClient[] clients)
+    private static async Task AssertReceivedAllAsync(string[] texts, params EchoClient[] clients)
     {
         foreach (var client in clients)
         {

@@ -21,7 +21,7 @@ public sealed class CutServerTests : EdgeTest
         network.Cut(ports[2], ports[..2], CutManner.Reset);
         await Expect.UntilAsync(
             () => a.Tracker.Nodes.Concat(b.Tracker.Nodes).Count(node => node.State == NodeState.Down) == 2,
-            "it to be down"
+            "both servers to mark the third as down"
         );
 
         await a.Context.Groups.RemoveFromGroupAsync(bob.Id, "private").InTime();
@@ -40,7 +40,10 @@ public sealed class CutServerTests : EdgeTest
         Assert.Equal(1, atA.Read("presence.backplane.rejected"));
         network.Heal();
 
-        await Expect.UntilAsync(() => atA.Read("presence.backplane.queued") + atB.Read("presence.backplane.queued") == 0, "confirmations");
+        await Expect.UntilAsync(
+            () => atA.Read("presence.backplane.queued") + atB.Read("presence.backplane.queued") == 0,
+            "all group changes to be confirmed"
+        );
         foreach (var group in new[] { "private", "removed ab", "removed ba", "added ab", "added ba" })
         {
             await a.Context.Clients.Group(group).SendAsync("Echo", group);

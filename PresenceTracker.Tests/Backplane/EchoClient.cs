@@ -3,15 +3,15 @@ using Microsoft.AspNetCore.Http.Connections;
 
 namespace PresenceTracker.Tests.Backplane;
 
-/// <summary>A client of <see cref="EchoHub"/>, and what it has heard.</summary>
+/// <summary>A client of <see cref="EchoHub"/> that records the messages it receives.</summary>
 internal sealed class EchoClient : IAsyncDisposable
 {
-    private readonly Channel<string> _heard = Channel.CreateUnbounded<string>();
+    private readonly Channel<string> _received = Channel.CreateUnbounded<string>();
 
     private EchoClient(HubConnection connection)
     {
         Connection = connection;
-        connection.On<string>("Echo", text => _heard.Writer.TryWrite(text));
+        connection.On<string>("Echo", text => _received.Writer.TryWrite(text));
     }
 
     public HubConnection Connection { get; }
@@ -35,23 +35,23 @@ internal sealed class EchoClient : IAsyncDisposable
         var builder = new HubConnectionBuilder().WithUrl(new Uri(server, $"{EchoHub.Path}?user={user}"), transport);
         var client = new EchoClient((protocol == "json" ? builder : builder.AddMessagePackProtocol()).Build());
         await client.Connection.StartAsync().InTime();
-        await client.CallAsync("Here");
+        await client.CallAsync("Ping");
         return client;
     }
 
     public Task CallAsync(string method, params object?[] arguments) => Connection.InvokeCoreAsync(method, arguments).InTime();
 
-    /// <summary>What it hears next is this, and nothing else came before.</summary>
+    /// <summary>Asserts that exactly these messages arrive next.</summary>
     public async Task HearsAsync(params string[] texts)
     {
         using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
         foreach (var text in texts)
         {
-            Assert.Equal(text, await _heard.Reader.ReadAsync(timeout.Token));
+            Assert.Equal(text, await _received.Reader.ReadAsync(timeout.Token));
         }
     }
 
-    public Task<string> NextAsync() => _heard.Reader.ReadAsync().AsTask().InTime();
+    public Task<string> NextAsync() => _received.Reader.ReadAsync().AsTask().InTime();
 
     public ValueTask DisposeAsync() => Connection.DisposeAsync();
 }

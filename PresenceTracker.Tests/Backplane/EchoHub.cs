@@ -1,18 +1,20 @@
 namespace PresenceTracker.Tests.Backplane;
 
-/// <summary>Does for a client what any hub can do.</summary>
+/// <summary>Exposes SignalR's client selectors and group operations as hub methods.</summary>
 internal sealed class EchoHub : Hub
 {
     public const string Path = "/echo";
 
-    /// <summary>Answers once the server knows the connection: that is later than the client says that it has started.</summary>
-    public Task Here() => Task.CompletedTask;
+    /// <summary>
+    /// A reply proves that the server has registered the connection, which happens after the client's StartAsync returns.
+    /// </summary>
+    public Task Ping() => Task.CompletedTask;
 
-    /// <summary>Has the hub tell the others when this connection ends.</summary>
-    public void AtEnd(string text) => Context.Items[nameof(AtEnd)] = text;
+    /// <summary>Sets a message to send to the other clients when this connection closes.</summary>
+    public void SendOnDisconnect(string text) => Context.Items[nameof(SendOnDisconnect)] = text;
 
     public override Task OnDisconnectedAsync(Exception? exception) =>
-        Context.Items.TryGetValue(nameof(AtEnd), out var text) ? Clients.Others.SendAsync("Echo", text) : Task.CompletedTask;
+        Context.Items.TryGetValue(nameof(SendOnDisconnect), out var text) ? Clients.Others.SendAsync("Echo", text) : Task.CompletedTask;
 
     public Task All(string text) => Clients.All.SendAsync("Echo", text);
 

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Tests.Backplane;
 
 /// <summary>
-/// Three nodes and the node of a connection change its groups, one call after the other. Partitions last up to hours. Changes arrive late,
-/// twice and in any order, and a node that has just returned misses them. In the end, the connection must be in exactly the groups
-/// whose last call was an add.
+/// Four nodes, including the connection's own, change a connection's groups in sequential calls. Partitions last up to hours. Changes are
+/// delayed, duplicated and reordered, and a node that has just reconnected misses them. In the end, the connection must be in exactly the
+/// groups whose last call was an add.
 /// </summary>
 public sealed class GroupConvergenceTests
 {
@@ -13,7 +13,7 @@ public sealed class GroupConvergenceTests
     [Theory]
     [InlineData(true, Second / 2)]
     [InlineData(false, 3_600 * Second)]
-    public void The_later_call_wins(bool hasPartitions, long skewMax)
+    public void Group_membership_converges_to_the_last_call(bool hasPartitions, long skewMax)
     {
         for (var seed = 0; seed < 200; seed++)
         {
@@ -58,7 +58,7 @@ public sealed class GroupConvergenceTests
         Assert.Equal(0, pending.Bytes);
     }
 
-    /// <returns>The groups for which the last call has not won.</returns>
+    /// <returns>The groups whose final membership contradicts their last call.</returns>
     private static List<string> Run(int seed, bool hasPartitions, long skewMax, bool ignoresStamps)
     {
         var random = new Random(seed);
@@ -72,7 +72,7 @@ public sealed class GroupConvergenceTests
         {
             if (hasPartitions && random.Next(8) == 0)
                 SetReachable(!isReachable);
-            Pass(TimeSpan.FromSeconds(!isReachable && random.Next(10) == 0 ? 3_600 : 1));
+            Advance(TimeSpan.FromSeconds(!isReachable && random.Next(10) == 0 ? 3_600 : 1));
             var (caller, group, isRemoval) = (random.Next(4), $"g{random.Next(5)}", random.Next(2) == 0);
             if (caller == nodes.Length)
                 owner.Apply(group, isRemoval, now.Ticks + skews[caller]);
@@ -83,25 +83,25 @@ public sealed class GroupConvergenceTests
 
         SetReachable(true);
         for (var second = 0; second < 60 || inFlight.Count > 0; second++)
-            Pass(TimeSpan.FromSeconds(1));
+            Advance(TimeSpan.FromSeconds(1));
         Assert.All(nodes, node => Assert.Equal(0, node.Bytes));
         return [.. lastCalls.Where(call => owner.Contains(call.Key) != call.Value).Select(call => call.Key)];
 
         void Call(PendingGroupChanges node, string group, bool isRemoval, long clock)
         {
-            var rejectedFor = 0L;
+            var conflictingStamp = 0L;
             do
             {
-                var change = node.Stamp(Connection, group, isRemoval, clock, rejectedFor);
+                var change = node.Stamp(Connection, group, isRemoval, clock, conflictingStamp);
                 foreach (var other in nodes.Where(other => other != node && random.Next(3) == 0))
                     other.Observe(change);
                 if (random.Next(4) == 0)
                     inFlight.Add((node, change));
                 if (Responds())
-                    rejectedFor = Deliver(node, change);
+                    conflictingStamp = Deliver(node, change);
                 else
                     Assert.True(node.NotFound(change, now, !isReachable));
-            } while (rejectedFor != 0);
+            } while (conflictingStamp != 0);
         }
 
         bool Responds() => isReachable && now >= respondsAt;
@@ -115,7 +115,7 @@ public sealed class GroupConvergenceTests
                 Array.ForEach(nodes, node => node.NodeLost(now));
         }
 
-        void Pass(TimeSpan time)
+        void Advance(TimeSpan time)
         {
             now += time;
             foreach (var node in nodes)

@@ -3,22 +3,22 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 
 namespace PresenceTracker.Tests.Backplane;
 
-/// <summary>A server of <see cref="EchoHub"/> that has others beside it.</summary>
+/// <summary>One of several servers that host <see cref="EchoHub"/>.</summary>
 internal sealed class HubServer : EdgeServer
 {
     private HubServer(WebApplication app, CountingProtocol json)
         : base(app) => Json = json;
 
-    /// <summary>The protocol of its clients that speak JSON.</summary>
+    /// <summary>The server's JSON protocol, which counts encoded messages.</summary>
     public CountingProtocol Json { get; }
 
     public IHubContext<EchoHub> Context => Services.GetRequiredService<IHubContext<EchoHub>>();
 
     public HubLifetimeManager<EchoHub> Connections => Services.GetRequiredService<HubLifetimeManager<EchoHub>>();
 
-    /// <param name="seed">Another server; null for the first.</param>
-    /// <param name="add">Adds the backplane, and what else the hubs have.</param>
-    /// <param name="hocon">More settings of its node.</param>
+    /// <param name="seed">The server to join, or null for the first server.</param>
+    /// <param name="add">Registers the backplane and any other hub services.</param>
+    /// <param name="hocon">Additional node settings.</param>
     public static async Task<HubServer> StartAsync(HubServer? seed, Action<ISignalRServerBuilder> add, string hocon = "")
     {
         var builder = NewBuilder($"akka.loglevel = OFF\n{hocon}", seed);

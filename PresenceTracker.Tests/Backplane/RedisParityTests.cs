@@ -14,13 +14,13 @@ public sealed class RedisParityTests(ITestOutputHelper output) : EdgeTest
 
     // A shutdown waits for a limited time, which a stall of the machine can use up.
     [Fact]
-    public Task The_presence_backplane_passes() =>
+    public Task The_presence_backplane_passes_the_parity_scenario() =>
         MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(0.5), () =>
             RunAsync(signalR => signalR.AddPresenceBackplane(), isolatesClients: true)
         );
 
     [ProgramFact("redis-server", "redis-server")]
-    public async Task The_Redis_backplane_passes()
+    public async Task The_Redis_backplane_passes_the_parity_scenario()
     {
         var port = FreePorts.Take();
         var redis = Ending(
@@ -57,7 +57,7 @@ public sealed class RedisParityTests(ITestOutputHelper output) : EdgeTest
 
         await _first.Context.Clients.Group("left").SendAsync("Echo", "to nobody");
         await _first.Context.Clients.Group("room").SendAsync("Echo", "to the room");
-        await BothHearAsync("to the room");
+        await AssertBothReceiveAsync("to the room");
     }
 
     private async Task AClientThatStopsReadingDelaysNoSenderAsync(bool isolatesClients)
@@ -73,7 +73,7 @@ public sealed class RedisParityTests(ITestOutputHelper output) : EdgeTest
         if (isolatesClients)
             await _ann.HearsAsync(texts);
 
-        // It was connected all along, and has missed nothing.
+        // The stalled client stayed connected and missed nothing.
         foreach (var text in texts)
         {
             Assert.Equal(text, await stalled.ReadAsync());
@@ -87,14 +87,14 @@ public sealed class RedisParityTests(ITestOutputHelper output) : EdgeTest
     {
         var text = new string('x', 3_000_000);
         await _first.Context.Clients.All.SendAsync("Echo", text).InTime();
-        await BothHearAsync(text);
+        await AssertBothReceiveAsync(text);
     }
 
     /// <summary>A host starts, sends and stops. A service that was registered before the backplane sends as it stops.</summary>
     private async Task MessagesOfAShortJobArriveAsync(params string[] texts)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddHostedService<Farewell>();
+        builder.Services.AddHostedService<SendOnStopService>();
         _addBackplane(builder.Services.AddSignalR());
         builder.Services.AddPresenceTracker(options =>
         {
@@ -113,12 +113,12 @@ public sealed class RedisParityTests(ITestOutputHelper output) : EdgeTest
             await job.StopAsync().InTime();
         }
 
-        await BothHearAsync([.. texts, "farewell"]);
+        await AssertBothReceiveAsync([.. texts, "farewell"]);
     }
 
-    private Task BothHearAsync(params string[] texts) => Task.WhenAll(_ann.HearsAsync(texts), _bob.HearsAsync(texts));
+    private Task AssertBothReceiveAsync(params string[] texts) => Task.WhenAll(_ann.HearsAsync(texts), _bob.HearsAsync(texts));
 
-    private sealed class Farewell(IHubContext<EchoHub> hub) : IHostedService
+    private sealed class SendOnStopService(IHubContext<EchoHub> hub) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -3,7 +3,7 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Backplane;
 
-/// <summary>What happens to a client that does not read, and how much memory waits for it.</summary>
+/// <summary>Disconnection of clients that stop reading, and the memory that their queued messages use.</summary>
 public sealed class SlowClientTests : EdgeTest
 {
     private const int Budget = 512 * 1024;

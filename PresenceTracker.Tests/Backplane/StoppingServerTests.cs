@@ -5,30 +5,30 @@ namespace PresenceTracker.Tests.Backplane;
 
 public sealed class StoppingServerTests : EdgeTest
 {
-    /// <summary>Its node left before its clients, who were told "ok" for what nobody heard.</summary>
+    /// <summary>If the node left the cluster before its connections closed, their last sends would succeed but be lost.</summary>
     [Fact]
-    public async Task What_is_said_on_a_server_that_stops_reaches_others_until_its_connections_are_closed()
+    public async Task A_stopping_server_forwards_messages_until_its_connections_are_closed()
     {
         var first = Ending(await HubServer.StartAsync(null, signalR => signalR.AddPresenceBackplane()));
         var second = Ending(await HubServer.StartAsync(first, signalR => signalR.AddPresenceBackplane()));
         var (ann, ben) = (Ending(await EchoClient.ConnectAsync(first)), Ending(await EchoClient.ConnectAsync(second)));
-        await ann.CallAsync("AtEnd", "ann has gone");
+        await ann.CallAsync("SendOnDisconnect", "ann has gone");
 
         await first.StopAsync().InTime();
 
         await ben.HearsAsync("ann has gone");
     }
 
-    /// <summary>Its node leaves the cluster, so whoever stayed would hear nothing from other servers until this one is gone.</summary>
+    /// <summary>The node is leaving the cluster, so a new client would miss the messages of other servers.</summary>
     [Fact]
-    public async Task Who_comes_to_a_server_that_stops_is_not_let_in()
+    public async Task A_stopping_server_rejects_new_connections()
     {
         var server = Ending(await HubServer.StartAsync(null, signalR => signalR.AddPresenceBackplane()));
         Ending(await EchoClient.ConnectAsync(server));
         server.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
         var late = Ending(new HubConnectionBuilder().WithUrl(new Uri(server.Url, EchoHub.Path)).Build());
 
-        // Not connected first and ended then: a client would be back at once, again and again.
+        // The connection attempt itself must fail. A client that is accepted and then closed would reconnect in a tight loop.
         await Assert.ThrowsAnyAsync<Exception>(() => late.StartAsync().InTime());
     }
 

@@ -8,13 +8,13 @@ using PresenceTracker.Blazor;
 
 namespace PresenceTracker.Tests.Blazor;
 
-/// <summary>A page as the server has it: its services, and what Blazor tells of its circuit.</summary>
+/// <summary>Simulates the service scope and circuit events of a Blazor Server page.</summary>
 internal sealed class BlazorPage : IAsyncDisposable
 {
     private readonly AsyncServiceScope _scope;
     private readonly CircuitHandler _circuit;
 
-    /// <param name="userId">Null for a visitor.</param>
+    /// <param name="userId">Null for an anonymous visitor.</param>
     public BlazorPage(IServiceProvider application, string? userId = null)
     {
         _scope = application.CreateAsyncScope();
@@ -45,7 +45,7 @@ internal sealed class BlazorPage : IAsyncDisposable
 
     public Task LoseAsync() => _circuit.OnConnectionDownAsync(null!, CancellationToken.None);
 
-    /// <summary>As the browser says it when it closes a page.</summary>
+    /// <summary>Raises the circuit events that occur when the browser closes the page.</summary>
     public async Task CloseAsync()
     {
         await LoseAsync();

@@ -6,11 +6,11 @@ using PresenceTracker.Blazor;
 
 namespace PresenceTracker.Tests.Blazor;
 
-/// <summary>The component on a page that is connected.</summary>
+/// <summary><see cref="PresenceList"/> on an interactive page.</summary>
 public sealed class PresenceListTests : EdgeTest
 {
     [Fact]
-    public async Task A_visitor_who_gives_a_name_is_listed_by_it()
+    public async Task Setting_the_key_replaces_the_guest_presence()
     {
         var node = Ending(PresenceNode.StartInMemory());
         await node.Tracker.Ready.InTime();
@@ -32,7 +32,7 @@ public sealed class PresenceListTests : EdgeTest
         await Expect.UntilAsync(() => node.Tracker.List(Room).KeyCount == 1, "the guest to be listed");
         await page.Presence.JoinAsync(Room, key: null, new { page = 3 });
 
-        // The component is given its parameters anew, and has no meta.
+        // Rendering the component again without a Meta parameter must keep the existing meta.
         var welcome = await shown.Task;
         await welcome.ShowAsync(null);
         Assert.Equal("""{"page":3}""", Assert.Single(node.Tracker.List(Room)).Meta.ToString());

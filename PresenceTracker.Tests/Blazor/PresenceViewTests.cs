@@ -9,13 +9,13 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Blazor;
 
-/// <summary>The component behaves the same with the services of a circuit and with those of a browser.</summary>
+/// <summary><see cref="PresenceView"/> behaves the same in Blazor Server and in WebAssembly.</summary>
 public sealed class PresenceViewTests : EdgeTest
 {
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task It_joins_updates_and_leaves(bool isBrowser)
+    public async Task The_view_joins_updates_and_leaves_as_its_parameters_change(bool isBrowser)
     {
         var app = Ending(
             await HubApp.StartAsync("presence.leave-grace = 1 h", map: HubApp.SignInByQuery, add: services =>
@@ -78,7 +78,7 @@ public sealed class PresenceViewTests : EdgeTest
     }
 
     [Fact]
-    public async Task Without_its_services_it_names_the_missing_call()
+    public async Task Missing_services_cause_an_error_that_names_AddPresenceClient()
     {
         await using var services = new ServiceCollection().BuildServiceProvider();
         await using var page = new Page(services);

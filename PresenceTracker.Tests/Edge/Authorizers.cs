@@ -2,7 +2,7 @@ using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>Lets everybody join, list and watch everything.</summary>
+/// <summary>Allows every join, list and watch.</summary>
 internal class OpenAuthorizer : IPresenceAuthorizer
 {
     public virtual ValueTask<PresenceAccess> MayJoinAsync(
@@ -30,7 +30,7 @@ internal class OpenAuthorizer : IPresenceAuthorizer
     ) => new(PresenceAccess.Allowed);
 }
 
-/// <summary>Lets everybody into the lobby and nowhere else, and nobody say which role they have.</summary>
+/// <summary>Allows only the topic "lobby". Rejects the key "admin" and any meta that contains a role.</summary>
 internal sealed class KeepOutAuthorizer : IPresenceAuthorizer
 {
     public ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
@@ -57,7 +57,7 @@ internal sealed class KeepOutAuthorizer : IPresenceAuthorizer
         isAllowed ? PresenceAccess.Allowed : PresenceAccess.Refused(reason);
 }
 
-/// <summary>Nobody enters the cellar, and who has signed in speaks for nobody else.</summary>
+/// <summary>Rejects the topic "cellar", and requires authenticated users to join with their own id as the key.</summary>
 internal sealed class HouseRulesAuthorizer : OpenAuthorizer
 {
     public override ValueTask<PresenceAccess> MayJoinAsync(
@@ -74,7 +74,7 @@ internal sealed class HouseRulesAuthorizer : OpenAuthorizer
         new(topic == "cellar" ? PresenceAccess.Refused("nobody may enter the cellar") : PresenceAccess.Allowed);
 }
 
-/// <summary>Lets nobody be present but Ann, and everybody watch.</summary>
+/// <summary>Allows only the key "ann" to join. Any caller may list and watch.</summary>
 internal sealed class OnlyAnnAuthorizer : OpenAuthorizer
 {
     public override ValueTask<PresenceAccess> MayJoinAsync(
@@ -85,14 +85,14 @@ internal sealed class OnlyAnnAuthorizer : OpenAuthorizer
     ) => new(key == "ann" ? PresenceAccess.Allowed : PresenceAccess.Refused($"{key} is not ann"));
 }
 
-/// <summary>Says nothing to who joins the topic of this name, also not when the call is cancelled.</summary>
+/// <summary>Blocks a join of the topic "silent", and ignores cancellation.</summary>
 internal sealed class SilentAuthorizer : OpenAuthorizer
 {
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task Asked => _asked.Task;
 
-    /// <summary>For who does not want silence for ever.</summary>
+    /// <summary>Complete this to allow the blocked join.</summary>
     public TaskCompletionSource Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public override async ValueTask<PresenceAccess> MayJoinAsync(

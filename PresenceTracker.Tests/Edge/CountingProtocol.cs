@@ -5,12 +5,12 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>The JSON protocol, which tells how often it was asked to encode what.</summary>
+/// <summary>The JSON hub protocol, with a count of the messages that it encodes.</summary>
 internal sealed class CountingProtocol : IHubProtocol
 {
     private readonly JsonHubProtocol _json = new();
 
-    /// <summary>By the name of the message.</summary>
+    /// <summary>The number of encodings, by message name.</summary>
     public ConcurrentDictionary<string, int> Encoded { get; } = new();
 
     /// <summary>Called with the name of each message, before it is encoded.</summary>

@@ -8,14 +8,12 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>
-/// A server with a node within the test process, on free ports, and a client of its HTTP API. Disposing it stops it as SIGTERM does.
-/// </summary>
+/// <summary>An in-process web server and node on free ports, with a client for its HTTP API. Disposing it shuts it down.</summary>
 internal abstract class EdgeServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
 
-    /// <param name="app">It has started.</param>
+    /// <param name="app">An application that is already started.</param>
     protected EdgeServer(WebApplication app)
     {
         _app = app;
@@ -45,7 +43,7 @@ internal abstract class EdgeServer : IAsyncDisposable
 
     public async Task<JsonObject> GetAsync(string path) => (await Http.GetFromJsonAsync<JsonObject>(path))!;
 
-    /// <returns>The ref.</returns>
+    /// <returns>The ref of the tracked presence.</returns>
     public async Task<string> PutAsync(string topic, string key, string meta = "{}", string query = "?lease=1h")
     {
         using var response = await Http.PutAsync(PathOf(topic, key, query), new StringContent(meta));
@@ -62,7 +60,7 @@ internal abstract class EdgeServer : IAsyncDisposable
 
     public Task<EventReader> WatchAsync(string topic, string query = "") => EventReader.OpenAsync(Http, PathOf(topic, "events" + query));
 
-    /// <summary>Crashes a shard, by default so often that it stays down.</summary>
+    /// <summary>Crashes a shard. The default number of crashes exceeds the restart limit, so the shard stays down.</summary>
     public async Task BreakShardAsync(int shard, int crashes = 3)
     {
         var actor = await Node.System.ActorSelection($"{ActorPaths.Root}/shard-{shard}").ResolveOne(Expect.WaitTimeout);
@@ -80,10 +78,10 @@ internal abstract class EdgeServer : IAsyncDisposable
         await _app.DisposeAsync();
     }
 
-    /// <summary>An application with a node, which nobody has started yet.</summary>
-    /// <param name="hocon">Settings of the node.</param>
-    /// <param name="first">Whose node it joins; null for none.</param>
-    /// <param name="url">Where it serves.</param>
+    /// <summary>Creates the builder of an application with a presence node.</summary>
+    /// <param name="hocon">The node's settings.</param>
+    /// <param name="first">The server to use as a seed, or null to start a new cluster.</param>
+    /// <param name="url">The URL to listen on.</param>
     protected static WebApplicationBuilder NewBuilder(string hocon, EdgeServer? first, string url = "http://127.0.0.1:0")
     {
         var builder = WebApplication.CreateSlimBuilder();

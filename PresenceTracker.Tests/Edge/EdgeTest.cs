@@ -4,33 +4,33 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>Tests with servers and clients that end with each of them.</summary>
+/// <summary>Base class that disposes a test's servers and clients when the test ends.</summary>
 public abstract class EdgeTest : IAsyncLifetime
 {
     private protected const string Room = "room:1";
 
-    private readonly Stack<IAsyncDisposable> _ends = new();
+    private readonly Stack<IAsyncDisposable> _resources = new();
 
     public virtual Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
-        while (_ends.TryPop(out var last))
+        while (_resources.TryPop(out var last))
         {
             await last.DisposeAsync();
         }
     }
 
-    /// <summary>It is disposed when the test has ended, before all that was there earlier.</summary>
-    private protected T Ending<T>(T server)
+    /// <summary>Registers a resource for disposal. Resources are disposed in reverse order.</summary>
+    private protected T Ending<T>(T resource)
         where T : IAsyncDisposable
     {
-        _ends.Push(server);
-        return server;
+        _resources.Push(resource);
+        return resource;
     }
 }
 
-/// <summary>Tests with an application of their own, or with two that know each other.</summary>
+/// <summary>Base class that starts one application, or a cluster of them, for each test.</summary>
 public abstract class HubTest(
     int count = 1,
     string hocon = "",

@@ -2,7 +2,7 @@ using System.Net.ServerSentEvents;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>An event stream as a client reads it.</summary>
+/// <summary>Reads a server-sent event stream.</summary>
 internal sealed class EventReader : IAsyncDisposable
 {
     private readonly HttpResponseMessage _response;

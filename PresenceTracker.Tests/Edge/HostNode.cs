@@ -4,7 +4,7 @@ using PresenceTracker.Host;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>The whole Host within the test process.</summary>
+/// <summary>A complete Host that runs in the test process.</summary>
 internal sealed class HostNode : EdgeServer
 {
     private HostNode(WebApplication app)
@@ -19,7 +19,7 @@ internal sealed class HostNode : EdgeServer
         return node;
     }
 
-    /// <summary>Does not wait until it has caught up with its seeds.</summary>
+    /// <summary>Starts a Host without waiting for it to synchronize with its seeds.</summary>
     public static Task<HostNode> StartUnreadyAsync(params string[] arguments) => LaunchAsync(replaceServices: null, arguments);
 
     private static async Task<HostNode> LaunchAsync(Action<IServiceCollection>? replaceServices, string[] arguments)

@@ -2,15 +2,15 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>Sends what no client library would.</summary>
+/// <summary>Sends HTTP requests that <see cref="HttpClient"/> would normalize or reject.</summary>
 internal static class RawHttp
 {
-    /// <summary>A request of one line and a few headers, on a connection of its own.</summary>
-    /// <returns>All that is answered.</returns>
+    /// <summary>Sends one request on a new connection.</summary>
+    /// <returns>The complete response, including the status line and headers.</returns>
     public static Task<string> SendAsync(Uri url, string method, string target, string body = "", params string[] headers) =>
         SendAsync(url, method, target, body, () => Task.FromResult(""), headers);
 
-    /// <param name="next">Gives the rest of the body, when the time for it has come.</param>
+    /// <param name="next">Returns the rest of the body. It is called after the first part has been sent.</param>
     public static async Task<string> SendAsync(
         Uri url,
         string method,
@@ -37,7 +37,7 @@ internal static class RawHttp
     }
 }
 
-/// <summary>What every refusal looks like.</summary>
+/// <summary>Asserts that a response is a problem details document without a stack trace.</summary>
 internal static class Problem
 {
     public static async Task<JsonObject> OfAsync(HttpResponseMessage response, HttpStatusCode status)

@@ -15,13 +15,13 @@ internal sealed class HubApp : EdgeServer
 
     public HubPresence Presence => Services.GetRequiredService<HubPresence>();
 
-    /// <param name="hocon">Settings of the presence node.</param>
-    /// <param name="first">A node to join.</param>
-    /// <param name="url">Where it serves.</param>
-    /// <param name="add">Adds to the services of the application, at their end.</param>
-    /// <param name="configure">Sets options of the hub.</param>
-    /// <param name="map">Maps hubs beside the presence hub.</param>
-    /// <param name="authorizer">If the application has one.</param>
+    /// <param name="hocon">The node's settings.</param>
+    /// <param name="first">The server to use as a seed.</param>
+    /// <param name="url">The URL to listen on.</param>
+    /// <param name="add">Registers more services, after the default ones.</param>
+    /// <param name="configure">Sets the hub options.</param>
+    /// <param name="map">Adds middleware and endpoints.</param>
+    /// <param name="authorizer">Replaces the default authorizer.</param>
     public static async Task<HubApp> StartAsync(
         string hocon = "",
         HubApp? first = null,
@@ -56,7 +56,7 @@ internal sealed class HubApp : EdgeServer
         return started;
     }
 
-    /// <summary>Whoever names a user in the query has signed in. For <c>map</c>.</summary>
+    /// <summary>Authenticates each request as the user in its <c>user</c> query parameter. Pass this method as <c>map</c>.</summary>
     public static void SignInByQuery(WebApplication app) =>
         app.Use(
             (context, next) =>

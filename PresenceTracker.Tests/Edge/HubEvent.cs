@@ -1,8 +1,8 @@
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>What the hub sent to a client.</summary>
-/// <param name="Topic">Empty if it is of keys in all topics.</param>
-/// <param name="Data">A state or a diff.</param>
+/// <summary>An event that the hub sent to a client.</summary>
+/// <param name="Topic">Empty for the events of a key subscription.</param>
+/// <param name="Data">A state, diff or count.</param>
 internal sealed record HubEvent(string Name, string Topic, JsonElement Data)
 {
     public const string State = "presence_state";

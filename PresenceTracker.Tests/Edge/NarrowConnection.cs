@@ -2,13 +2,13 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>The way of clients that have little room for what they do not read.</summary>
+/// <summary>Creates connections with small TCP buffers, so that a client that stops reading soon blocks the server.</summary>
 internal static class NarrowConnection
 {
     private const int ReceiveBufferBytes = 4 * 1024;
 
-    // The kernel of the node gives a connection room for some segments, which on one machine are of 64 KB: megabytes, that a test would
-    // have to fill. So this client says that it takes no more than what every path takes.
+    // The kernel sizes the server's send buffer in segments. Loopback segments are 64 KB, so a test would have to fill megabytes.
+    // TCP_MAXSEG lowers the segment size to the IPv4 default.
     private const int TcpMaxSegment = 2;
     private const int SegmentBytes = 536;
 

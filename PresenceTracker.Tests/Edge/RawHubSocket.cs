@@ -2,7 +2,7 @@ using System.Net.WebSockets;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>A client of the presence hub that reads only when it is told to, and has little room for what it did not read.</summary>
+/// <summary>A hub client that reads only on request and has a small receive buffer.</summary>
 internal sealed class RawHubSocket : IDisposable
 {
     private const byte RecordSeparator = 0x1e;
@@ -32,7 +32,7 @@ internal sealed class RawHubSocket : IDisposable
             )
         );
 
-    /// <summary>Reads until there is a message that the hub sent by itself.</summary>
+    /// <summary>Reads the next event, skipping call results and pings.</summary>
     public async Task<HubEvent> ReadAsync()
     {
         while (true)
@@ -51,7 +51,7 @@ internal sealed class RawHubSocket : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    /// <summary>Sends a record, whatever it is.</summary>
+    /// <summary>Sends a hub protocol record without validating it.</summary>
     public Task SendAsync(string json) =>
         _socket
             .SendAsync((byte[])[.. Encoding.UTF8.GetBytes(json), RecordSeparator], WebSocketMessageType.Text, endOfMessage: true, default)

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>One Host for many tests; each takes topics of its own.</summary>
+/// <summary>A Host that many tests share. Each test uses its own topics.</summary>
 public sealed class SharedHost : IAsyncLifetime
 {
     private int _topics;

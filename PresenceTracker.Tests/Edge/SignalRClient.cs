@@ -2,7 +2,7 @@ using System.Threading.Channels;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>A client of the presence hub, as a user would write one.</summary>
+/// <summary>A standard SignalR client that records the events of the presence hub.</summary>
 internal sealed class SignalRClient : IAsyncDisposable
 {
     private readonly HubConnection _connection;
@@ -44,19 +44,19 @@ internal sealed class SignalRClient : IAsyncDisposable
     public Task<JsonElement> CallAsync(string method, params object?[] arguments) =>
         _connection.InvokeCoreAsync<JsonElement>(method, arguments).InTime();
 
-    /// <summary>The server refuses the call.</summary>
-    /// <returns>The reason.</returns>
+    /// <summary>Asserts that the server rejects the call.</summary>
+    /// <returns>The error message.</returns>
     public async Task<string> RefusalAsync(string method, params object?[] arguments) =>
         (await Assert.ThrowsAsync<HubException>(() => CallAsync(method, arguments))).Message;
 
-    /// <param name="reason">A part of it.</param>
+    /// <param name="reason">Text that the error message must contain.</param>
     public async Task RefusedAsync(string reason, string method, params object?[] arguments) =>
         Assert.Contains(reason, await RefusalAsync(method, arguments), StringComparison.Ordinal);
 
     public async Task<string> JoinAsync(string topic, string key, object? meta = null) =>
         (await CallAsync("Join", topic, key, meta)).GetString()!;
 
-    /// <summary>Joins, and takes the state that is sent for it.</summary>
+    /// <summary>Joins a topic and reads its initial state.</summary>
     public async Task<HubEvent> JoinedAsync(string topic, string key, object? meta = null)
     {
         await JoinAsync(topic, key, meta);
@@ -67,10 +67,10 @@ internal sealed class SignalRClient : IAsyncDisposable
 
     public Task<HubEvent> NextAsync() => _events.Reader.ReadAsync().AsTask().InTime();
 
-    /// <summary>All that it is told until the connection ends.</summary>
+    /// <summary>The remaining events, until the connection closes.</summary>
     public IAsyncEnumerable<HubEvent> Events() => _events.Reader.ReadAllAsync();
 
-    /// <summary>The next event, which is a diff.</summary>
+    /// <summary>Reads the next event and asserts that it is a diff.</summary>
     public async Task<HubEvent> NextDiffAsync()
     {
         var diff = await NextAsync();
@@ -78,10 +78,10 @@ internal sealed class SignalRClient : IAsyncDisposable
         return diff;
     }
 
-    /// <summary>Completes when the server has ended the connection, and had told nothing more that nobody has read.</summary>
+    /// <summary>Completes when the connection is closed and no unread events remain.</summary>
     public Task ClosedAsync() => _events.Reader.Completion.InTime();
 
-    /// <summary>Completes when the server has ended the connection, whatever it had told, with the reason if it gave one.</summary>
+    /// <summary>Waits for the connection to close, ignoring unread events, and returns the close error, if any.</summary>
     public Task<Exception?> RemovedAsync() => _closed.Task.InTime();
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();

@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.Tests.Edge;
 
-/// <summary>A client of the presence socket, frame by frame. What it reads has <c>*</c> in the place of each ref of a presence.</summary>
+/// <summary>
+/// Sends and reads individual frames on the presence socket. Presence refs in received frames are replaced with <c>*</c>.
+/// </summary>
 internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
 {
     private readonly ClientWebSocket _socket = new();
@@ -32,7 +34,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
         return client;
     }
 
-    /// <summary>One that takes any certificate.</summary>
+    /// <summary>Connects without validating the server's certificate.</summary>
     public static async Task<SocketClient> ConnectTrustingAsync(Uri host)
     {
         var client = new SocketClient();
@@ -51,7 +53,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
         return client;
     }
 
-    /// <summary>One that has little room for what it does not read.</summary>
+    /// <summary>Connects with a small receive buffer.</summary>
     public static async Task<SocketClient> ConnectSlowAsync(Uri host)
     {
         var client = new SocketClient();
@@ -70,7 +72,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
     /// <returns>Null when the server has closed the connection.</returns>
     public async Task<string?> ReadAsync() => await ReadRawAsync() is { } frame ? Refs().Replace(frame, "$1*\"") : null;
 
-    /// <returns>With the refs; null when the server has closed the connection.</returns>
+    /// <returns>The frame with its real refs, or null when the server has closed the connection.</returns>
     public async Task<string?> ReadRawAsync()
     {
         var length = 0;
@@ -90,7 +92,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
         }
     }
 
-    /// <summary>The next frames, in this order.</summary>
+    /// <summary>Asserts that these frames arrive next, in order.</summary>
     public async Task ExpectAsync(params string[] frames)
     {
         foreach (var frame in frames)
@@ -99,7 +101,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
         }
     }
 
-    /// <summary>Sends one frame and expects these.</summary>
+    /// <summary>Sends a frame and asserts that the answers arrive in order.</summary>
     public async Task AskAsync(string frame, params string[] answers)
     {
         await SendAsync(frame);
@@ -114,7 +116,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
             $"""["1",null,"{topic}","presence_state",{state}]"""
         );
 
-    /// <summary>Joins a topic, whoever is there.</summary>
+    /// <summary>Joins a topic and accepts any initial state.</summary>
     public async Task JoinAsync(string topic, string parameters = "{}")
     {
         await AskAsync(
@@ -124,18 +126,18 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
         Assert.StartsWith($"""["1",null,"{topic}","presence_state",""", await ReadAsync(), StringComparison.Ordinal);
     }
 
-    /// <summary>Says this in a topic, and is told the reason why not.</summary>
+    /// <summary>Sends an event and asserts that the reply is an error with this reason and code.</summary>
     public Task RefusedAsync(string topic, string name, string payload, string reason, string code = "Forbidden") =>
         AskAsync(
             $"""["1","1","{topic}","{name}",{payload}]""",
             $$$"""["1","1","{{{topic}}}","phx_reply",{"status":"error","response":{"reason":"{{{reason}}}","code":"{{{code}}}"}}]"""
         );
 
-    /// <summary>The connection is open, and the next that the server says is the answer to this.</summary>
+    /// <summary>Asserts that the connection is open and that no frame arrives before the heartbeat's reply.</summary>
     public Task HeartbeatAsync() =>
         AskAsync("""[null,"9","phoenix","heartbeat",{}]""", """[null,"9","phoenix","phx_reply",{"status":"ok","response":{}}]""");
 
-    /// <summary>The next frames that are replies, so many; what comes between them is passed over.</summary>
+    /// <summary>Reads the given number of replies, skipping other frames.</summary>
     public async Task<IReadOnlyList<string>> ReadRepliesAsync(int count)
     {
         var replies = new List<string>();
@@ -152,7 +154,7 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
         return replies;
     }
 
-    /// <summary>Sends one frame and expects these, of which the reply and what the topic says may overtake each other.</summary>
+    /// <summary>Sends a frame and accepts the answers in any order, because a reply and a topic event can overtake each other.</summary>
     public async Task AskInAnyOrderAsync(string frame, params string[] answers)
     {
         await SendAsync(frame);
@@ -165,10 +167,10 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
         Assert.Equal(answers.Order(StringComparer.Ordinal), read.Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Says that it goes; who reads is told when the server has heard it.</summary>
+    /// <summary>Starts the close handshake. A read returns null when the server has completed it.</summary>
     public Task CloseAsync() => _socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, default).InTime();
 
-    /// <summary>Breaks the connection off.</summary>
+    /// <summary>Aborts the connection.</summary>
     public void Dispose() => _socket.Dispose();
 
     public ValueTask DisposeAsync()

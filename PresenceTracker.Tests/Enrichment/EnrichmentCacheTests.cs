@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Enrichment;
 
 namespace PresenceTracker.Tests.Enrichment;
 
-/// <summary>Who is forgotten by the cache of what an enricher says.</summary>
+/// <summary>Eviction from the cache of enricher results.</summary>
 public sealed class EnrichmentCacheTests
 {
     private const string Room = "room:1";
@@ -11,7 +11,7 @@ public sealed class EnrichmentCacheTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public void A_cache_that_is_full_forgets_what_it_learnt_first()
+    public void A_full_cache_evicts_its_oldest_entry()
     {
         var cache = new EnrichmentCache(_time);
         for (var n = 0; n <= EnrichmentCache.EntriesMax; n++)
@@ -26,7 +26,7 @@ public sealed class EnrichmentCacheTests
     }
 
     [Fact]
-    public void A_cache_forgets_nobody_because_others_are_learnt_anew()
+    public void Replacing_an_entry_repeatedly_does_not_evict_others()
     {
         var cache = new EnrichmentCache(_time);
         var fields = Metas.From(new { filler = new string('x', 1 << 20) });

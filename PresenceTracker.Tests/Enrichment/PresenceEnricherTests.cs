@@ -7,7 +7,7 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Enrichment;
 
-/// <summary>What clients are shown beside metas, and what becomes of them when nobody can say.</summary>
+/// <summary>The fields that an enricher adds for clients, and the fallback when it fails or times out.</summary>
 public sealed class PresenceEnricherTests : IAsyncLifetime
 {
     private const string Room = "room:1";
@@ -40,7 +40,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task States_diffs_and_lists_show_what_is_known_beside_the_metas()
+    public async Task States_diffs_and_lists_include_the_enriched_fields()
     {
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
         await _app.Tracker.TrackAsync(Room, "nobody", Lease);
@@ -58,7 +58,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_HTTP_API_shows_it_too_and_all_streams_of_a_topic_ask_once()
+    public async Task HTTP_responses_are_enriched_and_streams_of_a_topic_share_one_lookup()
     {
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
         using var list = await _app.Http.GetFromJsonAsync<JsonDocument>($"api/topics/{Room}/presences?nodes=true");
@@ -87,7 +87,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_is_asked_in_the_name_of_nobody_who_is_in_the_room()
+    public async Task The_enricher_does_not_run_in_the_execution_context_of_a_client()
     {
         var (user, names) = (new AsyncLocal<string?>(), new ConcurrentQueue<string?>());
         _enricher.Answer = (keys, _) =>
@@ -124,7 +124,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refresh_asks_anew_once_and_clients_are_shown_the_new_name()
+    public async Task A_refresh_calls_the_enricher_again_and_sends_the_new_fields()
     {
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
         await using var first = await EventReader.OpenAsync(_app.Http, $"api/topics/{Room}/events");
@@ -142,18 +142,18 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refresh_reaches_a_node_where_nobody_follows_the_topic()
+    public async Task A_refresh_invalidates_the_cache_on_a_node_without_subscribers()
     {
         await using var other = await HubApp.StartAsync(first: _app);
         await other.Tracker.TrackAsync(Room, "ann", Lease);
         await Expect.UntilAsync(() => _app.Tracker.IsOnline("ann"), "ann to be there");
         Assert.Equal("ANN", await NameAsync());
-        var told = new TaskCompletionSource();
-        _app.Tracker.Refreshed += _ => told.TrySetResult();
+        var refreshed = new TaskCompletionSource();
+        _app.Tracker.Refreshed += _ => refreshed.TrySetResult();
 
         _enricher.Answer = (keys, _) => new(keys.ToDictionary(key => key, _ => Metas.From(new { name = "Anna" })));
         await other.Tracker.RefreshAsync("ann");
-        await told.Task.InTime();
+        await refreshed.Task.InTime();
 
         Assert.Equal("Anna", await NameAsync());
 
@@ -165,7 +165,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task All_keys_of_a_message_are_looked_up_in_one_call_and_known_until_their_time_is_over()
+    public async Task Keys_are_fetched_in_one_call_and_cached_until_they_expire()
     {
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
         await _app.Tracker.TrackAsync(Room, "nobody", Lease);
@@ -183,11 +183,11 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_that_fails_is_logged_and_counted_and_left_alone_for_a_while()
+    public async Task A_failing_enricher_is_logged_counted_and_paused_for_that_topic()
     {
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
         await _app.Tracker.TrackAsync("room:2", "ann", Lease);
-        _enricher.Answer = (_, _) => throw new InvalidOperationException("the database is away");
+        _enricher.Answer = (_, _) => throw new InvalidOperationException("the database is down");
         using var client = await SocketClient.ConnectAsync(_app.Url);
         await client.JoinAsync(Room, "{}", State("ann", Plain));
         Assert.Equal(
@@ -207,7 +207,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_known_is_shown_on_until_there_is_another_answer()
+    public async Task Expired_fields_are_served_until_the_enricher_succeeds_again()
     {
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
         using var first = await SocketClient.ConnectAsync(_app.Url);
@@ -215,7 +215,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
         using var third = await SocketClient.ConnectAsync(_app.Url);
         await first.JoinAsync(Room, "{}", State("ann", Named("ANN")));
         _time.Advance(TimeSpan.FromSeconds(30));
-        _enricher.Answer = (_, _) => throw new InvalidOperationException("the database is away");
+        _enricher.Answer = (_, _) => throw new InvalidOperationException("the database is down");
         await second.JoinAsync(Room, "{}", State("ann", Named("ANN")));
 
         _enricher.Answer = (_, _) => new(new Dictionary<string, Meta>());
@@ -224,12 +224,12 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_leaves_is_shown_as_they_were_and_not_looked_up()
+    public async Task A_leave_uses_the_cached_fields_without_a_lookup()
     {
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
         using var client = await SocketClient.ConnectAsync(_app.Url);
         await client.JoinAsync(Room, "{}", State("ann", Named("ANN")));
-        await PassHalfAMinuteAsync(client);
+        await ExpireCacheAsync(client);
 
         await _app.Tracker.UntrackAsync(Room, "ann", Lease);
 
@@ -238,15 +238,15 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_that_gives_no_answer_delays_a_topic_until_its_time_is_over_and_no_other_topic()
+    public async Task A_hanging_enricher_delays_only_its_topic_until_the_timeout()
     {
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _enricher.Answer = async (keys, overdue) =>
+        _enricher.Answer = async (keys, cancellationToken) =>
         {
             if (keys.Contains("slow"))
             {
                 asked.SetResult();
-                await new TaskCompletionSource().Task.WaitAsync(overdue);
+                await new TaskCompletionSource().Task.WaitAsync(cancellationToken);
             }
 
             return ScriptedEnricher.Names(keys);
@@ -275,39 +275,39 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task While_as_many_calls_as_may_are_under_way_the_next_waits_its_turn()
+    public async Task A_call_over_the_concurrency_limit_waits_for_a_free_slot()
     {
         var calls = _app.Services.GetRequiredService<EnricherCalls>();
-        var mayAnswer = await BeginAsync(calls, EnricherCalls.InFlightMax);
+        var release = await StartBlockedCallsAsync(calls, EnricherCalls.InFlightMax);
 
         var next = calls.FetchAsync("next", ["ann"]).AsTask();
-        Assert.False(next.IsCompleted, "the call that is one too many has been answered at once");
-        mayAnswer.SetResult();
+        Assert.False(next.IsCompleted, "The call over the concurrency limit did not wait.");
+        release.SetResult();
 
         Assert.Equal("""{"name":"ANN","metas":"no"}""", (await next.InTime())["ann"].ToString());
         Assert.Equal(0, Fallbacks("Busy"));
     }
 
     [Fact]
-    public async Task Whose_turn_has_not_come_when_the_time_is_over_gets_metas_alone()
+    public async Task A_call_that_times_out_waiting_for_a_slot_returns_no_fields()
     {
         var calls = _app.Services.GetRequiredService<EnricherCalls>();
-        var mayAnswer = await BeginAsync(calls, EnricherCalls.InFlightMax);
+        var release = await StartBlockedCallsAsync(calls, EnricherCalls.InFlightMax);
         var next = calls.FetchAsync("next", ["ann"]).AsTask();
-        Assert.False(next.IsCompleted, "the call that is one too many has been answered at once");
+        Assert.False(next.IsCompleted, "The call over the concurrency limit did not wait.");
 
         _time.Advance(TimeSpan.FromMilliseconds(500));
 
         Assert.Empty(await next.InTime());
         Assert.Equal(1, Fallbacks("Busy"));
 
-        // Nor does anybody else wait in vain until something is answered.
+        // Further calls fall back immediately until a running call completes.
         Assert.Empty(await calls.FetchAsync("another", ["ann"]).AsTask().InTime());
-        mayAnswer.SetResult();
+        release.SetResult();
     }
 
     [Fact]
-    public async Task Who_joins_while_an_answer_is_awaited_is_in_the_state_that_it_is_sent()
+    public async Task A_client_that_joins_during_a_lookup_is_included_in_its_own_initial_state()
     {
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var answer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -335,7 +335,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_longer_than_a_meta_is_not_shown()
+    public async Task A_result_larger_than_the_meta_limit_is_ignored_and_logged()
     {
         _enricher.Answer = (keys, _) => new(keys.ToDictionary(key => key, _ => Metas.From(new { filler = new string('x', 5_000) })));
         await _app.Tracker.TrackAsync(Room, "ann", Lease);
@@ -349,9 +349,9 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
         );
     }
 
-    /// <summary>Completes when so many calls are under way, each for a topic of its own.</summary>
-    /// <returns>They are answered when it is set.</returns>
-    private async Task<TaskCompletionSource> BeginAsync(EnricherCalls calls, int count)
+    /// <summary>Starts blocked enricher calls, each for a different topic.</summary>
+    /// <returns>A source that releases the calls when it is completed.</returns>
+    private async Task<TaskCompletionSource> StartBlockedCallsAsync(EnricherCalls calls, int count)
     {
         var answer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _enricher.Answer = async (keys, _) =>
@@ -375,10 +375,10 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     private double Fallbacks(string why) => _probe.Read("presence.enricher.fallbacks", $"why={why}");
 
     /// <summary>
-    /// So long may it take to send a frame, by the same clock, and the server may not know yet that the last one is sent: the answer to a
-    /// heartbeat shows that it does, and is itself not as old.
+    /// Advances the clock by 30 s, which is also the socket's send timeout. The heartbeat proves that the previous send has completed, and
+    /// its own reply ages only 29 s, so neither send times out.
     /// </summary>
-    private async Task PassHalfAMinuteAsync(SocketClient client)
+    private async Task ExpireCacheAsync(SocketClient client)
     {
         _time.Advance(TimeSpan.FromSeconds(1));
         await client.HeartbeatAsync();

@@ -2,16 +2,16 @@ using PresenceTracker.SignalR.Enrichment;
 
 namespace PresenceTracker.Tests.Enrichment;
 
-/// <summary>Answers as the test says, and tells what it was asked.</summary>
+/// <summary>An enricher with a replaceable implementation, which records its calls.</summary>
 internal sealed class ScriptedEnricher : IPresenceEnricher
 {
     private readonly ConcurrentQueue<string> _asked = new();
 
-    /// <summary>What it does from now on; at first everybody but nobody has a name, which is the key in capitals.</summary>
+    /// <summary>The current implementation. By default, every key except "nobody" gets its uppercase form as its name.</summary>
     public Func<IReadOnlyCollection<string>, CancellationToken, ValueTask<IReadOnlyDictionary<string, Meta>>> Answer { get; set; } =
         (keys, _) => new(Names(keys));
 
-    /// <summary>Each call, as the topic and its keys in order.</summary>
+    /// <summary>The calls so far, each formatted as the topic followed by its sorted keys.</summary>
     public IEnumerable<string> Asked => _asked;
 
     public static IReadOnlyDictionary<string, Meta> Names(IEnumerable<string> keys) =>

@@ -21,10 +21,10 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
     private HostProcess _host = null!;
 
     [Fact]
-    public Task A_Host_survives_overuse() => RunAsync(scale: 1, others: 50);
+    public Task A_Host_survives_overuse() => RunAsync(scale: 1, otherClients: 50);
 
     [LongFact]
-    public Task A_Host_survives_tenfold_overuse() => RunAsync(scale: 10, others: 5_000);
+    public Task A_Host_survives_tenfold_overuse() => RunAsync(scale: 10, otherClients: 5_000);
 
     private static async Task<T[]> ManyAsync<T>(int count, Func<int, Task<T>> open)
     {
@@ -33,8 +33,8 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         return all;
     }
 
-    /// <param name="others">How many clients of each transport other than the hub receive the largest message.</param>
-    private async Task RunAsync(int scale, int others)
+    /// <param name="otherClients">The number of recipients of the largest message on each transport other than the hub.</param>
+    private async Task RunAsync(int scale, int otherClients)
     {
         await using var webhook = await WebhookBackend.StartAsync();
         var options = new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], webhook.Arguments) { HeapBytesMax = HeapBytesMax };
@@ -58,17 +58,17 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         foreach (var transport in Transports)
         {
             await PhaseAsync($"1 MiB over {transport}", () =>
-                LargestMessageAsync(transport, $"crowd-{transport}", transport == Transport.Hub ? 500 * scale : others)
+                LargestMessageAsync(transport, $"crowd-{transport}", transport == Transport.Hub ? 500 * scale : otherClients)
             );
         }
 
-        await PhaseAsync("1 MiB to Supabase clients", () => LargestMessageAsync(Transport.Socket, "realtime:crowd", others));
+        await PhaseAsync("1 MiB to Supabase clients", () => LargestMessageAsync(Transport.Socket, "realtime:crowd", otherClients));
         await stop.CancelAsync();
         output.WriteLine($"[figure] the quiet pair exchanged {await chat} messages");
         await Eventually.HoldsAsync("empty queues", TimeSpan.FromSeconds(60), async () =>
             await host.MetricAsync("presence_clients_queued_bytes") is var queued and > 0 ? $"{queued} bytes" : null
         );
-        await Eventually.HoldsAsync("the webhook receiver to be right", TimeSpan.FromSeconds(90), () =>
+        await Eventually.HoldsAsync("the webhook receiver to converge", TimeSpan.FromSeconds(90), () =>
             Task.FromResult(
                 webhook.Online.Count(key => Regex.IsMatch(key, "^(big/u|churn/)")) is var online and not 5_000 ? $"{online} keys" : null
             )
@@ -109,7 +109,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         var count = 0;
         for (; !stop.IsCancellationRequested; count++)
         {
-            await (count % 2 == 0 ? ann : bob).SayAsync(Quiet, $"#{count}#");
+            await (count % 2 == 0 ? ann : bob).SendMessageAsync(Quiet, $"#{count}#");
             Assert.True(await ann.ReadUntilAsync($"#{count}#") && await bob.ReadUntilAsync($"#{count}#"));
             await pace.WaitForNextTickAsync(CancellationToken.None);
         }
@@ -132,7 +132,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         Array.ForEach(clients, client => client.Listener.Dispose());
         Assert.Equal(count, received);
 
-        // It goes on reading, so that the server notices at once when a long-polling client is gone.
+        // Keep reading, so that the server notices immediately when a long-polling client disconnects.
         static async Task<bool> ReadAsync(Listener listener)
         {
             var hasRead = await listener.ReadUntilAsync("the end");
@@ -179,7 +179,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         Array.ForEach(clients, client => client.Dispose());
     }
 
-    /// <summary>Clients request a 5 MB state in every way that there is, and read none of it.</summary>
+    /// <summary>Clients request a 5 MB state through every endpoint, and read none of it.</summary>
     private async Task UnreadListsAsync(int count)
     {
         using var http = new HttpClient(NarrowConnection.NewHandler()) { BaseAddress = _host.Url };
@@ -214,7 +214,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         {
             string[] topics = [.. Enumerable.Range(0, 100).Select(topic => $"flood-{n}-{topic}")];
             var client = await Listener.OpenAsync(_host.Url, Senders[n % Senders.Length], topics, isNarrow: true, key: "greedy");
-            var sending = SendAsync(client, topics, new string('x', client.IsOfHub ? 30_000 : 60_000));
+            var sending = SendAsync(client, topics, new string('x', client.UsesHub ? 30_000 : 60_000));
             for (var message = 0; message < 100; message++)
                 await PostAsync(topics[message], new string('x', 500_000));
             return (Listener: client, Sending: sending);
@@ -230,16 +230,16 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
             try
             {
                 for (var message = 0; message < 1_500; message++)
-                    await client.SayAsync(topics[message % topics.Length], text);
+                    await client.SendMessageAsync(topics[message % topics.Length], text);
             }
-            catch (Exception closed) when (Listener.IsEnd(closed))
+            catch (Exception closed) when (Listener.IsConnectionClosed(closed))
             {
                 // The server has closed the connection, or the test has.
             }
         }
     }
 
-    /// <summary>Clients send in a loop: some without having joined, some too much.</summary>
+    /// <summary>Clients send in a loop. Half of them have not joined, and the rest exceed the rate limit.</summary>
     private Task RefusalsAsync(int count) => ManyAsync(2 * Senders.Length * count, async n =>
         {
             var (key, text, sends, refusal) =
@@ -247,7 +247,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
             using var client = await Listener.OpenAsync(_host.Url, Senders[n / 2 % Senders.Length], [$"loop-{n}"], key: key);
             var reading = ReadAsync();
             for (var message = 0; message < sends; message++)
-                await client.SayAsync($"loop-{n}", text);
+                await client.SendMessageAsync($"loop-{n}", text);
             await client.EchoAsync("the end");
             Assert.True(await reading);
             return n;

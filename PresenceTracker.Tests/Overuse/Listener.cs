@@ -14,7 +14,9 @@ public enum Transport
     EventStream,
 }
 
-/// <summary>A client that listens to topics and reads only when it is told to. It keeps nothing, so a test can have thousands.</summary>
+/// <summary>
+/// A client that subscribes to topics and reads only on request. It discards what it reads, so a test can have thousands.
+/// </summary>
 internal sealed class Listener : IDisposable
 {
     private const int BufferBytes = 8 * 1024;
@@ -22,7 +24,7 @@ internal sealed class Listener : IDisposable
     // The longest text that can be searched for across two reads.
     private const int OverlapBytes = 64;
 
-    private static readonly HttpClient Farewells = new();
+    private static readonly HttpClient DisconnectClient = new();
 
     private readonly byte[] _buffer = new byte[BufferBytes];
     private readonly CancellationTokenSource _end = new();
@@ -40,11 +42,11 @@ internal sealed class Listener : IDisposable
         _http = new HttpClient(handler) { BaseAddress = host, Timeout = Timeout.InfiniteTimeSpan };
     }
 
-    public bool IsOfHub => _transport <= Transport.HubLongPoll;
+    public bool UsesHub => _transport <= Transport.HubLongPoll;
 
     /// <summary>Completes when the client is subscribed to the presences and messages of the topics.</summary>
     /// <param name="topics">A socket joins those that start with <c>realtime:</c> as a Supabase client.</param>
-    /// <param name="isNarrow">Whether the operating system buffers little for it.</param>
+    /// <param name="isNarrow">Whether to use small TCP buffers.</param>
     /// <param name="key">The key that it joins with; null to watch.</param>
     public static async Task<Listener> OpenAsync(
         Uri host,
@@ -59,7 +61,7 @@ internal sealed class Listener : IDisposable
         await listener.ConnectAsync(host, hub, topics[0]);
         foreach (var topic in transport == Transport.EventStream ? [] : topics)
         {
-            if (listener.IsOfHub)
+            if (listener.UsesHub)
             {
                 await listener.CallAsync("ListenToTopic", topic);
                 Assert.True(await listener.ReadUntilAsync("\"type\":3"));
@@ -94,15 +96,15 @@ internal sealed class Listener : IDisposable
         );
 
     /// <summary>Sends a message, and does not wait for the reply.</summary>
-    public Task SayAsync(string topic, string text) =>
-        IsOfHub ? CallAsync("SendToTopic", topic, "said", text) : SendFrameAsync(["1", "2", topic, "said", text]);
+    public Task SendMessageAsync(string topic, string text) =>
+        UsesHub ? CallAsync("SendToTopic", topic, "said", text) : SendFrameAsync(["1", "2", topic, "said", text]);
 
     /// <summary>Makes the server send this text, after its replies to all earlier calls.</summary>
     public Task EchoAsync(string text) =>
-        IsOfHub ? CallAsync("IsOnline", (object)new[] { text }) : SendFrameAsync(["1", text, "phoenix", "heartbeat", new { }]);
+        UsesHub ? CallAsync("IsOnline", (object)new[] { text }) : SendFrameAsync(["1", text, "phoenix", "heartbeat", new { }]);
 
     /// <summary>Whether the exception means that the server or the test has closed the connection.</summary>
-    public static bool IsEnd(Exception failure) =>
+    public static bool IsConnectionClosed(Exception failure) =>
         failure
             is WebSocketException
                 or IOException
@@ -137,7 +139,7 @@ internal sealed class Listener : IDisposable
             _unread = 0..(kept + count);
             return count > 0;
         }
-        catch (Exception ended) when (IsEnd(ended))
+        catch (Exception ended) when (IsConnectionClosed(ended))
         {
             return false;
         }
@@ -147,7 +149,7 @@ internal sealed class Listener : IDisposable
     {
         // SignalR would otherwise keep the connection for another 15 seconds.
         if (_transport == Transport.HubLongPoll)
-            _ = Record.ExceptionAsync(() => Farewells.DeleteAsync(new Uri(_http.BaseAddress!, _poll)));
+            _ = Record.ExceptionAsync(() => DisconnectClient.DeleteAsync(new Uri(_http.BaseAddress!, _poll)));
         _end.Cancel();
         _socket?.Dispose();
         _body?.Dispose();
@@ -179,7 +181,7 @@ internal sealed class Listener : IDisposable
             await _socket.ConnectAsync(_transport == Transport.Hub ? new Uri(url, hub) : url, _http, default);
         }
 
-        if (IsOfHub)
+        if (UsesHub)
             await SendAsync("{\"protocol\":\"json\",\"version\":1}\u001e");
     }
 

@@ -46,7 +46,7 @@ public sealed class RandomOveruseTests(ITestOutputHelper output) : EdgeTest
         {
             await MisbehaveAsync(app, random, step);
             _time.Advance(TimeSpan.FromMilliseconds(50));
-            await (step % 2 == 0 ? ann : bob).SayAsync(Quiet, $"#{step}#");
+            await (step % 2 == 0 ? ann : bob).SendMessageAsync(Quiet, $"#{step}#");
             Assert.True(await bob.ReadUntilAsync($"#{step}#") && await ann.ReadUntilAsync($"#{step}#"));
             peak = (
                 Math.Max(peak.Connection, sessions.All.Max(session => session.Outbox.Bytes)),
@@ -94,9 +94,9 @@ public sealed class RandomOveruseTests(ITestOutputHelper output) : EdgeTest
         try
         {
             for (var n = 0; n < 10; n++)
-                await client.SayAsync(topic, text);
+                await client.SendMessageAsync(topic, text);
         }
-        catch (Exception closed) when (Listener.IsEnd(closed))
+        catch (Exception closed) when (Listener.IsConnectionClosed(closed))
         {
             // The server has closed the connection, or the test has.
         }

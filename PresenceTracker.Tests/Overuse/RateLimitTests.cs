@@ -11,8 +11,8 @@ namespace PresenceTracker.Tests.Overuse;
 /// <summary>Limits on what a client sends. The clock only moves when a test advances it.</summary>
 public sealed class RateLimitTests : EdgeTest
 {
-    private const string TooMany = "(option: MessagesBurst, MessagesPerSecond)";
-    private const string TooMuch = "(option: MessageBytesBurst, MessageBytesPerSecond)";
+    private const string MessageRateError = "(option: MessagesBurst, MessagesPerSecond)";
+    private const string ByteRateError = "(option: MessageBytesBurst, MessageBytesPerSecond)";
 
     private readonly FakeTimeProvider _time = new();
     private readonly RecordingLoggerProvider _log = new("");
@@ -48,7 +48,7 @@ public sealed class RateLimitTests : EdgeTest
         await using var client = await SignalRClient.ConnectAsync(app);
 
         for (var n = 0; n < 50; n++)
-            await client.RefusedAsync(n < 10 ? "Join the topic" : TooMany, "SendToTopic", Room, "said", n);
+            await client.RefusedAsync(n < 10 ? "Join the topic" : MessageRateError, "SendToTopic", Room, "said", n);
 
         Assert.Equal(
             (10, 40),
@@ -61,7 +61,7 @@ public sealed class RateLimitTests : EdgeTest
     }
 
     [Fact]
-    public async Task Socket_clients_are_told_which_limit_they_exceed()
+    public async Task Socket_errors_name_the_exceeded_limit()
     {
         var app = await StartAsync(options => options.MessageBytesBurst = 1_000);
         var text = new string('x', 900);
@@ -71,7 +71,7 @@ public sealed class RateLimitTests : EdgeTest
             await client.SendAsync($"""["1","2","{Room}","said","{text}"]""");
         var replies = await client.ReadRepliesAsync(2);
         Assert.Contains("\"ok\"", replies[0], StringComparison.Ordinal);
-        Assert.EndsWith(TooMuch + ".\",\"code\":\"RateLimited\"}}]", replies[1], StringComparison.Ordinal);
+        Assert.EndsWith(ByteRateError + ".\",\"code\":\"RateLimited\"}}]", replies[1], StringComparison.Ordinal);
 
         foreach (var (ack, answer) in ((string, string)[])[("true", "\"phx_reply\""), ("false", "\"system\"")])
         {
@@ -97,7 +97,7 @@ public sealed class RateLimitTests : EdgeTest
                 Assert.Equal(HttpStatusCode.NoContent, (await PostAsync(user)).StatusCode);
             using var refused = await PostAsync(user);
             Assert.Contains(
-                TooMany,
+                MessageRateError,
                 (string?)(await Problem.OfAsync(refused, HttpStatusCode.TooManyRequests))["detail"],
                 StringComparison.Ordinal
             );
@@ -180,7 +180,7 @@ public sealed class RateLimitTests : EdgeTest
     }
 
     [Fact]
-    public async Task A_hub_call_that_is_too_deep_or_too_large_is_told_the_limit()
+    public async Task A_hub_call_that_is_too_deep_or_too_large_gets_an_error_that_names_the_limit()
     {
         var app = await StartAsync(_ => { });
         using var client = await RawHubSocket.ConnectAsync(app.Hub);

@@ -7,7 +7,7 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.Overuse;
 
-/// <summary>What clients receive when they read too slowly, and how much memory waits for them.</summary>
+/// <summary>What slow clients receive, and the memory that their queued data uses.</summary>
 public sealed class SendBudgetTests : EdgeTest
 {
     private const int Budget = 256 * 1024;
@@ -23,7 +23,7 @@ public sealed class SendBudgetTests : EdgeTest
     [InlineData(Transport.Socket, false, "SlowConsumer")]
     [InlineData(Transport.LongPoll, false, "SlowConsumer")]
     [InlineData(Transport.EventStream, false, "SlowConsumer")]
-    public async Task A_client_that_misses_messages_finds_out(Transport transport, bool withNotices, string signal)
+    public async Task A_client_that_misses_messages_is_notified(Transport transport, bool withNotices, string signal)
     {
         var app = Ending(
             await HubApp.StartAsync("presence.leave-grace = 1 h", configure: options => options.ConnectionQueueBytesMax = Budget)
@@ -56,7 +56,7 @@ public sealed class SendBudgetTests : EdgeTest
     }
 
     [Fact]
-    public async Task A_Supabase_client_that_misses_messages_finds_out()
+    public async Task A_Supabase_client_that_misses_messages_is_notified()
     {
         var app = Ending(await HubApp.StartAsync(configure: options => options.ConnectionQueueBytesMax = Budget));
         using var metrics = new MeterProbe(app.Tracker.Self.Address);
@@ -242,7 +242,7 @@ public sealed class SendBudgetTests : EdgeTest
     }
 
     [Fact]
-    public async Task Only_as_many_connections_stay_stalled_as_the_budget_has_transport_buffers_for()
+    public async Task The_node_budget_limits_the_number_of_stalled_connections()
     {
         var app = await StartOnVirtualTimeAsync(nodeBytes: 64 * 1024);
         using var metrics = new MeterProbe(app.Tracker.Self.Address);

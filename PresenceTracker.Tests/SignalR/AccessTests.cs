@@ -3,11 +3,11 @@ using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What clients of the hub may do, and how often.</summary>
+/// <summary>Authorization and rate limits of hub calls.</summary>
 public sealed class AccessTests
 {
     [Fact]
-    public async Task The_authorizer_of_the_application_decides_who_joins_lists_and_watches_and_what_clients_say_of_themselves()
+    public async Task The_authorizer_controls_joins_lists_watches_and_metas()
     {
         await using var app = await HubApp.StartAsync(authorizer: new KeepOutAuthorizer());
         await using var alice = await SignalRClient.ConnectAsync(app);
@@ -27,7 +27,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task By_default_a_user_has_one_key_and_everybody_else_any()
+    public async Task By_default_a_user_must_join_as_its_id_and_an_anonymous_client_may_use_any_key()
     {
         var policy = new UserIdAuthorizer();
         var user = new PresenceCaller("c1", "alice", new ClaimsPrincipal());
@@ -41,7 +41,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task By_default_a_user_who_has_signed_in_without_an_id_has_no_key()
+    public async Task By_default_an_authenticated_user_without_an_id_cannot_join()
     {
         var policy = new UserIdAuthorizer();
         var signedIn = new ClaimsIdentity([new Claim("email", "alice@example.org")], "Bearer");
@@ -54,7 +54,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task Where_users_can_sign_in_nobody_else_has_a_key()
+    public async Task An_anonymous_client_cannot_join_when_authentication_is_configured()
     {
         await using var app = await HubApp.StartAsync(add: services => services.AddAuthentication().AddCookie());
         await using var guest = await SignalRClient.ConnectAsync(app);
@@ -75,7 +75,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task Who_is_banned_from_a_room_is_not_told_what_happens_there()
+    public async Task A_user_banned_from_a_topic_cannot_read_it_on_any_transport()
     {
         await using var app = await HubApp.StartAsync(map: HubApp.SignInByQuery);
         await app.Presence.BanAsync("bob", TimeSpan.FromMinutes(5), "spam", "room:1");
@@ -105,7 +105,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task Joins_and_lists_that_come_too_fast_are_refused_but_no_leave_and_the_connection_goes_on()
+    public async Task The_rate_limit_rejects_joins_and_lists_but_allows_leaves_and_keeps_the_connection_open()
     {
         await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (5, 0.001));
         await using var alice = await SignalRClient.ConnectAsync(app);
@@ -131,7 +131,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task Whoever_was_let_in_may_hear_the_topic_too_however_many_calls_there_were()
+    public async Task The_first_listen_after_a_join_is_exempt_from_the_rate_limit()
     {
         await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (1, 0.001));
         await using var alice = await SignalRClient.ConnectAsync(app);
@@ -144,7 +144,7 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public void A_bucket_fills_with_time_and_not_beyond_its_size()
+    public void A_token_bucket_refills_over_time_up_to_its_burst_size()
     {
         var bucket = new TokenBucket(burst: 2, perSecond: 10);
         Assert.Equal([true, true, false], Take(3, TimeSpan.Zero));

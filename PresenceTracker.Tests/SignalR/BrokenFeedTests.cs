@@ -68,11 +68,11 @@ public sealed class BrokenFeedTests : IAsyncLifetime
         await SubscriptionsAsync(2);
     }
 
-    /// <param name="topic">Null for keys in all topics.</param>
+    /// <param name="topic">Null for the events of a key subscription.</param>
     private static LoneClient ClientThatFailsAt(string? topic) =>
         new(message => message.Topic == topic ? throw new InvalidOperationException("it cannot be sent") : ValueTask.CompletedTask);
 
-    /// <param name="expected">Beside the one by which the node follows the bans.</param>
+    /// <param name="expected">Excludes the node's own subscription to bans.</param>
     private Task SubscriptionsAsync(int expected) =>
         Expect.UntilAsync(
             () => _probe.Read("presence.subscriptions") == expected + 1,

@@ -2,13 +2,13 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What the log says of times with which clients would come and go.</summary>
+/// <summary>Warnings about SignalR timeouts that would disconnect healthy clients.</summary>
 public sealed class ClientTimeoutTests
 {
     private readonly RecordingLoggerProvider _log = new("PresenceTracker.SignalR.Hubs");
 
     [Fact]
-    public async Task A_short_time_out_and_a_long_interval_are_warned_of()
+    public async Task A_short_client_timeout_and_a_long_keep_alive_interval_log_warnings()
     {
         await StartAndStopAsync(hub =>
             (hub.ClientTimeoutInterval, hub.KeepAliveInterval) = (TimeSpan.FromSeconds(29), TimeSpan.FromSeconds(16))
@@ -21,7 +21,7 @@ public sealed class ClientTimeoutTests
     }
 
     [Fact]
-    public async Task The_defaults_are_not()
+    public async Task The_default_timeouts_log_no_warning()
     {
         await StartAndStopAsync(_ => { });
 

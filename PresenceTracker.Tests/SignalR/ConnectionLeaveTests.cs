@@ -3,16 +3,16 @@ using PresenceTracker.SignalR.Sessions;
 namespace PresenceTracker.Tests.SignalR;
 
 /// <summary>
-/// Who is in a topic and who is told of it, where one of the two goes wrong: the feeds of these tests are of a node of their own.
+/// Joins and leaves when either tracking or the feed fails. The feeds use a separate node, so that each can be stopped alone.
 /// </summary>
 public sealed class ConnectionLeaveTests : IAsyncLifetime
 {
     private const string Room = "room:1";
 
     private readonly PresenceNode _node = Start();
-    private readonly PresenceNode _ofFeeds = Start();
+    private readonly PresenceNode _feedNode = Start();
     private readonly TaskCompletionSource _sending = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _mayTake = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _releaseSend = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly LoneClient _client;
     private LoneConnections _connections = null!;
     private ConnectionPresences _presences = null!;
@@ -21,42 +21,42 @@ public sealed class ConnectionLeaveTests : IAsyncLifetime
         _client = new LoneClient(async _ =>
         {
             _sending.TrySetResult();
-            await _mayTake.Task;
+            await _releaseSend.Task;
         });
 
     public async Task InitializeAsync()
     {
-        await Task.WhenAll(_node.Tracker.Ready, _ofFeeds.Tracker.Ready).InTime();
-        _connections = new LoneConnections(_node.Tracker, _ofFeeds.Tracker);
+        await Task.WhenAll(_node.Tracker.Ready, _feedNode.Tracker.Ready).InTime();
+        _connections = new LoneConnections(_node.Tracker, _feedNode.Tracker);
         _presences = _connections.Open(_client);
     }
 
     public async Task DisposeAsync()
     {
-        _mayTake.TrySetResult();
+        _releaseSend.TrySetResult();
         _connections.Dispose();
-        await _ofFeeds.DisposeAsync();
+        await _feedNode.DisposeAsync();
         await _node.DisposeAsync();
     }
 
     [Fact]
-    public async Task Others_are_told_of_a_leave_though_the_client_has_yet_to_take_what_is_being_sent_to_it()
+    public async Task A_leave_takes_effect_while_a_send_to_the_client_is_blocked()
     {
         await _presences.JoinAsync(Room, "ann", Meta.Empty);
         await _sending.Task.InTime();
 
         var leaving = _presences.LeaveAsync(Room);
 
-        await Expect.UntilAsync(() => !_node.Tracker.List(Room).Contains("ann"), "she is listed no more");
+        await Expect.UntilAsync(() => !_node.Tracker.List(Room).Contains("ann"), "ann to leave");
         Assert.False(leaving.IsCompleted);
-        _mayTake.SetResult();
+        _releaseSend.SetResult();
         await leaving.InTime();
     }
 
     [Fact]
-    public async Task Who_leaves_and_cannot_be_untracked_goes_with_the_connection()
+    public async Task A_leave_that_fails_to_untrack_aborts_the_connection()
     {
-        _mayTake.SetResult();
+        _releaseSend.SetResult();
         await _presences.JoinAsync(Room, "ann", Meta.Empty);
         await _node.DisposeAsync();
 
@@ -66,15 +66,15 @@ public sealed class ConnectionLeaveTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_cannot_be_told_of_a_topic_is_not_listed_there_for_a_moment()
+    public async Task A_join_whose_subscription_fails_never_tracks_the_presence()
     {
-        await using var told = await _node.Tracker.SubscribeAsync(Room);
-        await _ofFeeds.DisposeAsync();
+        await using var subscription = await _node.Tracker.SubscribeAsync(Room);
+        await _feedNode.DisposeAsync();
 
         await Assert.ThrowsAnyAsync<PresenceException>(() => _presences.JoinAsync(Room, "ann", Meta.Empty)).InTime();
 
         await _node.Tracker.TrackAsync(Room, "last", Owner.Lease(TimeSpan.FromHours(1)));
-        Assert.Equal(["last"], (await told.NextAsync()).Joins.Select(joined => joined.Key));
+        Assert.Equal(["last"], (await subscription.NextAsync()).Joins.Select(joined => joined.Key));
     }
 
     private static PresenceNode Start() => PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Hocon = "akka.loglevel = OFF" });

@@ -3,13 +3,13 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>How many there may be of a user's tabs and rooms, and of the users in a room, on two nodes.</summary>
+/// <summary>Cluster-wide limits on keys per topic, connections per key and topics per key.</summary>
 public sealed class ConnectionTrackerTests
 {
     private const string LongGrace = "presence.leave-grace = 1 h";
 
     [Fact]
-    public async Task A_full_room_takes_nobody_new_until_somebody_leaves()
+    public async Task A_full_topic_rejects_new_keys_until_one_leaves()
     {
         var (first, second) = await StartAsync(options => options.KeysPerTopicMax = 2);
         await using var ann = await SignalRClient.ConnectAsync(first);
@@ -37,7 +37,7 @@ public sealed class ConnectionTrackerTests
     }
 
     [Fact]
-    public async Task Of_many_who_come_to_one_node_at_once_as_many_get_in_as_there_are_places()
+    public async Task Concurrent_joins_on_one_node_fill_a_topic_exactly_to_its_limit()
     {
         await using var app = await HubApp.StartAsync(configure: options => options.KeysPerTopicMax = 3);
         var clients = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => SignalRClient.ConnectAsync(app)));
@@ -51,7 +51,7 @@ public sealed class ConnectionTrackerTests
     }
 
     [Fact]
-    public async Task A_user_with_one_tab_opens_no_other_and_reloads_on_any_node_without_a_leave()
+    public async Task A_limit_of_one_connection_rejects_a_second_tab_but_allows_a_reload_without_a_leave()
     {
         var (first, second) = await StartAsync(options => options.ConnectionsPerKeyMax = 1);
         await using var room = await first.Tracker.SubscribeAsync("room");
@@ -83,9 +83,9 @@ public sealed class ConnectionTrackerTests
         await StopAsync(first, second);
     }
 
-    /// <summary>SignalR keeps the connection for 15 s, in case the client comes back by another socket.</summary>
+    /// <summary>SignalR keeps the connection for 15 s to allow a stateful reconnect.</summary>
     [Fact]
-    public async Task A_user_with_one_tab_whose_socket_broke_comes_back_by_another_connection()
+    public async Task A_connection_with_a_broken_socket_does_not_count_toward_the_connection_limit()
     {
         await using var app = await HubApp.StartAsync(
             LongGrace,
@@ -102,12 +102,12 @@ public sealed class ConnectionTrackerTests
 
         Assert.NotEmpty(await other.JoinAsync("room", "ann"));
 
-        // Or the tab would wait for its next socket when it is disposed.
+        // Otherwise, disposing the tab would wait for it to reconnect.
         balancer.Heal();
     }
 
     [Fact]
-    public async Task A_user_with_one_room_enters_another_one_after_leaving_it()
+    public async Task A_user_limited_to_one_topic_can_join_another_after_leaving_the_first()
     {
         var (first, second) = await StartAsync(options => options.TopicsPerKeyMax = 1);
         var tab = await SignalRClient.ConnectAsync(first);
@@ -125,7 +125,7 @@ public sealed class ConnectionTrackerTests
         await other.JoinAsync("room:1", "ann");
         await other.CallAsync("Leave", "room:1");
 
-        // By a link: the old page is listed for its grace.
+        // The user navigates away. The old presence stays listed during the leave grace.
         await tab.DisposeAsync();
         await other.JoinAsync("room:2", "ann");
         Assert.Contains("room:2", second.Tracker.TopicsOf("ann"));

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Clients of large rooms who are told how many are there, and not who.</summary>
+/// <summary>Clients that receive a topic's counts instead of its members.</summary>
 public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}", configure: options => options.CountInterval = Interval)
 {
-    private const int Many = 500;
+    private const int JoinCount = 500;
     private const int Shards = 2;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
@@ -18,30 +18,30 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     }
 
     [Fact]
-    public async Task Of_many_joins_a_client_is_told_the_count_once_an_interval()
+    public async Task Many_joins_produce_at_most_one_count_per_interval()
     {
         var began = Stopwatch.GetTimestamp();
         await _client.CallAsync("WatchCount", Room);
         Assert.Equal((0, 0), await NextCountAsync());
 
-        for (var n = 0; n < Many; n++)
+        for (var n = 0; n < JoinCount; n++)
         {
-            await App.Tracker.TrackAsync(Room, $"user {n % (Many / 2)}", Owner.Connection($"c{n}"));
+            await App.Tracker.TrackAsync(Room, $"user {n % (JoinCount / 2)}", Owner.Connection($"c{n}"));
         }
 
-        // However long the joins take.
-        var told = await ToldUntilAsync((Many / 2, Many));
-        Assert.InRange(told, 1, (int)Math.Ceiling(Stopwatch.GetElapsedTime(began) / Interval));
+        // The bound depends on the elapsed time, so it also holds on a slow machine.
+        var received = await ReadUntilCountAsync((JoinCount / 2, JoinCount));
+        Assert.InRange(received, 1, (int)Math.Ceiling(Stopwatch.GetElapsedTime(began) / Interval));
     }
 
     [Fact]
-    public async Task A_client_that_watches_the_count_and_joins_is_listed_and_told_the_count_alone()
+    public async Task A_client_that_joins_while_watching_the_count_is_listed_and_receives_only_counts()
     {
         await _client.CallAsync("WatchCount", Room);
         await _client.JoinAsync(Room, "ann");
-        await ToldUntilAsync((1, 1));
+        await ReadUntilCountAsync((1, 1));
         await App.Tracker.TrackAsync(Room, "bob", _owner);
-        await ToldUntilAsync((2, 2));
+        await ReadUntilCountAsync((2, 2));
         await _client.CallAsync("Update", Room, new { away = true });
         Assert.Equal("""{"away":true}""", Assert.Single(App.Tracker.GetByKey(Room, "ann")).Meta.ToString());
 
@@ -51,7 +51,7 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     }
 
     [Fact]
-    public async Task A_client_in_a_room_that_grows_goes_over_to_the_count_and_back()
+    public async Task A_client_can_switch_from_the_member_list_to_counts_and_back()
     {
         await _client.JoinedAsync(Room, "ann");
         await _client.CallAsync("WatchCount", Room);
@@ -61,13 +61,13 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
 
         await _client.CallAsync("Watch", Room);
 
-        // The presence of who only watches has ended.
+        // Switching to Watch ended ann's presence.
         var state = await _client.NextAsync();
         Assert.Equal((HubEvent.State, "bob"), (state.Name, Assert.Single(state.Keys)));
     }
 
     [Fact]
-    public async Task Who_may_not_list_a_topic_is_not_told_its_count_either()
+    public async Task Watching_a_count_requires_permission_to_list_the_topic()
     {
         await using var app = await HubApp.StartAsync(authorizer: new HouseRulesAuthorizer());
         await using var client = await SignalRClient.ConnectAsync(app);
@@ -76,7 +76,7 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     }
 
     [Fact]
-    public async Task A_tracker_that_stopped_ends_the_connections_that_are_told_its_counts()
+    public async Task Stopping_the_tracker_closes_connections_that_watch_counts()
     {
         await _client.CallAsync("WatchCount", Room);
         await NextCountAsync();
@@ -89,12 +89,12 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public async Task A_shard_that_stays_down_ends_the_connections_that_are_told_counts_of_its_topics_alone(int shardsAway)
+    public async Task A_failed_shard_closes_only_connections_that_watch_counts_of_its_topics(int shardOffset)
     {
         await _client.CallAsync("WatchCount", Room);
         Assert.Equal((0, 0), await NextCountAsync());
-        await App.BreakShardAsync((StableHash.ShardOf(Room, Shards) + shardsAway) % Shards);
-        if (shardsAway == 0)
+        await App.BreakShardAsync((StableHash.ShardOf(Room, Shards) + shardOffset) % Shards);
+        if (shardOffset == 0)
         {
             await _client.ClosedAsync();
             return;
@@ -104,19 +104,19 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
         for (var count = 1; count <= 3; count++)
         {
             await App.Tracker.TrackAsync(Room, $"user {count}", _owner);
-            await ToldUntilAsync((count, count));
+            await ReadUntilCountAsync((count, count));
         }
     }
 
-    /// <summary>Reads counts, and nothing else, until this one.</summary>
-    /// <returns>How many there were.</returns>
-    private async Task<int> ToldUntilAsync((int Keys, int Metas) expected)
+    /// <summary>Reads events until the expected count arrives, and asserts that all of them are counts.</summary>
+    /// <returns>The number of events read.</returns>
+    private async Task<int> ReadUntilCountAsync((int Keys, int Metas) expected)
     {
-        for (var told = 1; ; told++)
+        for (var received = 1; ; received++)
         {
             if (await NextCountAsync() == expected)
             {
-                return told;
+                return received;
             }
         }
     }

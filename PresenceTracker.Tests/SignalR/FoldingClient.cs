@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Folds what a client is sent for a topic while it comes, anew after each join.</summary>
+/// <summary>Builds a topic's member list from the states and diffs that a client receives. Each join resets the list.</summary>
 internal sealed class FoldingClient : IAsyncDisposable
 {
     private readonly Lock _gate = new();
@@ -8,11 +8,11 @@ internal sealed class FoldingClient : IAsyncDisposable
     private readonly string _key;
     private readonly Task _reading;
 
-    // The own refs of the states, each of another join.
+    // This client's ref in each state received. Every join has a different ref.
     private readonly HashSet<string> _joins = [];
     private PresenceFold _fold = new();
 
-    /// <param name="key">Under which nobody else is in the topic.</param>
+    /// <param name="key">A key that no other client uses in the topic.</param>
     public FoldingClient(IRoomClient client, string key)
     {
         (_client, _key) = (client, key);
@@ -25,10 +25,10 @@ internal sealed class FoldingClient : IAsyncDisposable
 
     public Task LeaveAsync() => _client.LeaveAsync();
 
-    /// <summary>Waits until somebody has come, and says that all is then as the view has it.</summary>
+    /// <summary>Waits until the key <c>last</c> is listed, then asserts that the list equals the view.</summary>
     public async Task EndsWithAsync(string last, TopicView view)
     {
-        await Expect.UntilAsync(() => _reading.IsCompleted || Lists(last), $"{last} comes");
+        await Expect.UntilAsync(() => _reading.IsCompleted || Lists(last), $"{last} to be listed");
         if (_reading.IsCompleted)
         {
             await _reading;
@@ -40,7 +40,7 @@ internal sealed class FoldingClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Fails if anything was told twice, a state too, or of somebody who was not there.</summary>
+    /// <summary>Throws if the client received a duplicate state or join, or a leave of an unknown presence.</summary>
     public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();

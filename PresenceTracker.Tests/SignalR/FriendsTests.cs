@@ -1,12 +1,12 @@
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Which of a list of keys are online, told to a hub connection.</summary>
+/// <summary>Key subscriptions (friends lists) on the hub.</summary>
 public sealed class FriendsTests : HubTest
 {
     private readonly Owner _owner = Owner.Lease(TimeSpan.FromHours(1));
 
     [Fact]
-    public async Task Who_is_online_is_told_first_and_then_who_comes_and_who_goes()
+    public async Task A_key_subscription_sends_the_online_keys_and_then_their_changes()
     {
         await App.Tracker.TrackAsync("room:1", "bob", _owner);
         await using var alice = await SignalRClient.ConnectAsync(App);
@@ -28,7 +28,7 @@ public sealed class FriendsTests : HubTest
     }
 
     [Fact]
-    public async Task Keys_that_are_subscribed_later_take_the_place_of_those_before_and_none_end_it()
+    public async Task A_new_key_list_replaces_the_previous_one_and_an_empty_list_unsubscribes()
     {
         await using var alice = await SignalRClient.ConnectAsync(App);
         await alice.CallAsync("SubscribeKeys", new[] { "bob" } as object);
@@ -42,7 +42,7 @@ public sealed class FriendsTests : HubTest
         await alice.CallAsync("SubscribeKeys", Array.Empty<string>() as object);
         await App.Tracker.UntrackAsync("room:1", "carol", _owner);
 
-        // The next message there is belongs to a room.
+        // This fails if a keys diff arrives before the room's state.
         await alice.JoinedAsync("room:2", "alice");
     }
 

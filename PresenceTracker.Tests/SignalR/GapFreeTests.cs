@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Two nodes with hub clients: nothing is told twice and nothing is missing, without a backplane and with one.</summary>
+/// <summary>Clients on two nodes receive each change exactly once, with and without a backplane.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class GapFreeTests(ITestOutputHelper output)
@@ -11,7 +11,7 @@ public sealed class GapFreeTests(ITestOutputHelper output)
     private static readonly TimeSpan Time = TimeSpan.FromSeconds(LongTests.AreOn ? 10 : 2);
 
     [Fact]
-    public async Task In_a_room_that_many_join_and_leave_as_fast_as_they_can_every_client_folds_to_the_list()
+    public async Task Client_lists_match_the_server_after_rapid_joins_and_leaves()
     {
         await using var first = await HubApp.StartAsync(configure: Unlimited);
         await using var second = await HubApp.StartAsync(first: first, configure: Unlimited);
@@ -20,7 +20,7 @@ public sealed class GapFreeTests(ITestOutputHelper output)
     }
 
     [ProgramFact("redis-server", "redis-server")]
-    public async Task With_redis_as_backplane_no_event_is_told_twice_and_none_is_missing()
+    public async Task No_event_is_duplicated_or_lost_with_a_Redis_backplane()
     {
         var port = FreePorts.Take();
         await using var redis = new ConsoleProcess(
@@ -40,7 +40,7 @@ public sealed class GapFreeTests(ITestOutputHelper output)
         await using (var speaker = await SignalRClient.ConnectAsync(new Uri(first.Url, OwnHub.Path)))
         await using (var listener = await SignalRClient.ConnectAsync(new Uri(second.Url, OwnHub.Path)))
         {
-            // The backplane does carry what the application sends.
+            // Confirm that the backplane is in use.
             await speaker.CallAsync("Say", "hello");
             Assert.Equal("hello", (await listener.NextAsync()).Topic);
         }

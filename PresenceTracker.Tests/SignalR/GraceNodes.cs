@@ -4,13 +4,13 @@ using Microsoft.AspNetCore.Hosting;
 namespace PresenceTracker.Tests.SignalR;
 
 /// <summary>
-/// Two nodes for several tests: of the first a connection that broke is held for as long as a test lasts, of the second not for long.
+/// Two shared nodes. The leave grace of <see cref="Long"/> outlasts any test, and that of <see cref="Short"/> expires quickly.
 /// </summary>
 public sealed class GraceNodes : IAsyncLifetime
 {
     internal static readonly TimeSpan ShortGrace = TimeSpan.FromMilliseconds(300);
 
-    // One shard, so that what is asked of it is done in order.
+    // With one shard, all writes are processed in order.
     private const string Shards = "presence.shards = 1";
 
     private int _topics;
@@ -19,7 +19,7 @@ public sealed class GraceNodes : IAsyncLifetime
 
     internal HubApp Short { get; private set; } = null!;
 
-    /// <summary>Of the first node.</summary>
+    /// <summary>The open WebSockets of <see cref="Long"/>.</summary>
     internal OpenWebSockets Connections { get; } = new();
 
     public async Task InitializeAsync()
@@ -36,12 +36,12 @@ public sealed class GraceNodes : IAsyncLifetime
         await Long.DisposeAsync();
     }
 
-    /// <summary>The first node knows which of its connections have broken: it has so many left, and has dealt with the others.</summary>
-    internal async Task KnowsWhatBrokeAsync(int connectionsLeft)
+    /// <summary>Waits until <see cref="Long"/> has this many connections and has processed the loss of the others.</summary>
+    internal async Task WaitForDisconnectsAsync(int connectionsLeft)
     {
         await Connections.UntilAsync(connectionsLeft);
 
-        // What an owner has is ended by whoever is told of broken connections, and after these.
+        // Untracking an owner is queued after the lost connections, so it acts as a barrier.
         var owner = Owner.Connection("last");
         await Long.Tracker.TrackAsync(NewTopic(), "last", owner);
         await Long.Tracker.UntrackAsync(owner).InTime();
@@ -50,7 +50,7 @@ public sealed class GraceNodes : IAsyncLifetime
     public string NewTopic() => $"room:{Interlocked.Increment(ref _topics)}";
 }
 
-/// <summary>Counts the WebSockets of an application that it has not done with yet. Thread-safe.</summary>
+/// <summary>Counts the WebSocket requests that an application is still handling. Thread-safe.</summary>
 internal sealed class OpenWebSockets : IStartupFilter
 {
     private int _count;

@@ -2,18 +2,18 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What others keep of a node that is killed, and what they let go.</summary>
+/// <summary>The state of the cluster after a node's process is killed.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class KilledNodeTests
 {
     private const string Room = "room:1";
 
-    // A death is noticed sooner between nodes of one machine.
+    // The local preset detects the failure sooner.
     private const string Settings = "presence { membership.preset = local, leave-grace = 0 s }";
 
     [Fact]
-    public async Task Its_bans_hold_and_its_places_are_free()
+    public async Task A_killed_nodes_bans_remain_and_its_presences_stop_counting_toward_limits()
     {
         await using var app = await HubApp.StartAsync(
             Settings,
@@ -30,7 +30,7 @@ public sealed class KilledNodeTests
         await node.AskAsync(it => it.Track(Room, "bob", "{}"));
         await Expect.UntilAsync(
             () => app.Tracker.IsOnline("bob") && probe.Read("presence.subscriptions") == 1,
-            "bob to be there, and the ban to be watched over"
+            "bob to be listed and the node to subscribe to bans"
         );
         await using var visitor = await UsersClient.ConnectAsync(app, user: null);
         await visitor.ReceivesAsync("list bob");

@@ -5,54 +5,54 @@ using PresenceTracker.Tests.Enrichment;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>A feed that has fallen behind the topic, and so is led to the present state in one step.</summary>
+/// <summary>A feed that lags behind its topic catches up with a single diff.</summary>
 public sealed class LaggingFeedTests
 {
     private const string Room = "room:1";
 
     [Fact]
-    public async Task Whoever_joins_meanwhile_is_told_only_what_the_own_state_does_not_have()
+    public async Task A_client_that_joins_a_lagging_feed_receives_only_changes_after_its_initial_state()
     {
         var owner = Owner.Lease(TimeSpan.FromHours(1));
-        var (isHeldBack, mayGoOn) = (NewEvent(), NewEvent());
-        var (isAdmitting, mayAdmit) = (NewEvent(), NewEvent());
+        var (earlyStateBlocked, releaseEarlyState) = (NewEvent(), NewEvent());
+        var (lateStateBlocked, releaseLateState) = (NewEvent(), NewEvent());
         var enricher = new ScriptedEnricher();
         enricher.Answer = async (keys, _) =>
         {
-            var (isAsked, mayAnswer) = keys.Contains("ghost") ? (isAdmitting, mayAdmit) : (isHeldBack, mayGoOn);
-            isAsked.TrySetResult();
-            await mayAnswer.Task;
+            var (blocked, release) = keys.Contains("ghost") ? (lateStateBlocked, releaseLateState) : (earlyStateBlocked, releaseEarlyState);
+            blocked.TrySetResult();
+            await release.Task;
             return ScriptedEnricher.Names(keys);
         };
         await using var app = await HubApp.StartAsync("presence.subscriber-queue = 1", add: services =>
         {
             services.AddSingleton<IPresenceEnricher>(enricher);
 
-            // On which the enricher is never late.
+            // The fake clock prevents the enricher from timing out.
             services.AddSingleton<TimeProvider>(new FakeTimeProvider());
         });
         using var probe = new MeterProbe(app.Tracker.Self.Address);
         await using var late = await SignalRClient.ConnectAsync(app);
         await using var early = await SignalRClient.ConnectAsync(app);
 
-        // Who watches was in the room before, so nothing that changes is on its way to the feed while it asks about that one.
+        // Track before watching, so that the feed's queue is empty when the enricher blocks on the initial state.
         await app.Tracker.TrackAsync(Room, "host", owner);
         await early.CallAsync("Watch", Room);
-        await isHeldBack.Task.InTime();
+        await earlyStateBlocked.Task.InTime();
 
-        // One change is read while the enricher is asked, one waits, and for the third there is no room.
-        await using var told = await app.Tracker.SubscribeAsync(Room);
+        // While the enricher is blocked, the feed reads the first change and queues the second. The third overflows the queue.
+        await using var subscription = await app.Tracker.SubscribeAsync(Room);
         await TrackAsync("first");
         await Expect.UntilAsync(() => probe.Read("presence.subscriptions.queued") == 0, "the first change is read");
         await TrackAsync("second");
         await TrackAsync("ghost");
         await Expect.UntilAsync(() => probe.Read("presence.subscriptions.lagged") == 1, "the feed lags");
         await late.JoinAsync(Room, "late");
-        mayGoOn.SetResult();
-        await isAdmitting.Task.InTime();
+        releaseEarlyState.SetResult();
+        await lateStateBlocked.Task.InTime();
         await app.Tracker.UntrackAsync(Room, "ghost", owner);
         await app.Tracker.TrackAsync(Room, "last", owner);
-        mayAdmit.SetResult();
+        releaseLateState.SetResult();
 
         var fold = new PresenceFold();
         var left = new List<HubEvent>();
@@ -71,7 +71,7 @@ public sealed class LaggingFeedTests
         async Task TrackAsync(string key)
         {
             await app.Tracker.TrackAsync(Room, key, owner);
-            await told.NextAsync();
+            await subscription.NextAsync();
         }
     }
 

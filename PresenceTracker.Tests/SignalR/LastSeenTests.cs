@@ -3,20 +3,20 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>When somebody was last there, asked on other nodes than the one that they left through.</summary>
+/// <summary>Last-seen times across nodes and through the hub.</summary>
 public sealed class LastSeenTests() : HubTest(count: 2, authorizer: new KeepOutAuthorizer())
 {
     private readonly Owner _owner = Owner.Connection("c1");
 
     [Fact]
-    public async Task Every_node_knows_when_somebody_left_also_one_that_starts_later()
+    public async Task A_last_seen_time_reaches_every_node_including_one_that_starts_later()
     {
         var before = DateTimeOffset.UtcNow;
         await Other.Tracker.TrackAsync("room:1", "ann", _owner);
         await Other.Tracker.TrackAsync("room:2", "ann", _owner);
         await Expect.UntilAsync(() => App.Tracker.GetByKey("ann").Count == 2, "ann to be there");
         await Other.Tracker.UntrackAsync("room:1", "ann", _owner);
-        Assert.True(Other.Tracker.LastSeen("ann") >= before, "who is present is seen now");
+        Assert.True(Other.Tracker.LastSeen("ann") >= before, "An online user's last-seen time must be the current time.");
         await Other.Tracker.UntrackAsync("room:2", "ann", _owner);
         await Expect.UntilAsync(() => !App.Tracker.IsOnline("ann"), "ann to be gone");
         var after = DateTimeOffset.UtcNow;
@@ -30,7 +30,7 @@ public sealed class LastSeenTests() : HubTest(count: 2, authorizer: new KeepOutA
     }
 
     [Fact]
-    public async Task Clients_are_told_if_the_authorizer_lets_them()
+    public async Task Clients_can_read_last_seen_times_if_the_authorizer_allows_it()
     {
         await Other.Tracker.TrackAsync("room:1", "ann", _owner);
         await Other.Tracker.TrackAsync("room:1", "ben", _owner);
@@ -54,7 +54,7 @@ public sealed class LastSeenTests() : HubTest(count: 2, authorizer: new KeepOutA
     }
 
     [Fact]
-    public async Task Clients_are_told_by_the_clock_of_the_node()
+    public async Task Seconds_since_seen_use_the_clock_of_the_node()
     {
         var clock = new FakeTimeProvider();
         await using var app = await HubApp.StartAsync(add: services =>

@@ -9,7 +9,7 @@ using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What serves the connections of a node, without a server.</summary>
+/// <summary>A node's sessions and feeds, without a web server.</summary>
 internal sealed class LoneConnections : IDisposable
 {
     private static readonly IOptions<PresenceHubOptions> Defaults = Options.Create(new PresenceHubOptions());
@@ -17,14 +17,19 @@ internal sealed class LoneConnections : IDisposable
     private readonly Tracker _tracker;
     private readonly EnricherCalls _enricher;
 
-    /// <param name="ofFeeds">Of the node whose changes they are told, if that is another one.</param>
-    public LoneConnections(Tracker tracker, Tracker? ofFeeds = null, PresenceHubOptions? feedOptions = null, TimeProvider? feedTime = null)
+    /// <param name="feedTracker">The tracker that the feeds subscribe to, if it differs from the one that tracks presences.</param>
+    public LoneConnections(
+        Tracker tracker,
+        Tracker? feedTracker = null,
+        PresenceHubOptions? feedOptions = null,
+        TimeProvider? feedTime = null
+    )
     {
         _tracker = tracker;
-        _enricher = new EnricherCalls(ofFeeds ?? tracker, Defaults, NullLogger<EnricherCalls>.Instance);
+        _enricher = new EnricherCalls(feedTracker ?? tracker, Defaults, NullLogger<EnricherCalls>.Instance);
         Sessions = new SessionRegistry(tracker, Defaults, NullLogger<SessionRegistry>.Instance);
         Feeds = new TopicFeeds(
-            ofFeeds ?? tracker,
+            feedTracker ?? tracker,
             _enricher,
             feedOptions ?? Defaults.Value,
             Sessions.Budget.Presence,
@@ -55,24 +60,24 @@ internal sealed class LoneConnections : IDisposable
     }
 }
 
-/// <summary>A connection that tells when it is aborted.</summary>
-/// <param name="send">What becomes of a message to it; by default it is taken.</param>
+/// <summary>A fake client that records whether it was aborted.</summary>
+/// <param name="send">Handles each outgoing message. By default, messages are discarded.</param>
 internal sealed class LoneClient(Func<FeedMessage, ValueTask>? send = null) : IPresenceClient
 {
     private readonly CancellationTokenSource _aborted = new();
 
     public string ConnectionId { get; } = Guid.NewGuid().ToString("N");
 
-    /// <summary>Called once, when the client is next asked who it is.</summary>
-    public Action? Asked { get; set; }
+    /// <summary>Called once, on the next read of <see cref="Caller"/>.</summary>
+    public Action? OnCallerRead { get; set; }
 
     public PresenceCaller Caller
     {
         get
         {
-            var asked = Asked;
-            Asked = null;
-            asked?.Invoke();
+            var callback = OnCallerRead;
+            OnCallerRead = null;
+            callback?.Invoke();
             return new PresenceCaller(ConnectionId, UserId: null, User: null);
         }
     }

@@ -4,20 +4,20 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What a moderator on one server does with users who are connected to another.</summary>
+/// <summary>Kicks and bans, including those of users who are connected to another server.</summary>
 public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace = 1 h", HubApp.SignInByQuery)
 {
     private HubPresence Moderator => App.Presence;
 
     [Fact]
-    public async Task Who_is_disconnected_is_gone_everywhere_at_once_and_told_why()
+    public async Task A_kicked_user_receives_the_reason_and_leaves_without_a_grace_period()
     {
         await using var ann = await SignalRClient.ConnectAsync(Other);
         await ann.JoinAsync(Room, "ann");
         await ann.JoinAsync("room:2", "ann");
         using var socket = await SocketClient.ConnectAsync(Other.Url);
         await socket.SendAsync($$$"""["1","1","{{{Room}}}","phx_join",{"key":"ann","meta":{}}]""");
-        await Expect.UntilAsync(() => App.Tracker.GetByKey("ann").Count == 3, "ann to be there thrice");
+        await Expect.UntilAsync(() => App.Tracker.GetByKey("ann").Count == 3, "ann to have three presences");
 
         var result = await Moderator.DisconnectAsync("ann", "spam");
 
@@ -31,7 +31,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task Who_is_put_out_of_a_room_alone_speaks_there_no_more_and_whoever_is_in_it_always_may()
+    public async Task A_member_can_send_during_a_shard_restart_but_not_after_removal_from_the_topic()
     {
         await using var bob = await SignalRClient.ConnectAsync(App);
         await bob.JoinAsync(Room, "bob");
@@ -49,7 +49,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task Who_has_signed_in_is_disconnected_and_banned_from_all_also_where_no_server_lists_the_connection()
+    public async Task Kicks_and_global_bans_close_authenticated_connections_that_have_no_presence()
     {
         await using var dan = await ConnectAsync(Other, "dan");
         await using var eve = await ConnectAsync(Other, "eve");
@@ -70,7 +70,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         Assert.Contains("please read the rules", (await dan.RemovedAsync())!.Message, StringComparison.Ordinal);
         while (await page.ReadAsync() is not null)
         {
-            // Until it is closed.
+            // Discard frames until the server closes the socket.
         }
 
         // A node closes connections after the call has returned, which could hit a new one.
@@ -78,7 +78,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await using var again = await ConnectAsync(Other, "dan");
         await using var here = await ConnectAsync(App, "dan");
 
-        // SignalR answers before the server has the connection.
+        // SignalR completes the handshake before the hub registers the connection, so wait for a call to return.
         foreach (var connected in (SignalRClient[])[again, here])
             await connected.CallAsync("List", "room:2");
         await Moderator.BanAsync("dan", TimeSpan.FromMinutes(5), "spam");
@@ -88,7 +88,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task A_ban_that_another_node_takes_over_disconnects_nobody_who_has_come_since()
+    public async Task Taking_over_a_ban_does_not_close_connections_opened_after_the_ban()
     {
         var enforced = NextBanEnforcedAsync(Other);
         await Moderator.BanAsync("dan", TimeSpan.FromMinutes(5), "spam");
@@ -109,33 +109,33 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
             Owner.Lease(TimeSpan.FromMinutes(5), "ban"),
             new PresenceBan(DateTimeOffset.UtcNow.AddMinutes(5), "spam", Topic: null)
         );
-        await Expect.UntilAsync(() => !Other.Tracker.IsOnline("eve"), "a later ban to be carried out");
+        await Expect.UntilAsync(() => !Other.Tracker.IsOnline("eve"), "a later ban to be enforced");
         await dan.RefusedAsync("banned until", "IsOnline", (object)new[] { "ann" });
     }
 
     [Fact]
-    public async Task A_plain_client_of_SignalR_comes_back_by_itself_for_its_other_rooms_unless_it_is_banned_from_all()
+    public async Task A_plain_SignalR_client_reconnects_after_a_kick_or_topic_ban_but_not_after_a_global_ban()
     {
         await using var cas = new HubConnectionBuilder()
             .WithUrl(new Uri(Other.Hub, "?user=cas"))
             .WithAutomaticReconnect([TimeSpan.Zero])
             .Build();
-        using var back = new SemaphoreSlim(0);
+        using var reconnected = new SemaphoreSlim(0);
         var (lost, closed) = (new ConcurrentQueue<string?>(), new TaskCompletionSource<Exception?>());
-        cas.Reconnecting += why =>
+        cas.Reconnecting += error =>
         {
-            lost.Enqueue(why?.Message);
+            lost.Enqueue(error?.Message);
             return Task.CompletedTask;
         };
-        cas.Reconnected += _ => Task.FromResult(back.Release());
-        cas.Closed += why => Task.FromResult(closed.TrySetResult(why));
+        cas.Reconnected += _ => Task.FromResult(reconnected.Release());
+        cas.Closed += error => Task.FromResult(closed.TrySetResult(error));
         await cas.StartAsync().InTime();
         await cas.InvokeAsync("Join", Room, "cas", null).InTime();
-        await Expect.UntilAsync(() => App.Tracker.IsOnline("cas"), "him to be there");
+        await Expect.UntilAsync(() => App.Tracker.IsOnline("cas"), "cas to be online");
 
         await Moderator.BanAsync("cas", TimeSpan.FromMinutes(5), "spam", topic: Room);
 
-        await back.WaitAsync().InTime();
+        await reconnected.WaitAsync().InTime();
         // SignalR raises Reconnecting and Reconnected on the thread pool, in no particular order.
         await Expect.UntilAsync(() => !lost.IsEmpty, "Reconnecting to be raised");
         Assert.Contains("spam", Assert.Single(lost), StringComparison.Ordinal);
@@ -148,7 +148,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
             StringComparison.Ordinal
         );
         await Moderator.DisconnectAsync("cas");
-        await back.WaitAsync().InTime();
+        await reconnected.WaitAsync().InTime();
         await cas.InvokeAsync("Join", "lobby", "cas", null).InTime();
 
         await Other.Presence.BanAsync("cas", TimeSpan.FromMinutes(5), "more spam");
@@ -156,29 +156,29 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task A_ban_counts_whom_it_puts_out_whichever_node_is_first()
+    public async Task A_ban_counts_all_removed_presences_whichever_node_enforces_it_first()
     {
         for (var n = 0; n < 20; n++)
         {
             var key = $"ann {n}";
             await App.Tracker.TrackAsync(Room, key, Owner.Connection($"a{n}"));
             await Other.Tracker.TrackAsync(Room, key, Owner.Connection($"b{n}"));
-            await Expect.UntilAsync(() => App.Tracker.GetByKey(key).Count == 2, "her to be there twice");
+            await Expect.UntilAsync(() => App.Tracker.GetByKey(key).Count == 2, "both presences to be listed");
 
             Assert.Equal(2, (await Moderator.BanAsync(key, TimeSpan.FromMinutes(5))).Count);
         }
     }
 
-    /// <summary>A client of Phoenix joins again, on its next connection, what was not closed.</summary>
+    /// <summary>After reconnecting, a Phoenix client rejoins every channel that the server did not close.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Who_is_put_out_while_a_join_is_under_way_is_told_of_that_too_and_of_the_joins_that_wait_behind_it(bool othersWait)
+    public async Task A_kick_rejects_and_closes_running_and_queued_socket_joins(bool hasQueuedJoins)
     {
         var authorizer = new SilentAuthorizer();
         await using var app = await HubApp.StartAsync(authorizer: authorizer);
         using var socket = await SocketClient.ConnectAsync(app.Url);
-        string[] topics = [Room, "silent", .. othersWait ? (string[])["room:3", "room:4"] : []];
+        string[] topics = [Room, "silent", .. hasQueuedJoins ? (string[])["room:3", "room:4"] : []];
         foreach (var (n, topic) in topics.Index())
         {
             await socket.SendAsync($$"""["{{n}}","{{n}}","{{topic}}","phx_join",{"key":"ann"}]""");
@@ -190,7 +190,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         List<string> frames = [];
         while (!frames.Exists(frame => frame.Contains("silent", StringComparison.Ordinal)))
             frames.Add((await socket.ReadAsync())!);
-        if (othersWait)
+        if (hasQueuedJoins)
             authorizer.Answer.SetResult();
         while (await socket.ReadAsync() is { } frame)
             frames.Add(frame);
@@ -201,7 +201,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
             )
         );
 
-        // Else phoenix.js joins again for ever.
+        // The error reply must precede the close, or phoenix.js retries the join forever.
         Assert.All(topics.Index().Skip(1), join =>
         {
             var refusal = frames.IndexOf(
@@ -216,7 +216,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task Who_is_banned_is_told_until_when_and_why_until_the_ban_ends()
+    public async Task A_banned_user_receives_the_expiry_and_reason_until_the_ban_is_lifted()
     {
         await using var ann = await SignalRClient.ConnectAsync(Other);
         await ann.JoinAsync(Room, "ann");
@@ -229,7 +229,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         Assert.Matches(@"banned until \d{4}-\d\d-\d\d \d\d:\d\d UTC: spam", await RefusalAsync(Other, Room, "ann"));
         await Expect.UntilAsync(() => !App.Tracker.IsOnline("ann"), "her leave to be known");
 
-        // Nor by a backend that knows nothing of it, and nobody finds out who is banned.
+        // The ban also applies to HTTP writes, and clients cannot query which users are banned.
         await Problem.OfAsync(await Other.Http.PutAsync($"/api/topics/{Room}/presences/ann", null), HttpStatusCode.Forbidden);
         await using var curious = await SignalRClient.ConnectAsync(Other);
         await curious.RefusalAsync("IsOnline", (object)new[] { "banned:ann" });
@@ -240,14 +240,14 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task A_ban_without_a_reason_holds_and_one_that_cannot_be_told_harms_no_other()
+    public async Task A_ban_without_a_reason_is_enforced_even_after_a_ban_with_an_oversized_reason()
     {
         await Assert.ThrowsAsync<LimitExceededException>(() => Moderator.BanAsync("ann", TimeSpan.FromMinutes(5), new string('x', 257)));
         Assert.Null(App.Tracker.FindBan(Room, "ann"));
         await Other.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
         await Other.Tracker.TrackAsync(Room, "ben", Owner.Connection("c2"));
 
-        // As another program may have written it.
+        // Write the bans directly, as another program could, to bypass validation.
         await Other.Tracker.TrackAsync(
             Tracker.BansTopic,
             PresenceBan.KeyPrefix + "ann",
@@ -267,7 +267,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task Who_is_banned_while_the_join_is_under_way_does_not_get_in()
+    public async Task A_ban_during_authorization_rejects_the_join()
     {
         var authorizer = new SilentAuthorizer();
         await using var app = await HubApp.StartAsync(authorizer: authorizer);
@@ -284,9 +284,9 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         Assert.False(app.Tracker.IsOnline("ann"));
     }
 
-    /// <summary>By a node that had not heard of it: here the ban comes as other nodes tell of it, and nobody else removes her.</summary>
+    /// <summary>The ban is written directly and arrives by replication, so only the receiving node can remove the user.</summary>
     [Fact]
-    public async Task Who_was_let_in_before_the_ban_was_known_is_put_out()
+    public async Task A_user_who_joined_before_a_ban_was_replicated_is_removed()
     {
         await Other.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
 
@@ -301,7 +301,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task A_full_node_takes_bans()
+    public async Task A_node_at_its_presence_limit_accepts_bans()
     {
         await using var full = await HubApp.StartAsync("presence.limits.presences = 1");
         await full.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
@@ -316,19 +316,19 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     {
         using var probe = new MeterProbe(Other.Tracker.Self.Address);
         await Moderator.BanAsync("ann", TimeSpan.FromHours(48), "spam");
-        await Expect.UntilAsync(() => probe.Read("presence.subscriptions") == 1, "the other node to watch over it");
+        await Expect.UntilAsync(() => probe.Read("presence.subscriptions") == 1, "the other node to subscribe to bans");
 
         await App.StopAsync();
 
         await Expect.UntilAsync(
             () => Other.Tracker.GetByKey("banned:ann") is [var ban] && ban.Node == Other.Tracker.Self,
-            "the other node to keep it"
+            "the other node to take over the ban"
         );
         Assert.Contains("spam", await RefusalAsync(Other, Room, "ann"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_ban_outlives_the_only_web_server_where_a_game_server_lives()
+    public async Task A_ban_survives_on_a_node_without_SignalR_when_the_only_web_server_stops()
     {
         await using var web = await HubApp.StartAsync();
         await using var game = PresenceNode.Start(
@@ -347,14 +347,14 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
 
         await Expect.UntilAsync(
             () => game.Tracker.GetByKey("banned:ann") is [var ban] && ban.Node == game.Tracker.Self,
-            "the game server to keep it"
+            "the game server to take over the ban"
         );
         await using var next = await HubApp.StartAsync($"presence.seeds = [\"{game.Tracker.Self.Address}\"]");
         Assert.Contains("spam", await RefusalAsync(next, Room, "ann"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_ban_ends_by_the_clock_of_the_node()
+    public async Task A_ban_expires_according_to_the_clock_of_the_node()
     {
         var clock = new FakeTimeProvider();
         await using var app = await HubApp.StartAsync(add: services =>
@@ -370,7 +370,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task A_ban_from_one_topic_leaves_the_others_and_other_users()
+    public async Task A_topic_ban_does_not_affect_other_topics_or_users()
     {
         await Moderator.BanAsync("ann", TimeSpan.FromMinutes(5), topic: Room);
         await Expect.UntilAsync(() => Other.Tracker.GetByKey("banned:ann").Count == 1, "the ban to be known");
@@ -389,7 +389,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     }
 
     [Fact]
-    public async Task A_server_with_connections_of_its_own_is_told_which_to_close()
+    public async Task A_removal_raises_ConnectionRemoved_on_the_node_that_owns_the_connection()
     {
         var removed = new TaskCompletionSource<(string, string)>();
         Other.Tracker.ConnectionRemoved += (id, reason) => removed.TrySetResult((id, reason));
@@ -428,7 +428,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
 
         Assert.Equal(1_500, (await App.Tracker.RemoveAsync(App.Tracker.GetByKey("ann"), disconnect: true)).Count);
 
-        await Expect.UntilAsync(() => !listed.IsEmpty, "the server to be told");
+        await Expect.UntilAsync(() => !listed.IsEmpty, "ConnectionRemoved to be raised");
         Assert.Equal([0], listed);
     }
 

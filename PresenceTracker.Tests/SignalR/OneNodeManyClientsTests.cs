@@ -5,7 +5,7 @@ using PresenceTracker.Tests.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What a change costs a node, and through whom it goes.</summary>
+/// <summary>How a node fans a change out to its connections.</summary>
 public sealed class OneNodeManyClientsTests
 {
     private const string Room = "room:1";
@@ -24,16 +24,16 @@ public sealed class OneNodeManyClientsTests
         {
             clients.Add(await SignalRClient.ConnectAsync(app));
             await clients[n].JoinAsync(Room, $"user {n}");
-            sent += await FoldUntilAsync(clients[n], $"user {n}");
+            sent += await ReadUntilListedAsync(clients[n], $"user {n}");
         }
 
         foreach (var client in clients.SkipLast(1))
         {
-            sent += await FoldUntilAsync(client, $"user {Clients - 1}");
+            sent += await ReadUntilListedAsync(client, $"user {Clients - 1}");
         }
 
         protocol.Encoded.Clear();
-        var (diffs, encoded, _) = Counted();
+        var (diffs, encoded, _) = ReadCounters();
         for (var n = 0; n < Changes; n++)
         {
             await app.Tracker.TrackAsync(Room, $"bob {n}", Owner.Lease(TimeSpan.FromHours(1)));
@@ -44,16 +44,20 @@ public sealed class OneNodeManyClientsTests
         }
 
         Assert.Equal(Changes, protocol.Encoded[HubEvent.Diff]);
-        Assert.Equal((diffs + Changes, encoded + Changes), (Counted().Diffs, Counted().Encoded));
+        Assert.Equal((diffs + Changes, encoded + Changes), (ReadCounters().Diffs, ReadCounters().Encoded));
 
-        // A client may have it before the node has counted it.
-        await Expect.UntilAsync(() => Counted().Sent == sent + (Clients * Changes), "all are counted", () => $"{Counted()} after {sent}");
+        // A client can receive a diff before the node updates the metric.
+        await Expect.UntilAsync(
+            () => ReadCounters().Sent == sent + (Clients * Changes),
+            "all are counted",
+            () => $"{ReadCounters()} after {sent}"
+        );
         foreach (var client in clients)
         {
             await client.DisposeAsync();
         }
 
-        (double Diffs, double Encoded, double Sent) Counted() =>
+        (double Diffs, double Encoded, double Sent) ReadCounters() =>
             (
                 probe.Read("presence.feeds.diffs"),
                 probe.Read("presence.feeds.encoded", "kind=Diff"),
@@ -62,7 +66,7 @@ public sealed class OneNodeManyClientsTests
     }
 
     [Fact]
-    public async Task The_manager_of_a_backplane_that_is_added_later_serves_the_hub_and_carries_no_presence()
+    public async Task A_backplane_registered_later_carries_hub_messages_but_no_presence_events()
     {
         await using var app = await HubApp.StartAsync(
             add: services => services.AddSingleton(typeof(HubLifetimeManager<>), typeof(CountingManager<>)),
@@ -82,9 +86,9 @@ public sealed class OneNodeManyClientsTests
     }
 
     [Fact]
-    public async Task Whoever_reads_the_longest_queue_does_not_wait_for_a_connection_that_is_being_written_to()
+    public async Task Reading_the_queue_length_metric_does_not_block_on_a_write_in_progress()
     {
-        using var mayGoOn = new ManualResetEventSlim();
+        using var releaseEncoder = new ManualResetEventSlim();
         var isEncoding = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var protocol = new CountingProtocol
         {
@@ -93,7 +97,7 @@ public sealed class OneNodeManyClientsTests
                 if (name == HubEvent.Diff)
                 {
                     isEncoding.TrySetResult();
-                    mayGoOn.Wait(Expect.WaitTimeout);
+                    releaseEncoder.Wait(Expect.WaitTimeout);
                 }
             },
         };
@@ -110,14 +114,15 @@ public sealed class OneNodeManyClientsTests
         }
         finally
         {
-            mayGoOn.Set();
+            releaseEncoder.Set();
         }
 
         Assert.Equal(["bob"], (await client.NextDiffAsync()).Joins);
     }
 
-    /// <returns>The number of diffs that it has read.</returns>
-    private static async Task<int> FoldUntilAsync(SignalRClient client, string key)
+    /// <summary>Reads events until the key is listed.</summary>
+    /// <returns>The number of diffs read.</returns>
+    private static async Task<int> ReadUntilListedAsync(SignalRClient client, string key)
     {
         var diffs = 0;
         HubEvent next;
@@ -131,7 +136,7 @@ public sealed class OneNodeManyClientsTests
     }
 }
 
-/// <summary>Stands for the manager of a backplane: tells what it was asked to send, and how many connections it was told of.</summary>
+/// <summary>A fake backplane that records broadcasts and counts connections.</summary>
 internal sealed class CountingManager<THub>(ILogger<DefaultHubLifetimeManager<THub>> logger) : DefaultHubLifetimeManager<THub>(logger)
     where THub : Hub
 {

@@ -8,7 +8,7 @@ public sealed class OtherProtocolTests
     private const string Room = "room:1";
 
     [Fact]
-    public async Task A_client_of_MessagePack_takes_part_with_types_of_its_own()
+    public async Task A_MessagePack_client_can_use_its_own_types_for_metas_states_and_diffs()
     {
         await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
         await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
@@ -60,7 +60,7 @@ public sealed class OtherProtocolTests
     }
 
     [Fact]
-    public async Task A_client_of_MessagePack_is_told_what_is_no_meta_and_says_something_without_more()
+    public async Task A_MessagePack_client_may_send_null_metas_and_payloads_but_not_invalid_metas()
     {
         await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
         await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
@@ -93,7 +93,7 @@ public sealed class OtherProtocolTests
     }
 
     [Fact]
-    public async Task A_client_of_MessagePack_hears_what_names_a_member_twice_or_is_as_deep_as_can_be()
+    public async Task A_MessagePack_client_receives_payloads_with_duplicate_properties_or_maximum_depth()
     {
         await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
         await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
@@ -111,7 +111,7 @@ public sealed class OtherProtocolTests
     }
 
     [Fact]
-    public async Task A_client_whom_the_server_answers_by_Newtonsoft_is_refused_with_the_reason()
+    public async Task Calls_over_the_Newtonsoft_protocol_are_rejected_with_the_reason()
     {
         await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddNewtonsoftJsonProtocol());
         await using var client = new HubConnectionBuilder().WithUrl(app.Hub).Build();
@@ -126,7 +126,7 @@ public sealed class OtherProtocolTests
         );
     }
 
-#pragma warning disable CA1051, IDE1006, SA1300 // Named as they are sent, as in games.
+#pragma warning disable CA1051, IDE1006, SA1300 // Public fields with the wire names, as is common in game clients.
     public class Player
     {
         public string name = "";

@@ -31,9 +31,9 @@ public sealed class OwnHubTests() : HubTest(hocon: "presence.leave-grace = 0 s",
     }
 
     [Fact]
-    public async Task One_line_adds_all_that_hubs_need()
+    public async Task AddPresence_registers_all_required_services()
     {
-        // In development all services are checked when the application is built.
+        // The Development environment validates all service registrations in Build.
         var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { EnvironmentName = Environments.Development });
         builder.Services.AddSignalR().AddPresence();
 
@@ -43,7 +43,7 @@ public sealed class OwnHubTests() : HubTest(hocon: "presence.leave-grace = 0 s",
     }
 
     [Fact]
-    public async Task Options_of_the_node_that_are_given_after_that_line_count()
+    public async Task Node_options_configured_after_AddPresence_take_effect()
     {
         await using var seed = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var builder = WebApplication.CreateSlimBuilder();
@@ -65,7 +65,7 @@ public sealed class OwnHubTests() : HubTest(hocon: "presence.leave-grace = 0 s",
     }
 
     [Fact]
-    public async Task To_map_a_hub_starts_no_node()
+    public async Task Mapping_a_hub_does_not_start_the_node()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -80,7 +80,7 @@ public sealed class OwnHubTests() : HubTest(hocon: "presence.leave-grace = 0 s",
     }
 
     [Fact]
-    public async Task A_connection_that_ends_leaves_without_a_word_from_its_hub()
+    public async Task A_closed_connection_leaves_without_a_disconnect_handler_in_the_hub()
     {
         await using var alice = await SignalRClient.ConnectAsync(App);
         await alice.JoinedAsync(Room, "alice");
@@ -94,7 +94,7 @@ public sealed class OwnHubTests() : HubTest(hocon: "presence.leave-grace = 0 s",
     }
 
     [Fact]
-    public async Task Whoever_has_gone_leaves_though_the_hub_is_not_done_with_the_end_of_the_connection()
+    public async Task A_slow_disconnect_handler_does_not_delay_the_leave()
     {
         var database = new SlowDatabase();
         await using var app = await HubApp.StartAsync(
@@ -110,11 +110,11 @@ public sealed class OwnHubTests() : HubTest(hocon: "presence.leave-grace = 0 s",
         await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "ann to have left");
         database.IsWritten.SetResult();
         await database.IsTracked.Task.InTime();
-        await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "what the hub has tracked since to have left too");
+        await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "the presence tracked after the disconnect to leave");
     }
 
     [Fact]
-    public async Task What_is_refused_is_told_to_the_caller()
+    public async Task A_rejected_call_returns_the_reason_to_the_client()
     {
         await using var alice = await SignalRClient.ConnectAsync(Hub);
 
@@ -124,7 +124,7 @@ public sealed class OwnHubTests() : HubTest(hocon: "presence.leave-grace = 0 s",
     }
 }
 
-/// <summary>A hub that writes to a slow database who has gone, and tracks for the connection by itself.</summary>
+/// <summary>A hub whose disconnect handler waits for a slow database, and then tracks a presence for the closed connection.</summary>
 internal sealed class SlowHub(HubPresence presence, Tracker tracker, SlowDatabase database) : PresenceHub(presence)
 {
     public const string Path = "/hubs/slow";
@@ -144,7 +144,7 @@ internal sealed record SlowDatabase
     public TaskCompletionSource IsTracked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
-/// <summary>A hub that a user had before there was presence.</summary>
+/// <summary>An application hub that uses <see cref="HubPresence"/> without deriving from <see cref="PresenceHub"/>.</summary>
 internal sealed class OwnHub(HubPresence presence) : Hub
 {
     public const string Path = "/hubs/own";

@@ -1,13 +1,12 @@
 namespace PresenceTracker.Tests.SignalR;
 
 /// <summary>
-/// What others are told of a page that is reloaded and of a tab that is closed: clients of the hub and of the socket in the room, and
-/// friends lists, on both nodes.
+/// The events that hub clients, socket clients and friends lists on two nodes receive when a user reloads or closes a page.
 /// </summary>
 public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<GraceNodes>
 {
-    // Of the hub, of the socket, and with friends.
-    private const int WatchersOfANode = 3;
+    // One hub client, one socket client and one friends list.
+    private const int WatchersPerNode = 3;
 
     private readonly string _room = nodes.NewTopic();
     private readonly Owner _owner = Owner.Lease(TimeSpan.FromHours(1));
@@ -15,7 +14,7 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
     private readonly List<SignalRClient> _friends = [];
     private readonly List<SocketClient> _sockets = [];
 
-    // Friends lists are over all rooms.
+    // Keys are unique per test, because friends lists span all topics.
     private string Alice => $"alice of {_room}";
 
     private string Last => $"last of {_room}";
@@ -24,7 +23,6 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
     {
         foreach (var node in new[] { nodes.Long, nodes.Short })
         {
-            // Present before they watch, so that they are told of nobody but her.
             _hubClients.Add(Ending(await SignalRClient.ConnectAsync(node)));
             _sockets.Add(Ending(await SocketClient.ConnectAsync(node.Url)));
             _friends.Add(Ending(await SignalRClient.ConnectAsync(node)));
@@ -33,7 +31,7 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
         await nodes.Long.Tracker.TrackAsync(_room, "first", _owner);
         await Expect.UntilAsync(() => nodes.Short.Tracker.List(_room).Contains("first"), "both nodes list the first");
         await _hubClients[0].JoinedAsync(_room, "watcher");
-        await Expect.UntilAsync(() => nodes.Short.Tracker.List(_room).Contains("watcher"), "both nodes list who watches");
+        await Expect.UntilAsync(() => nodes.Short.Tracker.List(_room).Contains("watcher"), "both nodes list the watcher");
         await _hubClients[1].CallAsync("Join", _room, "watcher", null);
         await _hubClients[1].NextAsync();
         Assert.Equal(["watcher"], (await _hubClients[0].NextDiffAsync()).Joins);
@@ -54,25 +52,22 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public async Task Of_a_page_that_is_reloaded_the_new_meta_joins_and_the_old_one_leaves_and_nothing_else_is_told(
-        bool isSocket,
-        bool isElsewhere
-    )
+    public async Task A_reload_sends_only_a_join_of_the_new_meta_and_a_leave_of_the_old_one(bool isSocket, bool usesOtherNode)
     {
         var first = await OpenTabAsync(nodes.Long, isSocket);
         var before = Assert.Single(nodes.Long.Tracker.GetByKey(_room, Alice)).Ref;
         await SeenByAllAsync([before], []);
-        await CameAsync(Alice);
+        await AssertCameOnlineAsync(Alice);
 
         await first.DisposeAsync();
 
-        // Or the node would be told of a broken connection of somebody who is there already, which is held for the whole grace.
-        await nodes.KnowsWhatBrokeAsync(connectionsLeft: WatchersOfANode);
-        await using var second = await OpenTabAsync(isElsewhere ? nodes.Short : nodes.Long, isSocket);
+        // If the new tab joined before the node noticed the disconnect, the old presence would stay for the whole leave grace.
+        await nodes.WaitForDisconnectsAsync(connectionsLeft: WatchersPerNode);
+        await using var second = await OpenTabAsync(usesOtherNode ? nodes.Short : nodes.Long, isSocket);
 
         foreach (var next in Watchers())
         {
-            // The node may see the new one at once and the end of the old one later; never the other way round.
+            // The leave may arrive with the join or after it, but never before it.
             var message = await next();
             var (joined, left) = (message.JoinedRefs.ToList(), message.LeftRefs.ToList());
             Assert.Equal([Alice], joined.Select(meta => meta.Key));
@@ -81,18 +76,18 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
             Assert.Equal([(Alice, before)], left);
         }
 
-        await NothingElseAsync();
+        await AssertNoOtherEventsAsync();
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Of_a_tab_that_is_closed_one_leave_is_told_when_the_grace_is_over_and_nothing_else(bool isSocket)
+    public async Task Closing_a_tab_sends_one_leave_after_the_grace_period(bool isSocket)
     {
         var tab = await OpenTabAsync(nodes.Short, isSocket);
         var meta = Assert.Single(nodes.Short.Tracker.GetByKey(_room, Alice)).Ref;
         await SeenByAllAsync([meta], []);
-        await CameAsync(Alice);
+        await AssertCameOnlineAsync(Alice);
 
         var closed = Stopwatch.GetTimestamp();
         await tab.DisposeAsync();
@@ -105,7 +100,7 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
             Assert.Equal($$"""{"online":[],"offline":["{{Alice}}"]}""", (await friend.NextAsync()).Data.GetRawText());
         }
 
-        await NothingElseAsync();
+        await AssertNoOtherEventsAsync();
     }
 
     private static async Task<HubEvent> AssertNoJoins(Func<Task<HubEvent>> next)
@@ -130,7 +125,7 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
         return client;
     }
 
-    /// <summary>The next message of each who is in the room, on both nodes and by both ways.</summary>
+    /// <summary>One function for each hub and socket client in the room, which reads that client's next event.</summary>
     private IEnumerable<Func<Task<HubEvent>>> Watchers() =>
         [
             .. _hubClients.Select(client => new Func<Task<HubEvent>>(client.NextAsync)),
@@ -141,7 +136,7 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
             })),
         ];
 
-    /// <summary>The next that each is told is this, of Alice.</summary>
+    /// <summary>Asserts that every watcher's next diff has exactly these refs of Alice.</summary>
     private async Task SeenByAllAsync(string[] joined, string[] left)
     {
         foreach (var next in Watchers())
@@ -152,7 +147,7 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
         }
     }
 
-    private async Task CameAsync(string key)
+    private async Task AssertCameOnlineAsync(string key)
     {
         foreach (var friend in _friends)
         {
@@ -160,8 +155,8 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
         }
     }
 
-    /// <summary>The next that each is told is what happens now.</summary>
-    private async Task NothingElseAsync()
+    /// <summary>Tracks a marker key and asserts that its join is every watcher's next event.</summary>
+    private async Task AssertNoOtherEventsAsync()
     {
         await nodes.Long.Tracker.TrackAsync(_room, Last, _owner);
         foreach (var next in Watchers())
@@ -171,6 +166,6 @@ public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<
             Assert.Empty(message.Leaves);
         }
 
-        await CameAsync(Last);
+        await AssertCameOnlineAsync(Last);
     }
 }

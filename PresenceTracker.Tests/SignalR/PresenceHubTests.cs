@@ -2,12 +2,12 @@ namespace PresenceTracker.Tests.SignalR;
 
 public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
 {
-    // Long enough that nothing leaves by it unless a test waits for that.
+    // Never expires during a test.
     private const string LongGrace = "presence.leave-grace = 1 h";
     private const string ShortGrace = "presence.leave-grace = 200 ms";
 
     [Fact]
-    public async Task Whoever_joins_gets_the_state_and_then_each_change_on_any_node()
+    public async Task A_joined_client_receives_the_state_and_then_changes_from_every_node()
     {
         await using var alice = await SignalRClient.ConnectAsync(App);
         var state = await alice.JoinedAsync(Room, "alice", new { device = "phone" });
@@ -41,7 +41,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     }
 
     [Fact]
-    public async Task Whoever_watches_is_told_of_a_topic_and_is_not_in_it()
+    public async Task A_watcher_receives_changes_without_being_listed()
     {
         await using var alice = await SignalRClient.ConnectAsync(App);
         await alice.CallAsync("Watch", Room);
@@ -58,26 +58,26 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     }
 
     [Fact]
-    public async Task Who_has_left_is_told_nothing_more()
+    public async Task A_client_receives_no_events_after_leaving()
     {
         await using var alice = await SignalRClient.ConnectAsync(App);
         await alice.JoinedAsync(Room, "alice");
         await alice.CallAsync("Leave", Room);
         await App.Tracker.TrackAsync(Room, "bob", Owner.Lease(TimeSpan.FromHours(1)));
 
-        // The next message there is belongs to another room.
+        // This fails if a diff of the first room arrives before the second room's state.
         await alice.JoinedAsync("room:2", "alice");
         Assert.Equal(["bob"], App.Tracker.List(Room).Keys);
     }
 
     [Fact]
-    public async Task Amid_many_changes_nothing_is_missing_and_nothing_told_twice()
+    public async Task A_client_that_joins_during_rapid_changes_receives_each_change_once()
     {
         var owner = Owner.Lease(TimeSpan.FromHours(1));
-        using var enough = new CancellationTokenSource();
+        using var stopChanges = new CancellationTokenSource();
         var changes = Task.Run(async () =>
         {
-            for (var n = 0; !enough.IsCancellationRequested; n++)
+            for (var n = 0; !stopChanges.IsCancellationRequested; n++)
             {
                 await Other.Tracker.TrackOrUpdateAsync(Room, $"user{n % 20}", owner, new { n });
                 await Other.Tracker.UntrackAsync(Room, $"user{(n + 10) % 20}", owner);
@@ -93,7 +93,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
             fold.Apply(await alice.NextAsync());
         }
 
-        await enough.CancelAsync();
+        await stopChanges.CancelAsync();
         await changes;
         await Other.Tracker.TrackAsync(Room, "last", owner);
         while (!fold.Lists("last"))
@@ -111,7 +111,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
         await alice.JoinedAsync(Room, "alice", new { status = "here" });
         await alice.JoinAsync(Room, "alice", new { status = "away" });
 
-        // The old feed may have told of the update before the new one took its place.
+        // The old subscription may deliver the update before it is replaced.
         var again = await alice.NextAsync();
         if (again.Name == HubEvent.Diff)
         {
@@ -126,11 +126,9 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
         Assert.Equal(["carol"], (await alice.NextDiffAsync()).Joins);
     }
 
-    /// <summary>
-    /// As when a phone changes its network. <see cref="PageReloadTests"/> has it the other way round: first the break, then the return.
-    /// </summary>
+    /// <summary>This happens when a phone switches networks. <see cref="PageReloadTests"/> covers the opposite order.</summary>
     [Fact]
-    public async Task Who_is_back_on_another_node_before_the_old_connection_breaks_never_leaves()
+    public async Task A_user_who_reconnects_to_another_node_before_the_old_connection_closes_stays_listed()
     {
         await using var app = await HubApp.StartAsync(ShortGrace, App);
         await using var observer = await SignalRClient.ConnectAsync(App);
@@ -187,7 +185,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     [InlineData("a JSON object, not Number", "Join", Room, "alice", 1)]
     [InlineData("has not joined room:1", "Update", Room, null)]
     [InlineData("has not joined room:1", "Leave", Room)]
-    public async Task What_cannot_be_is_refused_with_the_reason(string reason, string method, params object?[] arguments)
+    public async Task An_invalid_call_is_rejected_with_the_reason(string reason, string method, params object?[] arguments)
     {
         await using var alice = await SignalRClient.ConnectAsync(App);
 
@@ -201,7 +199,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     }
 
     [Fact]
-    public async Task A_meta_with_reserved_or_double_members_or_beyond_the_limit_is_refused()
+    public async Task A_meta_that_is_too_large_or_has_reserved_or_duplicate_properties_is_rejected()
     {
         await using var alice = await SignalRClient.ConnectAsync(App);
         await alice.JoinedAsync(Room, "alice", new { n = 1 });
@@ -253,7 +251,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     }
 
     [Fact]
-    public async Task A_tracker_that_stopped_ends_the_connections_that_follow_it()
+    public async Task Stopping_the_tracker_closes_subscribed_connections()
     {
         await using var app = await HubApp.StartAsync(LongGrace, App);
         await using var alice = await SignalRClient.ConnectAsync(app);

@@ -8,11 +8,11 @@ using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>The page for operators in an application of one's own, behind its authorization.</summary>
+/// <summary>The admin page, protected by an application's authorization policy.</summary>
 public sealed class PresencePageTests
 {
     [Fact]
-    public async Task It_is_for_whom_the_application_lets_in_and_they_need_no_other_key()
+    public async Task Authorized_users_can_use_the_page_without_the_API_key()
     {
         await using var app = await HubApp.StartAsync(
             add: services =>
@@ -42,7 +42,7 @@ public sealed class PresencePageTests
         Assert.False(app.Tracker.IsOnline("ann"));
     }
 
-    /// <summary>Whoever names a user in the query has signed in.</summary>
+    /// <summary>Authenticates each request as the user in its <c>user</c> query parameter.</summary>
     private sealed class QueryUserHandler(IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logger, UrlEncoder encoder)
         : AuthenticationHandler<AuthenticationSchemeOptions>(options, logger, encoder)
     {

@@ -3,13 +3,15 @@ using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Applications put somebody out by classes of their own, as the manual told them to before there was a call for it.</summary>
+/// <summary>
+/// Bans that an application implements with its own handler and authorizer, as earlier manuals described, must keep working.
+/// </summary>
 public sealed class PuttingOutTests
 {
     private const string Room = "room:1";
 
     [Fact]
-    public async Task Who_is_put_out_on_one_server_is_gone_from_the_others_at_once_and_not_let_in_again()
+    public async Task A_custom_ban_disconnects_the_user_on_another_server_and_rejects_a_rejoin()
     {
         await using var first = await HubApp.StartAsync("presence.leave-grace = 1 h", map: HubApp.SignInByQuery, add: AddBans);
         await using var second = await HubApp.StartAsync("presence.leave-grace = 1 h", first, map: HubApp.SignInByQuery, add: AddBans);
@@ -23,14 +25,14 @@ public sealed class PuttingOutTests
         await first.Services.GetRequiredService<Bans>().AddAsync(Room, "alice", TimeSpan.FromMinutes(10));
 
         await alice.RemovedAsync();
-        await Expect.UntilAsync(() => first.Tracker.Count(Room) == new TopicCount(2, 2), "what a backend tracks to be left, and bob");
+        await Expect.UntilAsync(() => first.Tracker.Count(Room) == new TopicCount(2, 2), "only bob and alice's lease to remain");
         await using var again = await ConnectAsync(second, "alice");
-        await again.RefusedAsync("you were put out", "Join", Room, "alice", null);
+        await again.RefusedAsync("you are banned", "Join", Room, "alice", null);
         await again.RefusedAsync("this is not your name", "Join", Room, "alice 2", null);
     }
 
     [Fact]
-    public async Task A_client_puts_nobody_out()
+    public async Task A_client_cannot_create_a_custom_ban()
     {
         await using var app = await HubApp.StartAsync(map: HubApp.SignInByQuery, add: AddBans);
         await using var mallory = await ConnectAsync(app, "out:bob");
@@ -48,8 +50,8 @@ public sealed class PuttingOutTests
         services.AddSingleton<Bans>();
         services.AddSingleton<Connections>();
         services.Configure<HubOptions>(options => options.AddFilter<Connections>());
-        services.AddSingleton<IPresenceAuthorizer, Doorman>();
-        services.AddPresenceHandler<Removal>();
+        services.AddSingleton<IPresenceAuthorizer, BanAuthorizer>();
+        services.AddPresenceHandler<BanHandler>();
     }
 
     private sealed class Bans(Tracker tracker)
@@ -85,13 +87,13 @@ public sealed class PuttingOutTests
         }
     }
 
-    private sealed class Removal(Tracker tracker, Bans bans, Connections connections) : IPresenceHandler
+    private sealed class BanHandler(Tracker tracker, Bans bans, Connections connections) : IPresenceHandler
     {
         public PresenceHandlerScope Scope => PresenceHandlerScope.EveryNode;
 
         public async ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
         {
-            var (room, user) = (Bare(change.Presence.Topic), Bare(change.Presence.Key));
+            var (room, user) = (WithoutPrefix(change.Presence.Topic), WithoutPrefix(change.Presence.Key));
             if (change.Kind != PresenceEventKind.Joined || !bans.Has(room, user))
                 return;
             foreach (var presence in tracker.GetByKey(room, user))
@@ -104,11 +106,11 @@ public sealed class PuttingOutTests
             }
         }
 
-        private static string Bare(string name) =>
+        private static string WithoutPrefix(string name) =>
             name.StartsWith(Bans.Prefix, StringComparison.Ordinal) ? name[Bans.Prefix.Length..] : name;
     }
 
-    private sealed class Doorman(Bans bans) : OpenAuthorizer
+    private sealed class BanAuthorizer(Bans bans) : OpenAuthorizer
     {
         public override ValueTask<PresenceAccess> MayJoinAsync(
             PresenceCaller caller,
@@ -119,7 +121,7 @@ public sealed class PuttingOutTests
             new(
                 topic.StartsWith(Bans.Prefix, StringComparison.Ordinal) ? PresenceAccess.Refused("bans are for moderators")
                 : key != caller.UserId ? PresenceAccess.Refused("this is not your name")
-                : bans.Has(topic, key) ? PresenceAccess.Refused("you were put out")
+                : bans.Has(topic, key) ? PresenceAccess.Refused("you are banned")
                 : PresenceAccess.Allowed
             );
     }

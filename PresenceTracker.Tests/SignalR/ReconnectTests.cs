@@ -3,14 +3,14 @@ using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Clients that come back by themselves.</summary>
+/// <summary>Automatic and stateful reconnects of SignalR clients.</summary>
 public sealed class ReconnectTests
 {
     private const string Room = "room:1";
 
-    /// <summary>SignalR waits 15 s for another socket of the same connection.</summary>
+    /// <summary>SignalR keeps the connection for 15 s to allow a stateful reconnect.</summary>
     [Fact]
-    public async Task Whose_socket_breaks_is_held_for_the_leave_grace_and_listed_again_with_the_next_socket()
+    public async Task A_presence_leaves_after_the_grace_period_and_returns_on_a_stateful_reconnect()
     {
         await using var app = await HubApp.StartAsync("presence.leave-grace = 300 ms", map: app =>
             app.MapPresenceHub("/stateful", options => options.AllowStatefulReconnects = true)
@@ -25,20 +25,20 @@ public sealed class ReconnectTests
         };
         await ann.StartAsync().InTime();
         await ann.InvokeAsync<JsonElement>("Join", Room, "ann", new { n = 1 }).InTime();
-        await using var told = await app.Tracker.SubscribeAsync(Room);
+        await using var observed = await app.Tracker.SubscribeAsync(Room);
 
         balancer.Cut();
-        var left = await told.NextEventAsync().WaitAsync(TimeSpan.FromSeconds(10));
+        var left = await observed.NextEventAsync().WaitAsync(TimeSpan.FromSeconds(10));
         Assert.Equal((PresenceEventKind.Left, LeaveReason.ConnectionLost), (left.Kind, left.Reason));
         balancer.Heal();
 
-        var back = await told.NextEventAsync();
+        var rejoined = await observed.NextEventAsync();
         Assert.Equal(
             (PresenceEventKind.Joined, left.Presence.Owner, """{"n":1}"""),
-            (back.Kind, back.Presence.Owner, back.Presence.Meta.ToString())
+            (rejoined.Kind, rejoined.Presence.Owner, rejoined.Presence.Meta.ToString())
         );
         await ann.InvokeAsync<JsonElement>("Update", Room, new { n = 2 }).InTime();
-        Assert.Equal("""{"n":2}""", (await told.NextEventAsync()).Presence.Meta.ToString());
+        Assert.Equal("""{"n":2}""", (await observed.NextEventAsync()).Presence.Meta.ToString());
         Assert.False(ended);
     }
 
@@ -74,28 +74,28 @@ public sealed class ReconnectTests
     }
 
     [Fact]
-    public async Task A_client_that_reconnects_by_itself_comes_back_when_its_feed_has_failed()
+    public async Task A_client_with_automatic_reconnect_recovers_after_its_feed_fails()
     {
         const int Shards = 2;
         await using var app = await HubApp.StartAsync($"presence.shards = {Shards}");
         var topics = Enumerable.Range(0, 100).Select(i => $"room:{i}").ToLookup(topic => StableHash.ShardOf(topic, Shards));
         await using var connection = new HubConnectionBuilder().WithUrl(app.Hub).WithAutomaticReconnect().Build();
-        var told = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var observed = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         connection.Reconnected += _ =>
         {
-            told.TrySetResult("reconnected");
+            observed.TrySetResult("reconnected");
             return Task.CompletedTask;
         };
         connection.Closed += _ =>
         {
-            told.TrySetResult("closed for good");
+            observed.TrySetResult("closed for good");
             return Task.CompletedTask;
         };
         await connection.StartAsync().InTime();
         await connection.InvokeAsync<JsonElement>("Join", topics[0].First(), "ann", null).InTime();
         await app.BreakShardAsync(0);
 
-        Assert.Equal("reconnected", await told.Task.InTime());
+        Assert.Equal("reconnected", await observed.Task.InTime());
 
         await connection.InvokeAsync<JsonElement>("Join", topics[1].First(), "ann", null).InTime();
         Assert.Equal(["ann"], app.Tracker.List(topics[1].First()).Keys);

@@ -1,10 +1,12 @@
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>A connection whose socket is lost has no place of its user's, and one whose socket is back has.</summary>
+/// <summary>
+/// A connection stops counting toward its user's limits when its socket is lost, and counts again after a stateful reconnect.
+/// </summary>
 public sealed class ReturnedSocketTests
 {
     [Fact]
-    public async Task A_connection_counts_again_though_a_call_ends_just_as_the_next_socket_is_there()
+    public async Task A_reconnect_that_races_with_the_end_of_a_call_marks_the_connection_open()
     {
         await using var node = PresenceNode.StartInMemory();
         await node.Tracker.Ready.InTime();
@@ -14,10 +16,10 @@ public sealed class ReturnedSocketTests
         presences.SocketLost();
         Assert.False(connections.Sessions.IsOpen(client.ConnectionId));
 
-        // The call has found that the socket is lost, and is about to say so.
-        client.Asked = presences.SocketReturned;
+        // Reconnect after the call has seen that the socket is lost, but before it records that.
+        client.OnCallerRead = presences.SocketReturned;
         await AskAsync();
-        Assert.Null(client.Asked);
+        Assert.Null(client.OnCallerRead);
 
         await AskAsync();
         Assert.True(connections.Sessions.IsOpen(client.ConnectionId));
@@ -26,7 +28,7 @@ public sealed class ReturnedSocketTests
     }
 
     [Fact]
-    public async Task It_counts_at_once_while_a_call_is_under_way()
+    public async Task A_reconnect_during_a_call_marks_the_connection_open_immediately()
     {
         await using var node = PresenceNode.StartInMemory();
         await node.Tracker.Ready.InTime();

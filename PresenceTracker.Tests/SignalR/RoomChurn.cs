@@ -1,7 +1,8 @@
 namespace PresenceTracker.Tests.SignalR;
 
 /// <summary>
-/// Many clients join and leave one room as fast as they can, over two nodes, while others watch it or come to watch it for a while.
+/// Rapid joins and leaves in one room on two nodes. Watchers stay throughout, visitors stay for a few messages, and changers leave
+/// immediately.
 /// </summary>
 internal static class RoomChurn
 {
@@ -9,15 +10,15 @@ internal static class RoomChurn
     private const int Changers = 50;
     private const int Watchers = 10;
     private const int Visitors = 10;
-    private const int MessagesOfVisit = 20;
+    private const int MessagesPerVisit = 20;
 
-    // One in so many; odd, so that they are on both nodes.
-    private const int ClientsOfSocket = 3;
+    // Every third client uses the socket. The stride is odd, so that both nodes get socket clients.
+    private const int SocketClientStride = 3;
 
     /// <summary>
-    /// Fails if anybody was told something twice, or of somebody who was not there, or has another state at the end than the list.
+    /// Fails on a duplicate event, a leave of an unknown presence, or a final client list that differs from the server's.
     /// </summary>
-    /// <returns>What happened, in words.</returns>
+    /// <returns>A summary for the test output.</returns>
     public static async Task<string> RunAsync(HubApp first, HubApp second, TimeSpan time)
     {
         using var end = new CancellationTokenSource(time);
@@ -28,18 +29,18 @@ internal static class RoomChurn
         var visitors = await ConnectAsync("visitor", Visitors, apps);
         var joins = 0;
         await Task.WhenAll(
-            Task.WhenAll(changers.Select(changer => ComeAndGoAsync(changer, messages: 0))),
-            Task.WhenAll(visitors.Select(visitor => ComeAndGoAsync(visitor, MessagesOfVisit)))
+            Task.WhenAll(changers.Select(changer => JoinAndLeaveAsync(changer, messages: 0))),
+            Task.WhenAll(visitors.Select(visitor => JoinAndLeaveAsync(visitor, MessagesPerVisit)))
         );
 
-        // What the nodes have told each other by now comes before what follows.
+        // Let replication finish, so that the marker key "last" is the final change.
         await Expect.UntilAsync(
             () => apps.All(app => app.Tracker.List(Room).MetaCount == Watchers),
-            "all who left have left on both nodes",
+            "both nodes to list only the watchers",
             () => string.Join(", ", apps.Select(app => app.Tracker.List(Room).MetaCount))
         );
         await first.Tracker.TrackAsync(Room, "last", Owner.Lease(TimeSpan.FromHours(1)));
-        await Expect.UntilAsync(() => second.Tracker.List(Room).Contains("last"), "the last is on both nodes");
+        await Expect.UntilAsync(() => second.Tracker.List(Room).Contains("last"), "both nodes to list the marker key");
         foreach (var (watcher, n) in watchers.Select((watcher, n) => (watcher, n)))
         {
             await watcher.EndsWithAsync("last", apps[n % apps.Length].Tracker.List(Room));
@@ -52,30 +53,33 @@ internal static class RoomChurn
         }
 
         return $"{joins} joins and leaves of {Changers + Visitors} clients over two nodes in {time.TotalSeconds} s; "
-            + $"{watchers.Sum(watcher => watcher.Messages)} messages to {Watchers} watchers, each folded to the list";
+            + $"{watchers.Sum(watcher => watcher.Messages)} messages to {Watchers} watchers, whose lists all match the server's";
 
-        async Task ComeAndGoAsync(FoldingClient client, int messages)
+        async Task JoinAndLeaveAsync(FoldingClient client, int messages)
         {
             while (!end.IsCancellationRequested)
             {
                 await client.JoinAsync();
-                var told = client.Messages + messages;
-                await Expect.UntilAsync(() => end.IsCancellationRequested || client.Messages >= told, $"{messages} messages to a visitor");
+                var target = client.Messages + messages;
+                await Expect.UntilAsync(
+                    () => end.IsCancellationRequested || client.Messages >= target,
+                    $"{messages} messages to a visitor"
+                );
                 await client.LeaveAsync();
                 Interlocked.Increment(ref joins);
             }
         }
     }
 
-    private static async Task<FoldingClient[]> ConnectAsync(string who, int count, HubApp[] apps) =>
+    private static async Task<FoldingClient[]> ConnectAsync(string keyPrefix, int count, HubApp[] apps) =>
         await Task.WhenAll(
             Enumerable
                 .Range(0, count)
                 .Select(async n =>
                 {
-                    var (app, key) = (apps[n % apps.Length], $"{who} {n}");
+                    var (app, key) = (apps[n % apps.Length], $"{keyPrefix} {n}");
                     return new FoldingClient(
-                        n % ClientsOfSocket == 0
+                        n % SocketClientStride == 0
                             ? new SocketRoomClient(await SocketClient.ConnectAsync(app.Url), Room, key)
                             : new HubRoomClient(await SignalRClient.ConnectAsync(app), Room, key),
                         key

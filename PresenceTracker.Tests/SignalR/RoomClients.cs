@@ -11,7 +11,7 @@ internal interface IRoomClient : IAsyncDisposable
     IAsyncEnumerable<HubEvent> Events();
 }
 
-/// <summary>Is in the topic by the presence hub.</summary>
+/// <summary>Joins through the presence hub.</summary>
 internal sealed class HubRoomClient(SignalRClient client, string topic, string key) : IRoomClient
 {
     public Task JoinAsync() => client.JoinAsync(topic, key);
@@ -23,7 +23,7 @@ internal sealed class HubRoomClient(SignalRClient client, string topic, string k
     public ValueTask DisposeAsync() => client.DisposeAsync();
 }
 
-/// <summary>Is in the topic by the socket. Like phoenix.js it numbers its joins, and drops what it is sent for an earlier one.</summary>
+/// <summary>Joins through the socket. Like phoenix.js, it numbers its joins and ignores events of earlier ones.</summary>
 internal sealed class SocketRoomClient(SocketClient client, string topic, string key) : IRoomClient
 {
     private volatile int _join;

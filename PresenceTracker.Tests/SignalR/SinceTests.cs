@@ -3,15 +3,15 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Since when somebody is there, for clients that ask for it.</summary>
+/// <summary>The optional <c>phx_since</c> field, which holds the time of the join.</summary>
 public sealed class SinceTests : HubTest
 {
-    private const string Asking = "?since=true";
+    private const string SinceQuery = "?since=true";
 
     [Fact]
-    public async Task Those_who_ask_are_told_it_in_states_lists_and_diffs_and_others_are_not()
+    public async Task Only_clients_that_opt_in_receive_the_join_time_in_states_lists_and_diffs()
     {
-        await using var ann = await SignalRClient.ConnectAsync(new Uri(App.Hub, Asking));
+        await using var ann = await SignalRClient.ConnectAsync(new Uri(App.Hub, SinceQuery));
         await using var bob = await SignalRClient.ConnectAsync(App);
 
         var state = await ann.JoinedAsync(Room, "ann");
@@ -25,13 +25,13 @@ public sealed class SinceTests : HubTest
         Assert.Equal(since, SinceOfAnn((await ann.NextDiffAsync()).Data.GetProperty("joins")));
         Assert.Null(SinceOfAnn((await bob.NextDiffAsync()).Data.GetProperty("joins")));
         Assert.Equal(since, SinceOfAnn(await ann.CallAsync("List", Room)));
-        Assert.Equal(since, SinceOfAnn(await App.Http.GetFromJsonAsync<JsonElement>($"/api/topics/{Room}/presences{Asking}")));
+        Assert.Equal(since, SinceOfAnn(await App.Http.GetFromJsonAsync<JsonElement>($"/api/topics/{Room}/presences{SinceQuery}")));
     }
 
     [Fact]
-    public async Task The_client_for_NET_has_it_as_a_time()
+    public async Task The_dotnet_client_exposes_the_join_time_as_a_DateTimeOffset()
     {
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(new Uri(App.Hub, Asking)).Build());
+        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(new Uri(App.Hub, SinceQuery)).Build());
         var room = new PresenceRoom(client, Room);
         var joined = new TaskCompletionSource<DateTimeOffset?>();
         room.Changed += changes => joined.TrySetResult(changes[0].Meta.Since);

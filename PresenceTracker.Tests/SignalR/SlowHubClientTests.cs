@@ -30,25 +30,25 @@ public sealed class SlowHubClientTests
     }
 
     [Fact]
-    public async Task A_client_that_does_not_read_holds_up_nobody_and_is_led_to_the_present_state()
+    public async Task A_stalled_client_does_not_delay_others_and_later_catches_up()
     {
         await using var app = await HubApp.StartAsync("presence.subscriber-queue = 8", map: app =>
             app.MapHub<PresenceHub>("/patient", options => options.TransportSendTimeout = TimeSpan.FromHours(1))
         );
-        await using var swift = await SignalRClient.ConnectAsync(app);
-        await swift.JoinedAsync(Room, "swift");
+        await using var fast = await SignalRClient.ConnectAsync(app);
+        await fast.JoinedAsync(Room, "fast");
         using var slow = await RawHubSocket.ConnectAsync(new Uri(app.Url, "/patient"));
         await slow.InvokeAsync("Join", Room, "slow", null);
-        Assert.Equal(["slow"], (await swift.NextDiffAsync()).Joins);
+        Assert.Equal(["slow"], (await fast.NextDiffAsync()).Joins);
 
-        // More than fits into every buffer on the way: the swift client takes each change before the next is made.
+        // Overflow all buffers of the slow client. The fast client reads each change before the next one, which prevents batching.
         var owner = Owner.Lease(TimeSpan.FromHours(1));
         var filler = new string('x', 3_000);
         var updates = 0;
         for (var bytes = 0L; bytes < 24_000_000; updates++)
         {
             await app.Tracker.TrackOrUpdateAsync(Room, "bob", owner, new { updates, filler });
-            bytes += (await swift.NextDiffAsync()).Data.GetRawText().Length;
+            bytes += (await fast.NextDiffAsync()).Data.GetRawText().Length;
         }
 
         var fold = new PresenceFold();
@@ -60,31 +60,31 @@ public sealed class SlowHubClientTests
 
         Assert.InRange(fold.Diffs, 1, updates - 1);
         fold.AssertEqualTo(app.Tracker.List(Room));
-        Assert.Equal(["last"], (await swift.NextDiffAsync()).Joins);
+        Assert.Equal(["last"], (await fast.NextDiffAsync()).Joins);
     }
 
-    /// <summary>SignalR's own rule, which holds for presences too: 10 s by default.</summary>
+    /// <summary>SignalR's TransportSendTimeout, 10 s by default, also applies to presence events.</summary>
     [Fact]
-    public async Task A_client_that_takes_nothing_for_the_send_timeout_is_dropped_and_leaves()
+    public async Task A_client_that_stalls_for_the_send_timeout_is_disconnected_and_leaves()
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         await using var app = await HubApp.StartAsync("presence.leave-grace = 0 s", map: app =>
             app.MapHub<PresenceHub>("/impatient", options => options.TransportSendTimeout = TimeSpan.FromSeconds(1))
         );
-        await using var swift = await SignalRClient.ConnectAsync(app);
-        await swift.JoinedAsync(Room, "swift");
+        await using var fast = await SignalRClient.ConnectAsync(app);
+        await fast.JoinedAsync(Room, "fast");
         using var slow = await RawHubSocket.ConnectAsync(new Uri(app.Url, "/impatient"));
         await slow.InvokeAsync("Join", Room, "slow", null);
-        Assert.Equal(["slow"], (await swift.NextDiffAsync()).Joins);
+        Assert.Equal(["slow"], (await fast.NextDiffAsync()).Joins);
 
-        // More than fits into every buffer on the way.
+        // Keep writing until the slow client's buffers are full and the send times out.
         var owner = Owner.Lease(TimeSpan.FromHours(1));
         var filler = new string('x', 3_000);
         var hasLeft = false;
         for (var updates = 0; !hasLeft; updates++)
         {
             await app.Tracker.TrackOrUpdateAsync(Room, "bob", owner, new { updates, filler });
-            hasLeft = (await swift.NextDiffAsync()).Leaves.Contains("slow");
+            hasLeft = (await fast.NextDiffAsync()).Leaves.Contains("slow");
             Assert.False(timeout.IsCancellationRequested, $"the client is still there after {updates} updates");
         }
 
@@ -92,7 +92,7 @@ public sealed class SlowHubClientTests
     }
 
     [Fact]
-    public async Task A_client_that_does_not_read_and_breaks_off_leaves()
+    public async Task A_stalled_client_leaves_when_it_aborts_its_connection()
     {
         await using var app = await HubApp.StartAsync("presence.leave-grace = 0 s, presence.subscriber-queue = 8");
         using var slow = await RawHubSocket.ConnectAsync(app.Hub);
@@ -107,6 +107,6 @@ public sealed class SlowHubClientTests
 
         slow.Dispose();
 
-        await Expect.UntilAsync(() => !app.Tracker.List(Room).Contains("slow"), "the client is listed no more");
+        await Expect.UntilAsync(() => !app.Tracker.List(Room).Contains("slow"), "the client to leave");
     }
 }

@@ -5,11 +5,11 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What the server says of clients, whatever they say themselves, and whichever way they come.</summary>
+/// <summary>Fields that the authorizer stamps on a meta override the client's values on every transport.</summary>
 public sealed class StampedMetaTests
 {
     [Fact]
-    public async Task The_application_completes_each_meta_once_where_it_arrives()
+    public async Task Each_meta_is_stamped_once_on_the_node_that_receives_it()
     {
         StampingAuthorizer here = new(),
             there = new();
@@ -22,17 +22,17 @@ public sealed class StampedMetaTests
         await bob.SendAsync("""["1","1","socket","phx_join",{"key":"bob","meta":{"role":"host"}}]""");
         using var put = await first.Http.PutAsJsonAsync("/api/topics/http/presences/carl?lease=1m", new { role = "host" });
         using var post = await first.Http.PostAsync("/api/presences?lease=1m", new StringContent("""{"topic":"http","key":"ann"}"""));
-        await IsListedAsync("hub", """{"role":"host","device":"phone"}""");
-        await IsListedAsync("socket", """{"role":"guest"}""");
-        await IsListedAsync("http", """{"role":"host"}""", """{"role":"guest"}""");
+        await WaitForMetasAsync("hub", """{"role":"host","device":"phone"}""");
+        await WaitForMetasAsync("socket", """{"role":"guest"}""");
+        await WaitForMetasAsync("http", """{"role":"host"}""", """{"role":"guest"}""");
         Assert.Equal((4, 0), (here.Stamps, there.Stamps));
 
-        // An update replaces the meta, and not what the server says.
+        // An update replaces the client's fields and is stamped again.
         await ann.CallAsync("Update", "hub", new { device = "computer" });
-        await IsListedAsync("hub", """{"device":"computer","role":"host"}""");
+        await WaitForMetasAsync("hub", """{"device":"computer","role":"host"}""");
         Assert.Equal((5, 0), (here.Stamps, there.Stamps));
 
-        Task IsListedAsync(string topic, params string[] metas) =>
+        Task WaitForMetasAsync(string topic, params string[] metas) =>
             Expect.UntilAsync(
                 () =>
                     second
@@ -46,12 +46,12 @@ public sealed class StampedMetaTests
     }
 
     [Fact]
-    public async Task Who_is_refused_then_is_told_the_reason_and_is_not_listed()
+    public async Task A_rejection_during_stamping_returns_the_reason_and_tracks_nothing()
     {
         await using var app = await HubApp.StartAsync(authorizer: new StampingAuthorizer());
         await using var client = await SignalRClient.ConnectAsync(app);
 
-        await client.RefusedAsync("nobody is nobody", "Join", "room", "nobody", null);
+        await client.RefusedAsync("unknown user", "Join", "room", "nobody", null);
         using var put = await app.Http.PutAsJsonAsync("/api/topics/room/presences/nobody?lease=1m", new { });
         Assert.Equal(HttpStatusCode.Forbidden, put.StatusCode);
         using var post = await app.Http.PostAsync(
@@ -61,14 +61,14 @@ public sealed class StampedMetaTests
         var outcome = await post.Content.ReadFromJsonAsync<JsonElement>();
 
         Assert.Equal((1, 1), (outcome.GetProperty("tracked").GetInt32(), outcome.GetProperty("failed").GetInt32()));
-        Assert.Equal("nobody is nobody", outcome.GetProperty("errors")[0].GetProperty("error").GetString());
+        Assert.Equal("unknown user", outcome.GetProperty("errors")[0].GetProperty("error").GetString());
         Assert.Equal(["bob"], app.Tracker.List("room").Keys);
     }
 
     [Fact]
-    public async Task A_hub_that_derives_from_the_presence_hub_does_more_at_a_join()
+    public async Task A_derived_hub_can_override_Join()
     {
-        await using var app = await HubApp.StartAsync(map: app => app.MapHub<LoudHub>("/loud"));
+        await using var app = await HubApp.StartAsync(map: app => app.MapHub<UppercaseKeyHub>("/loud"));
         await using var client = await SignalRClient.ConnectAsync(new Uri(app.Url, "/loud"));
 
         await client.CallAsync("Join", "room", "ann", null);
@@ -76,12 +76,12 @@ public sealed class StampedMetaTests
         Assert.Equal(["ANN"], app.Tracker.List("room").Keys);
     }
 
-    /// <summary>Says who is a host, whatever they say themselves, and lets nobody in who is called nobody.</summary>
+    /// <summary>Stamps the role "host" for ann and "guest" for other keys. Rejects the key "nobody".</summary>
     private sealed class StampingAuthorizer : OpenAuthorizer
     {
         private int _stamps;
 
-        /// <summary>How often it was asked.</summary>
+        /// <summary>The number of calls to <see cref="StampMetaAsync"/>.</summary>
         public int Stamps => _stamps;
 
         public override ValueTask<Meta> StampMetaAsync(
@@ -94,12 +94,12 @@ public sealed class StampedMetaTests
         {
             Interlocked.Increment(ref _stamps);
             return key == "nobody"
-                ? throw new PresenceRefusedException("nobody is nobody")
+                ? throw new PresenceRefusedException("unknown user")
                 : new(meta.With(new { role = key == "ann" ? "host" : "guest" }));
         }
     }
 
-    private sealed class LoudHub(HubPresence presence) : PresenceHub(presence)
+    private sealed class UppercaseKeyHub(HubPresence presence) : PresenceHub(presence)
     {
         public override Task<string> Join(string topic, string? key, JsonElement? meta) => base.Join(topic, key?.ToUpperInvariant(), meta);
     }

@@ -5,13 +5,13 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>What clients meet at an application that has begun to stop, and still serves.</summary>
+/// <summary>Requests that reach an application during its shutdown.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class StoppingNodeTests : HubTest
 {
     [Fact]
-    public async Task Whoever_comes_is_sent_away_at_once_on_every_path()
+    public async Task A_stopping_node_rejects_new_clients_on_every_transport()
     {
         App.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
 
@@ -26,7 +26,7 @@ public sealed class StoppingNodeTests : HubTest
     }
 
     [Fact]
-    public async Task A_join_on_a_connection_that_is_still_there_is_answered_by_its_end()
+    public async Task A_join_after_the_tracker_stops_closes_the_connection()
     {
         await using var hub = await SignalRClient.ConnectAsync(App);
         using var socket = await SocketClient.ConnectAsync(App.Url);
@@ -42,7 +42,7 @@ public sealed class StoppingNodeTests : HubTest
     }
 
     [Fact]
-    public async Task The_client_for_NET_joins_another_node_instead()
+    public async Task The_dotnet_client_fails_over_from_a_stopping_node()
     {
         await using var other = await HubApp.StartAsync();
         await App.Tracker.LeaveAsync().InTime();
@@ -56,11 +56,11 @@ public sealed class StoppingNodeTests : HubTest
     }
 
     [Fact]
-    public async Task A_Host_takes_no_connection_from_the_moment_of_its_stop_though_a_client_keeps_it_from_ending()
+    public async Task A_stopping_Host_refuses_new_connections_while_a_client_delays_its_shutdown()
     {
         await using var node = await HostNode.StartAsync();
 
-        // Who reads nothing does not close its side either.
+        // A client that does not read never completes the close handshake.
         using var silent = await RawHubSocket.ConnectAsync(node.Hub);
         await silent.InvokeAsync("Join", "room:1", "ann", null);
         await Expect.UntilAsync(() => node.Tracker.Count("room:1").Keys == 1, "ann to be listed");

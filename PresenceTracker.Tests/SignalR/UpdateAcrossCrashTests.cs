@@ -4,11 +4,11 @@ using PresenceTracker.Tests.Actors;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>An update that was accepted, waited for its time, and met a crash of its shard.</summary>
+/// <summary>A shard crashes while it processes an update that the update interval had delayed.</summary>
 public sealed class UpdateAcrossCrashTests : VirtualTimeTest
 {
     [Fact]
-    public async Task It_is_published_by_the_next_epoch_and_costs_nobody_the_connection()
+    public async Task A_delayed_update_is_published_after_a_shard_restart_without_closing_the_connection()
     {
         var (client, time, interval) = (new LoneClient(), new FakeTimeProvider(), new PresenceHubOptions().UpdateInterval);
         using var connections = new LoneConnections(Tracker);
@@ -20,8 +20,8 @@ public sealed class UpdateAcrossCrashTests : VirtualTimeTest
         var ownerWatch = (ActorRefWithCell)await ActorAsync("owner-watch");
         var shard = (ActorRefWithCell)await ActorAsync("shard-0");
 
-        // The epoch after the first crash has no presences before the owner watch goes on. The update waits for them in it, and fails with
-        // the second.
+        // After the first crash, the update waits for the suspended owner watch to restore the shard's presences. The second crash then
+        // fails the update.
         ownerWatch.Suspend();
         shard.Suspend();
         shard.Tell(Crash.Delivery);

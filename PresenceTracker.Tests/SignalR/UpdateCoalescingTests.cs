@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR;
 
-/// <summary>Updates that come faster than they are published.</summary>
+/// <summary>Coalescing of updates that arrive faster than the update interval.</summary>
 public sealed class UpdateCoalescingTests
 {
     private const string Room = "room:1";
@@ -36,7 +36,7 @@ public sealed class UpdateCoalescingTests
     }
 
     [Fact]
-    public async Task Of_the_updates_within_an_interval_the_last_is_published()
+    public async Task Only_the_last_update_of_each_interval_is_published()
     {
         const int Updates = 100;
         var interval = TimeSpan.FromMilliseconds(200);
@@ -51,13 +51,13 @@ public sealed class UpdateCoalescingTests
             await alice.CallAsync("Update", Room, new { n });
         }
 
-        // The first at once, and then one an interval, however long the calls take.
+        // The first update is published immediately, followed by at most one per interval.
         var published = await room.CountUntilAsync($$"""{"n":{{Updates}}}""");
         Assert.InRange(published, 1, 1 + (int)Math.Ceiling(Stopwatch.GetElapsedTime(began) / interval));
     }
 
     [Fact]
-    public async Task What_equals_the_published_meta_when_its_time_has_come_tells_nobody()
+    public async Task A_pending_update_that_equals_the_published_meta_causes_no_event()
     {
         await using var node = PresenceNode.StartInMemory();
         using var connections = new LoneConnections(node.Tracker);
@@ -65,7 +65,7 @@ public sealed class UpdateCoalescingTests
         await alice.JoinAsync(Room, "alice", Numbered(0));
         await using var room = await node.Tracker.SubscribeAsync(Room);
 
-        // On a thread without a context, what waits for its time is on its way to the shard as soon as the clock has moved.
+        // Without a synchronization context, advancing the clock sends the pending update to the shard synchronously.
         await Task.Run(async () =>
         {
             foreach (var n in new[] { 1, 2, 1 })
@@ -80,7 +80,7 @@ public sealed class UpdateCoalescingTests
     }
 
     [Fact]
-    public async Task A_leave_and_another_join_take_the_place_of_an_update_that_waits()
+    public async Task A_leave_or_rejoin_discards_the_pending_update()
     {
         await using var node = PresenceNode.StartInMemory();
         using var connections = new LoneConnections(node.Tracker);

@@ -116,17 +116,17 @@ public sealed class UserTrackingTests : EdgeTest
         using var slow = await RawHubSocket.ConnectAsync(new Uri(app.Url, $"{UsersHub.Path}?user=slow"));
         await slow.InvokeAsync("Confirm", "connected");
         Assert.Equal("connected", (await slow.ReadAsync()).Topic);
-        var swift = await ConnectAsync(app, user: null);
-        await swift.Connection.InvokeAsync("Echo", "connected").InTime();
-        await swift.ReceivesAsync("echo connected");
+        var fast = await ConnectAsync(app, user: null);
+        await fast.Connection.InvokeAsync("Echo", "connected").InTime();
+        await fast.ReceivesAsync("echo connected");
 
         var owner = Owner.Lease(TimeSpan.FromHours(1));
         for (var visit = 0; visit < Visits; visit++)
         {
             await app.Tracker.TrackAsync(Topic, "bob", owner);
-            await swift.ReceivesAsync("online bob");
+            await fast.ReceivesAsync("online bob");
             await app.Tracker.UntrackAsync(Topic, "bob", owner);
-            await swift.ReceivesAsync("offline bob");
+            await fast.ReceivesAsync("offline bob");
         }
 
         await app.Tracker.TrackAsync(Topic, "last", owner);
