@@ -12,28 +12,28 @@ namespace PresenceTracker.Benchmarks.Processes;
 /// </summary>
 internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : IDisposable
 {
-    // Both numbers have their place behind it.
-    private const string Mark = "\"n\":\"";
+    // In a meta, this prefix is followed by the user's number and the change's number.
+    private const string NumbersPrefix = "\"n\":\"";
     private const int UserDigits = 5;
     private const int ChangeDigits = 9;
 
     private readonly byte[] _listed = new byte[clients.RoomSize];
     private WebSocket? _socket;
-    private Socket? _wire;
+    private Socket? _tcpSocket;
     private int _lastRef;
     private volatile bool _hasJoined;
 
     private string Topic => string.Create(CultureInfo.InvariantCulture, $"room:{user / clients.RoomSize}");
 
-    /// <summary>How many it lists.</summary>
+    /// <summary>The number of users in this client's list.</summary>
     public int Listed { get; private set; }
 
-    /// <summary>Connects and joins; what it is told is read from then on.</summary>
+    /// <summary>Connects, joins the room, and starts reading in the background.</summary>
     public async Task JoinAsync(int change)
     {
-        _wire = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        await _wire.ConnectAsync(IPAddress.Loopback, server.Port);
-        var stream = new NetworkStream(_wire, ownsSocket: true);
+        _tcpSocket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await _tcpSocket.ConnectAsync(IPAddress.Loopback, server.Port);
+        var stream = new NetworkStream(_tcpSocket, ownsSocket: true);
         await stream.WriteAsync(
             Encoding.ASCII.GetBytes(
                 $"GET {server.AbsolutePath}?vsn=2.0.0 HTTP/1.1\r\nHost: {server.Authority}\r\nConnection: "
@@ -57,12 +57,12 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
 
     public ValueTask SendHeartbeatAsync() => _hasJoined ? SendAsync(clients.Protocol.Heartbeat) : default;
 
-    /// <summary>As when the network breaks.</summary>
-    public void Cut()
+    /// <summary>Resets the connection, as a network failure would.</summary>
+    public void Abort()
     {
         _hasJoined = false;
-        _wire!.LingerState = new LingerOption(enable: true, seconds: 0);
-        _wire.Dispose();
+        _tcpSocket!.LingerState = new LingerOption(enable: true, seconds: 0);
+        _tcpSocket.Dispose();
         Array.Clear(_listed);
         Listed = 0;
     }
@@ -72,7 +72,7 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
     private string MetaOf(int change) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $$"""{"name":"User {{user}}","device":"phone","status":"online",{{Mark}}{{user:d5}}{{change:d9}}"}"""
+            $$"""{"name":"User {{user}}","device":"phone","status":"online",{{NumbersPrefix}}{{user:d5}}{{change:d9}}"}"""
         );
 
     private ValueTask SendAsync(string frame) =>
@@ -101,7 +101,7 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
         }
         catch (Exception gone) when (gone is WebSocketException or ObjectDisposedException or IOException or OperationCanceledException)
         {
-            // It was cut.
+            // The connection was aborted.
         }
     }
 
@@ -122,32 +122,32 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
         if (start.IndexOf("\"presence_state\""u8) >= 0)
         {
             // The list is not cleared first, because the Redis hub may send a later diff before the state.
-            Fold(frame, by: 1, isDiff: false);
+            Apply(frame, delta: 1, isDiff: false);
         }
         else if (start.IndexOf("\"presence_diff\""u8) >= 0)
         {
             var leaves = frame.IndexOf("\"leaves\":{"u8);
-            Fold(frame[..leaves], by: 1, isDiff: true);
-            Fold(frame[leaves..], by: -1, isDiff: true);
+            Apply(frame[..leaves], delta: 1, isDiff: true);
+            Apply(frame[leaves..], delta: -1, isDiff: true);
         }
     }
 
-    private void Fold(ReadOnlySpan<byte> presences, int by, bool isDiff)
+    private void Apply(ReadOnlySpan<byte> presences, int delta, bool isDiff)
     {
         for (int at; (at = presences.IndexOf("\"n\":\""u8)) >= 0; )
         {
-            presences = presences[(at + Mark.Length)..];
+            presences = presences[(at + NumbersPrefix.Length)..];
             _ =
-                Utf8Parser.TryParse(presences[..UserDigits], out int of, out _)
+                Utf8Parser.TryParse(presences[..UserDigits], out int member, out _)
                 & Utf8Parser.TryParse(presences.Slice(UserDigits, ChangeDigits), out int change, out _);
-            ref var listed = ref _listed[of % clients.RoomSize];
+            ref var listed = ref _listed[member % clients.RoomSize];
             var before = listed;
-            listed = (byte)(before + by);
+            listed = (byte)(before + delta);
             if (before == 0)
                 Listed++;
             if (listed == 0)
                 Listed--;
-            clients.Saw(change, isGone: listed == 0, isNews: isDiff && by > 0);
+            clients.RecordChange(change, isGone: listed == 0, isNewChange: isDiff && delta > 0);
         }
     }
 }

@@ -5,8 +5,8 @@ namespace PresenceTracker.Benchmarks.Processes;
 /// <summary>WebSocket clients in rooms of one size.</summary>
 internal sealed class EdgeClients : IDisposable
 {
-    // As many as come at once do not wait in the queue of the operating system.
-    private const int ComingMax = 200;
+    // Few enough to fit into the server's accept backlog.
+    private const int ConcurrentJoinsMax = 200;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
@@ -34,20 +34,20 @@ internal sealed class EdgeClients : IDisposable
 
     public int RoomSize { get; }
 
-    /// <summary>How often a client was told of another's change, in a state or a diff.</summary>
+    /// <summary>The number of metas that clients have received, in states and diffs.</summary>
     public long Seen => Interlocked.Read(ref _seen);
 
-    /// <summary>How often somebody went from the list of a client.</summary>
+    /// <summary>How often a user disappeared from a client's list.</summary>
     public long Gone => Interlocked.Read(ref _gone);
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
-    /// <summary>All join, and wait until each lists its whole room.</summary>
-    /// <returns>How long that took.</returns>
+    /// <summary>Joins all clients, and waits until each lists its whole room.</summary>
+    /// <returns>The elapsed time.</returns>
     public async Task<TimeSpan> JoinAsync()
     {
         var since = Stopwatch.StartNew();
-        await Parallel.ForEachAsync(_clients, new ParallelOptions { MaxDegreeOfParallelism = ComingMax }, async (client, _) =>
+        await Parallel.ForEachAsync(_clients, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentJoinsMax }, async (client, _) =>
             await client.JoinAsync(change: 0)
         );
         while (_clients.Any(client => client.Listed < RoomSize))
@@ -58,8 +58,8 @@ internal sealed class EdgeClients : IDisposable
         return since.Elapsed;
     }
 
-    /// <summary>As many updates a second, each by another user.</summary>
-    /// <returns>How long each took until all in its room had seen it, in ms.</returns>
+    /// <summary>Updates metas at a fixed rate, rotating through the users.</summary>
+    /// <returns>The time that each update took to reach its whole room.</returns>
     public async Task<Times> UpdateAsync(int perSecond, TimeSpan duration)
     {
         _times = [];
@@ -69,14 +69,14 @@ internal sealed class EdgeClients : IDisposable
         {
             for (var due = Math.Min(all, (int)(since.Elapsed.TotalSeconds * perSecond)); updates < due; updates++)
             {
-                // Far from each other, so that no room and no user has two at once.
+                // A large prime stride keeps consecutive updates in different rooms.
                 await _clients[(int)(_updates++ * 7919 % _clients.Length)].UpdateAsync(Begin(audience: RoomSize));
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(1));
         }
 
-        await SeenAsync();
+        await WaitForDeliveryAsync();
         return new Times(_times);
     }
 
@@ -93,40 +93,40 @@ internal sealed class EdgeClients : IDisposable
         }
     }
 
-    /// <summary>One connection breaks and comes back after another, in a room that is quiet otherwise.</summary>
-    /// <returns>How long it took until all had seen the user, in ms.</returns>
-    public async Task<Times> ReturnAsync(int count, TimeSpan pause)
+    /// <summary>Aborts and reconnects connections one at a time.</summary>
+    /// <returns>The time that each rejoin took to reach the whole room.</returns>
+    public async Task<Times> ReconnectEachAsync(int count, TimeSpan pause)
     {
         _times = [];
         foreach (var client in _clients.Take(count))
         {
-            client.Cut();
+            client.Abort();
             await Task.Delay(pause);
             await client.JoinAsync(Begin(audience: RoomSize - 1));
-            await SeenAsync();
+            await WaitForDeliveryAsync();
         }
 
         return new Times(_times);
     }
 
-    /// <summary>All connections break at once.</summary>
-    public void Cut()
+    /// <summary>Aborts all connections at once.</summary>
+    public void Abort()
     {
         foreach (var client in _clients)
         {
-            client.Cut();
+            client.Abort();
         }
     }
 
     public void Received(int bytes) => Interlocked.Add(ref _bytes, bytes);
 
-    /// <param name="isNews">Whether the client was told that this has just happened.</param>
-    public void Saw(int change, bool isGone, bool isNews)
+    /// <param name="isNewChange">Whether the meta arrived as a join in a diff.</param>
+    public void RecordChange(int change, bool isGone, bool isNewChange)
     {
         Interlocked.Increment(ref _seen);
         if (isGone)
             Interlocked.Increment(ref _gone);
-        if (isNews && _changes.TryGetValue(change, out var began) && began.IsSeenByAll())
+        if (isNewChange && _changes.TryGetValue(change, out var began) && began.IsSeenByAll())
         {
             _times.Enqueue(Stopwatch.GetElapsedTime(began.At).TotalMilliseconds);
             _changes.TryRemove(change, out _);
@@ -141,14 +141,14 @@ internal sealed class EdgeClients : IDisposable
         }
     }
 
-    /// <param name="audience">How many are told of it.</param>
+    /// <param name="audience">The number of clients that must receive the change.</param>
     private int Begin(int audience)
     {
         _changes[++_lastChange] = new Change(audience);
         return _lastChange;
     }
 
-    private async Task SeenAsync()
+    private async Task WaitForDeliveryAsync()
     {
         for (var since = Stopwatch.StartNew(); !_changes.IsEmpty; )
         {

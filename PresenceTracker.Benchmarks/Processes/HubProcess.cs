@@ -1,6 +1,6 @@
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>A server of SignalR or of WebSockets in a process of its own. It ends with this one.</summary>
+/// <summary>A SignalR or WebSocket server in a child process.</summary>
 internal sealed class HubProcess : IAsyncDisposable
 {
     private readonly Process _process;
@@ -14,12 +14,12 @@ internal sealed class HubProcess : IAsyncDisposable
 
     public Uri Url { get; }
 
-    /// <summary>Its address in the cluster; empty if it is in none.</summary>
+    /// <summary>The node's address, or empty if the server has no tracker.</summary>
     public string Node { get; }
 
     public TimeSpan ProcessorTime => TimeOf(_process);
 
-    /// <summary>What it takes of the machine's memory now.</summary>
+    /// <summary>The current working set.</summary>
     public long MemoryBytes
     {
         get
@@ -29,17 +29,17 @@ internal sealed class HubProcess : IAsyncDisposable
         }
     }
 
-    /// <param name="backplane">One of those that <see cref="HubProgram"/> names.</param>
-    /// <param name="at">Where the backplane is.</param>
-    public static Task<HubProcess> StartAsync(string backplane, string? at = null) =>
-        // All is compiled in full before it first runs: else the compiler takes more processor time meanwhile than the messages.
-        StartAsync([HubProgram.Name, backplane, .. at is null ? [] : new[] { at }], start =>
+    /// <param name="backplane"><see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
+    /// <param name="endpoint">The seed's address, or the Redis port.</param>
+    public static Task<HubProcess> StartAsync(string backplane, string? endpoint = null) =>
+        // Tiered compilation would use more CPU time during the measurement than the messages do.
+        StartAsync([HubProgram.Name, backplane, .. endpoint is null ? [] : new[] { endpoint }], start =>
             start.Environment["DOTNET_TieredCompilation"] = "0"
         );
 
     /// <summary>A <see cref="PresenceHubProgram"/>.</summary>
-    public static Task<HubProcess> StartPresenceHubAsync(string kind, string? at) =>
-        StartAsync([PresenceHubProgram.Name, kind, .. at is null ? [] : new[] { at }], start =>
+    public static Task<HubProcess> StartPresenceHubAsync(string kind, string? endpoint) =>
+        StartAsync([PresenceHubProgram.Name, kind, .. endpoint is null ? [] : new[] { endpoint }], start =>
         {
             WarmUpQuickly(start);
 
@@ -48,10 +48,10 @@ internal sealed class HubProcess : IAsyncDisposable
         });
 
     /// <summary>Bare WebSockets: <see cref="EdgeProgram"/>.</summary>
-    public static Task<HubProcess> StartFloorAsync() => StartAsync([EdgeProgram.Name], WarmUpQuickly);
+    public static Task<HubProcess> StartBaselineAsync() => StartAsync([EdgeProgram.Name], WarmUpQuickly);
 
     /// <summary>Bare WebSockets on one CPU core, with .NET's default JIT settings.</summary>
-    public static Task<HubProcess> StartUntunedFloorAsync(int core) => StartAsync([EdgeProgram.Name], DisableSpinning, core);
+    public static Task<HubProcess> StartUntunedBaselineAsync(int core) => StartAsync([EdgeProgram.Name], DisableSpinning, core);
 
     /// <summary>The Host with its defaults.</summary>
     public static Task<HubProcess> StartHostAsync() => StartHostAsync([], core: null);
@@ -107,10 +107,10 @@ internal sealed class HubProcess : IAsyncDisposable
         start.Environment["DOTNET_TC_CallCountingDelayMs"] = "0";
     }
 
-    private static async Task<HubProcess> StartAsync(string[] arguments, Action<ProcessStartInfo> change, int? core = null)
+    private static async Task<HubProcess> StartAsync(string[] arguments, Action<ProcessStartInfo> configure, int? core = null)
     {
         var start = DotnetCommand.Of([typeof(HubProcess).Assembly.Location, .. arguments], core);
-        change(start);
+        configure(start);
         var process = Process.Start(start)!;
         var line = await process.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("A server process has exited.");
         var words = line.Split(' ');

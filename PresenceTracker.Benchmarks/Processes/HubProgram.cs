@@ -17,22 +17,22 @@ internal static class HubProgram
     /// <summary>Selects the Redis backplane. The next argument is the Redis port.</summary>
     public const string Redis = "redis";
 
-    public static async Task RunAsync(string backplane, string? at)
+    public static async Task RunAsync(string backplane, string? endpoint)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Logging.ClearProviders();
         var signalR = builder.Services.AddSignalR();
         if (backplane == Redis)
-            signalR.AddStackExchangeRedis($"127.0.0.1:{at}");
+            signalR.AddStackExchangeRedis($"127.0.0.1:{endpoint}");
         if (backplane == Ours)
         {
             builder.Services.AddPresenceTracker(options =>
             {
                 options.NodePort = 0;
                 options.Hocon = "akka.loglevel = WARNING, akka.stdout-loglevel = OFF";
-                if (at is not null)
-                    options.Seeds.Add(at);
+                if (endpoint is not null)
+                    options.Seeds.Add(endpoint);
             });
             signalR.AddPresenceBackplane();
         }

@@ -14,13 +14,13 @@ internal static class PresenceHubProgram
     private const string Path = "/hub";
 
     /// <param name="kind"><see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
-    /// <param name="at">The node to join, or the port of Redis.</param>
-    public static async Task RunAsync(string kind, string? at)
+    /// <param name="endpoint">The node to join, or the port of Redis.</param>
+    public static async Task RunAsync(string kind, string? endpoint)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Logging.ClearProviders();
-        await (kind == HubProgram.Redis ? RunOnRedisAsync(builder, at!) : RunOnTrackerAsync(builder, at));
+        await (kind == HubProgram.Redis ? RunOnRedisAsync(builder, endpoint!) : RunOnTrackerAsync(builder, endpoint));
     }
 
     private static async Task RunOnTrackerAsync(WebApplicationBuilder builder, string? seed)

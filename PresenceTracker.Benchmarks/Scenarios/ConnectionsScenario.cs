@@ -37,7 +37,7 @@ internal sealed class ConnectionsScenario(int perHost, int seconds) : Scenario
         progress("three Hosts");
         var ours = await MeasureHostsAsync();
         progress("baseline");
-        await using var server = await HubProcess.StartFloorAsync();
+        await using var server = await HubProcess.StartBaselineAsync();
         var baseline = await MeasureAsync(Math.Min(seconds, BaselineSecondsMax), server);
         return
         [

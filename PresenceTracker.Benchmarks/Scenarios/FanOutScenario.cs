@@ -68,7 +68,7 @@ internal sealed class FanOutScenario : Scenario
         }
 
         var ours = await MeasureAsync("the Host", HubProcess.StartHostAsync);
-        var baseline = await MeasureAsync("baseline", HubProcess.StartFloorAsync);
+        var baseline = await MeasureAsync("baseline", HubProcess.StartBaselineAsync);
         return
         [
             new(

@@ -23,7 +23,7 @@ internal sealed class HubScenario : Scenario
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         progress("starting the servers");
-        await using var first = await HubProcess.StartPresenceHubAsync(HubProgram.Ours, at: null);
+        await using var first = await HubProcess.StartPresenceHubAsync(HubProgram.Ours, endpoint: null);
         await using var second = await HubProcess.StartPresenceHubAsync(HubProgram.Ours, first.Node);
         await using var clients = await JoinAsync(first, second);
         var costs = await MeasureBesideRedisAsync(new UpdateLoad(clients, () => first.ProcessorTime + second.ProcessorTime), progress);

@@ -21,7 +21,7 @@ internal sealed class MassJoinScenario : Scenario
         progress("mass join");
         var massJoin = await clients.JoinAsync();
         progress("joins");
-        var joins = await clients.ReturnAsync(Reconnects, pause: TimeSpan.FromSeconds(1));
+        var joins = await clients.ReconnectEachAsync(Reconnects, pause: TimeSpan.FromSeconds(1));
         return
         [
             new("until every client lists all members", " s", massJoin.TotalSeconds, [], [Bar.AtMost("s", massJoin.TotalSeconds, 3)]),

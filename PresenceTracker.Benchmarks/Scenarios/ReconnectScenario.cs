@@ -17,7 +17,7 @@ internal sealed class ReconnectScenario : Scenario
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         progress("baseline");
-        var baseline = await MeasureAsync(HubProcess.StartFloorAsync);
+        var baseline = await MeasureAsync(HubProcess.StartBaselineAsync);
         progress("ours");
         var ours = await MeasureAsync(HubProcess.StartHostAsync);
         return
@@ -43,7 +43,7 @@ internal sealed class ReconnectScenario : Scenario
         await Task.Delay(IdleTime);
         var kilobytes = (server.MemoryBytes - before) / 1e3 / Users;
         var gone = clients.Gone;
-        clients.Cut();
+        clients.Abort();
         return new Figures(kilobytes, await clients.JoinAsync(), clients.Gone - gone);
     }
 

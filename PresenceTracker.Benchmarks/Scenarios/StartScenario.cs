@@ -31,7 +31,7 @@ internal sealed class StartScenario : Scenario
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         await using Server ours = new(() => HubProcess.StartHostAsync(ServerCore));
-        await using Server baseline = new(() => HubProcess.StartUntunedFloorAsync(ServerCore));
+        await using Server baseline = new(() => HubProcess.StartUntunedBaselineAsync(ServerCore));
         for (var start = 1; start <= Starts; start++)
         {
             progress($"start {start} of {Starts}");
