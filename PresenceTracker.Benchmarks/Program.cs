@@ -1,5 +1,6 @@
 using System.CommandLine;
 using PresenceTracker.Benchmarks.Commands;
+using PresenceTracker.Benchmarks.Hubs;
 
 if (args is [NodeProgram.Name, var port, var isWatched, ..])
 {
@@ -16,6 +17,12 @@ if (args is [HubProgram.Name, var backplane, ..])
 if (args is [PresenceHubProgram.Name, var kind, ..])
 {
     await PresenceHubProgram.RunAsync(kind, args.ElementAtOrDefault(2));
+    return 0;
+}
+
+if (args is [HubClientsProgram.Name, var workload, var ports])
+{
+    HubClientsProgram.Run(workload, ports);
     return 0;
 }
 

@@ -1,11 +1,7 @@
-using System.Text.Json;
-
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>
-/// WebSocket clients in rooms of ten, in a process of their own. That gives them their own file descriptors and runtime settings.
-/// </summary>
-internal sealed class ClientsProcess(Process process) : IAsyncDisposable
+/// <summary>Phoenix Channels clients in rooms of ten, in a child process.</summary>
+internal sealed class ClientsProcess(ProcessStartInfo start) : LoadProcess(start)
 {
     public const int RoomSize = 10;
 
@@ -13,32 +9,10 @@ internal sealed class ClientsProcess(Process process) : IAsyncDisposable
     /// <param name="servers">The members of each room are spread evenly over these.</param>
     /// <param name="firstUser">A multiple of <see cref="RoomSize"/>, as is <paramref name="count"/>.</param>
     /// <param name="core">The only CPU core to run on; null for all.</param>
-    public static async Task<ClientsProcess> StartAsync(
-        ClientProtocol protocol,
-        IEnumerable<HubProcess> servers,
-        int firstUser,
-        int count,
-        int? core = null
-    )
+    public static async Task<ClientsProcess> StartAsync(IEnumerable<HubProcess> servers, int firstUser, int count, int? core = null)
     {
-        var start = DotnetCommand.Of(
-            [
-                typeof(ClientsProcess).Assembly.Location,
-                ClientsProgram.Name,
-                protocol.Name,
-                $"{firstUser}",
-                $"{count}",
-                .. servers.Select(server => server.Url.ToString()),
-            ],
-            core
-        );
-
-        // Background compilation or a garbage collection in the clients would be measured as latency of the server.
-        start.Environment["DOTNET_TieredCompilation"] = "0";
-        start.Environment["DOTNET_gcServer"] = "0";
-        start.Environment["DOTNET_GCgen0size"] = "0x20000000";
-        start.Environment[DotnetCommand.SpinLimit] = "0";
-        var clients = new ClientsProcess(Process.Start(start)!);
+        var urls = servers.Select(server => server.Url.ToString());
+        var clients = new ClientsProcess(Command([ClientsProgram.Name, $"{firstUser}", $"{count}", .. urls], core));
         await clients.ReadAsync();
         return clients;
     }
@@ -51,20 +25,4 @@ internal sealed class ClientsProcess(Process process) : IAsyncDisposable
 
     /// <inheritdoc cref="EdgeClients.Gone"/>
     public Task<long> GoneAsync() => AskAsync<long>("gone");
-
-    public async ValueTask DisposeAsync()
-    {
-        process.Kill();
-        await process.WaitForExitAsync();
-        process.Dispose();
-    }
-
-    private async Task<T> AskAsync<T>(string request)
-    {
-        await process.StandardInput.WriteLineAsync(request);
-        return JsonSerializer.Deserialize<T>(await ReadAsync())!;
-    }
-
-    private async Task<string> ReadAsync() =>
-        await process.StandardOutput.ReadLineAsync() ?? throw new InvalidOperationException("The client process has exited.");
 }

@@ -8,17 +8,11 @@ internal static class ClientsProgram
 {
     public const string Name = "clients";
 
-    /// <param name="arguments">The protocol, the number of the first user, the number of users, and the URLs of the servers.</param>
+    /// <param name="arguments">The number of the first user, the number of users, and the URLs of the servers.</param>
     public static async Task RunAsync(string[] arguments)
     {
-        Uri[] servers = [.. arguments[3..].Select(url => new Uri(url))];
-        using var clients = new EdgeClients(
-            ClientProtocol.Named(arguments[0]),
-            servers,
-            firstUser: Number(arguments[1]),
-            count: Number(arguments[2]),
-            ClientsProcess.RoomSize
-        );
+        Uri[] servers = [.. arguments[2..].Select(url => new Uri(url))];
+        using var clients = new EdgeClients(servers, firstUser: Number(arguments[0]), count: Number(arguments[1]), ClientsProcess.RoomSize);
         using var end = new CancellationTokenSource();
         var heartbeats = clients.SendHeartbeatsAsync(end.Token);
         await Console.Out.WriteLineAsync();

@@ -49,13 +49,13 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
 
         _socket = WebSocket.CreateFromStream(stream, new WebSocketCreationOptions());
         _ = ReadAsync(_socket);
-        await SendAsync(clients.Protocol.Join(++_lastRef, Topic, $"u{user:d5}", MetaOf(change)));
+        await SendAsync(PhoenixFrames.Join(++_lastRef, Topic, $"u{user:d5}", MetaOf(change)));
         _hasJoined = true;
     }
 
-    public ValueTask UpdateAsync(int change) => SendAsync(clients.Protocol.Update(++_lastRef, Topic, MetaOf(change)));
+    public ValueTask UpdateAsync(int change) => SendAsync(PhoenixFrames.Update(++_lastRef, Topic, MetaOf(change)));
 
-    public ValueTask SendHeartbeatAsync() => _hasJoined ? SendAsync(clients.Protocol.Heartbeat) : default;
+    public ValueTask SendHeartbeatAsync() => _hasJoined ? SendAsync(PhoenixFrames.Heartbeat) : default;
 
     /// <summary>Resets the connection, as a network failure would.</summary>
     public void Abort()
@@ -95,7 +95,7 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
                     continue;
 
                 clients.Received(length);
-                ReadRecords(buffer.AsSpan(0, length));
+                Read(buffer.AsSpan(0, length));
                 length = 0;
             }
         }
@@ -105,23 +105,12 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
         }
     }
 
-    // SignalR may put several records into one WebSocket message. A Phoenix frame has no separator.
-    private void ReadRecords(ReadOnlySpan<byte> message)
-    {
-        const byte RecordSeparator = 0x1e;
-        foreach (var record in message.Split(RecordSeparator))
-        {
-            Read(message[record]);
-        }
-    }
-
     private void Read(ReadOnlySpan<byte> frame)
     {
         const int NameEnd = 64;
         var start = frame[..Math.Min(NameEnd, frame.Length)];
         if (start.IndexOf("\"presence_state\""u8) >= 0)
         {
-            // The list is not cleared first, because the Redis hub may send a later diff before the state.
             Apply(frame, delta: 1, isDiff: false);
         }
         else if (start.IndexOf("\"presence_diff\""u8) >= 0)

@@ -21,16 +21,14 @@ internal sealed class EdgeClients : IDisposable
 
     /// <summary>Phoenix Channels clients of one server.</summary>
     public EdgeClients(Uri url, int count, int roomSize)
-        : this(ClientProtocol.Phoenix, [url], firstUser: 0, count, roomSize) { }
+        : this([url], firstUser: 0, count, roomSize) { }
 
     /// <param name="servers">The members of each room are spread evenly over these.</param>
-    public EdgeClients(ClientProtocol protocol, Uri[] servers, int firstUser, int count, int roomSize)
+    public EdgeClients(Uri[] servers, int firstUser, int count, int roomSize)
     {
-        (Protocol, RoomSize) = (protocol, roomSize);
+        RoomSize = roomSize;
         _clients = [.. Enumerable.Range(firstUser, count).Select(user => new EdgeClient(this, servers[user % servers.Length], user))];
     }
-
-    public ClientProtocol Protocol { get; }
 
     public int RoomSize { get; }
 
@@ -86,7 +84,7 @@ internal sealed class EdgeClients : IDisposable
         var since = Stopwatch.StartNew();
         for (var sent = 0L; !end.IsCancellationRequested; await Task.Delay(TimeSpan.FromMilliseconds(5), CancellationToken.None))
         {
-            for (var due = since.Elapsed / Protocol.HeartbeatInterval * _clients.Length; sent < due; sent++)
+            for (var due = since.Elapsed / PhoenixFrames.HeartbeatInterval * _clients.Length; sent < due; sent++)
             {
                 await _clients[sent % _clients.Length].SendHeartbeatAsync();
             }

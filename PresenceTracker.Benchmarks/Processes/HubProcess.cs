@@ -37,9 +37,8 @@ internal sealed class HubProcess : IAsyncDisposable
             start.Environment["DOTNET_TieredCompilation"] = "0"
         );
 
-    /// <summary>A <see cref="PresenceHubProgram"/>.</summary>
-    public static Task<HubProcess> StartPresenceHubAsync(string kind, string? endpoint) =>
-        StartAsync([PresenceHubProgram.Name, kind, .. endpoint is null ? [] : new[] { endpoint }], start =>
+    /// <summary>Starts one of this assembly's server programs with settings that complete JIT compilation within seconds.</summary>
+    public static Task<HubProcess> StartWithShortWarmUpAsync(string[] arguments) => StartAsync(arguments, start =>
         {
             WarmUpQuickly(start);
 

@@ -79,7 +79,7 @@ internal sealed class ConnectionsScenario(int perHost, int seconds) : Scenario
         {
             while (processes.Count < servers.Length)
             {
-                processes.Add(await ClientsProcess.StartAsync(ClientProtocol.Phoenix, servers, processes.Count * perHost, perHost));
+                processes.Add(await ClientsProcess.StartAsync(servers, processes.Count * perHost, perHost));
             }
 
             var joins = await Task.WhenAll(processes.Select(clients => clients.JoinAsync()));

@@ -1,84 +1,176 @@
+using PresenceTracker.Benchmarks.Hubs;
+
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>Compares the presence hub with what a team would build on SignalR and Redis.</summary>
+/// <summary>Compares the presence hub and the online list with what a team would build on SignalR and Redis.</summary>
 internal sealed class HubScenario : Scenario
 {
-    private const int Users = 2_000;
-    private const int WarmUpSeconds = 20;
-    private const int Seconds = 30;
+    private const int IntervalSeconds = 3;
+    private const int WarmUpIntervals = 2;
+    private const int JitWarmUpIntervals = 5;
+    private const int MeasuredIntervals = 4;
+
+    private static readonly HubWorkload Cursors = new("cursors", Users: 200, RoomSize: 20, ChangesPerSecond: 1_500);
+    private static readonly HubWorkload QuietRooms = new("quiet rooms", Users: 2_000, RoomSize: 10, ChangesPerSecond: 500);
+    private static readonly HubWorkload BusyRooms = new("busy rooms", Users: 2_000, RoomSize: 100, ChangesPerSecond: 3_000);
+
+    // The logins grow the list to 2,000 users by the middle of the measurement.
+    private static readonly HubWorkload OnlineList = new("online list", Users: 1_400, RoomSize: null, ChangesPerSecond: 50);
+    private static readonly HubWorkload MassLogin = new("mass login", Users: 5_000, RoomSize: null, ChangesPerSecond: 0);
+    private static readonly HubWorkload OtherTopics = new("other topics", Users: 100, RoomSize: 10, ChangesPerSecond: 100);
 
     public override string Name => "hub";
 
     public override string Title => "Presence hub compared with SignalR and Redis";
 
     public override string Method =>
-        $"{Users:n0} SignalR clients are in rooms of ten, each split evenly over two servers. "
-        + $"They update their metas {UpdateLoad.PerSecond} times "
-        + $"per second, for a {WarmUpSeconds} s warm-up and a {Seconds} s measurement, which alternates "
-        + $"between the two systems every {UpdateLoad.IntervalSeconds} s. The alternative uses SignalR groups on the Redis "
-        + "backplane and a Redis hash per room. It sends the same payloads, needs one pipelined round trip per update, and expires the "
-        + "presences of dead servers. Both are minimal ASP.NET Core applications with the same runtime settings. CPU time covers both "
-        + "servers and redis-server.";
+        $"""
+            SignalR clients are split evenly over two servers with default options.
 
-    public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
+            | Workload | Load |
+            |---|---|
+            | {QuietRooms.Name} | {Describe(QuietRooms)} |
+            | {Cursors.Name} | {Describe(Cursors)} |
+            | {BusyRooms.Name} | {Describe(BusyRooms)} |
+            | {OnlineList.Name} | `AddPresence<THub>` with 2,000 users on average, and {OnlineList.ChangesPerSecond} logins per second |
+            | {MassLogin.Name} | {MassLogin.Users:n0} users connect to `AddPresence<THub>`. Other topics have {Describe(OtherTopics)} |
+
+            The alternative uses the Redis backplane and a Redis hash per list. It sends the same payloads without batching, and needs one
+            pipelined round trip per update. Both are minimal ASP.NET Core applications with the same runtime settings.
+
+            The load alternates between the systems every {IntervalSeconds} s, for at least {WarmUpIntervals} warm-up intervals and
+            {MeasuredIntervals} measured intervals each. The mass login runs once, on new servers and without Redis. CPU time covers both
+            servers and redis-server. Latency is measured for each change and each client. An update that a batch replaces counts as
+            delivered when its replacement arrives.
+            """;
+
+    public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress) =>
+        [.. await MeasureRoomsAsync(progress), .. await MeasureOnlineListAsync(progress), .. await MeasureMassLoginAsync(progress)];
+
+    private static string Describe(HubWorkload rooms) =>
+        $"{rooms.Users:n0} clients in rooms of {rooms.RoomSize}, with {rooms.ChangesPerSecond:n0} updates per second in total";
+
+    private static Task Interval() => Task.Delay(TimeSpan.FromSeconds(IntervalSeconds));
+
+    private static async Task<ScenarioLine[]> MeasureRoomsAsync(Action<string> progress)
     {
-        progress("starting the servers");
-        await using var first = await HubProcess.StartPresenceHubAsync(HubProgram.Ours, endpoint: null);
-        await using var second = await HubProcess.StartPresenceHubAsync(HubProgram.Ours, first.Node);
-        await using var clients = await JoinAsync(first, second);
-        var costs = await MeasureBesideRedisAsync(new UpdateLoad(clients, () => first.ProcessorTime + second.ProcessorTime), progress);
-        var (ours, redis) = (costs[0], costs.ElementAtOrDefault(1));
+        await using var ours = await HubServers.StartTrackerAsync(withOnlineList: false);
+        await using var redis = await HubServers.StartRedisAsync();
 
-        ScenarioLine Line(string what, string unit, Func<UpdateCost, double> value, double? limit = null) =>
-            new(
-                what,
-                unit,
-                value(ours),
-                redis is null ? [] : [new PeerValue("Redis", value(redis))],
-                redis is null || limit is null ? [] : [Bar.AtMost("of Redis", value(ours) / value(redis), limit.Value)]
-            );
+        // A high rate comes first, because it completes JIT compilation sooner.
+        var cursors = await CompareAsync(Cursors, ours, redis, progress, JitWarmUpIntervals);
+        var quiet = await CompareAsync(QuietRooms, ours, redis, progress);
+        var busy = await CompareAsync(BusyRooms, ours, redis, progress);
         return
         [
-            Line("CPU time per delivered change", " µs", cost => cost.CpuMicroseconds, limit: 0.6),
-            Line("latency to all members, median", " ms", cost => cost.Times.Median),
-            Line("latency to all members, p99", " ms", cost => cost.Times.Percentile99, limit: 1),
+            WithRatioTarget(quiet.Cpu, 1.1),
+            // Quiet rooms must not be batched. Even the shortest batch window would add more than this.
+            quiet.Median with
+            {
+                Targets = [.. quiet.Median.Peers.Select(peer => Bar.AtMost("ms above Redis", quiet.Median.Ours - peer.Value, 1))],
+            },
+            quiet.Percentile99,
+            WithRatioTarget(cursors.Cpu, 0.7),
+            cursors.Median,
+            cursors.Percentile99 with
+            {
+                Targets = [Bar.AtMost("ms", cursors.Percentile99.Ours, 60)],
+            },
+            busy.Cpu,
+            busy.Median,
+            WithRatioTarget(busy.Percentile99, 0.3),
         ];
     }
 
-    /// <returns>Our cost, followed by that of Redis if <c>redis-server</c> is on the PATH.</returns>
-    private static async Task<UpdateCost[]> MeasureBesideRedisAsync(UpdateLoad ours, Action<string> progress)
+    private static async Task<ScenarioLine[]> MeasureOnlineListAsync(Action<string> progress)
     {
-        var port = Ports.Free();
-        using var redis = RedisStore.StartServer(port);
-        if (redis is null)
-            return await MeasureAsync(progress, ours);
+        await using var ours = await HubServers.StartTrackerAsync(withOnlineList: true);
+        await using var redis = await HubServers.StartRedisAsync();
+        var online = await CompareAsync(OnlineList, ours, redis, progress);
+        return [WithRatioTarget(online.Cpu, 0.5), online.Median, online.Percentile99];
+    }
 
-        try
+    private static async Task<ScenarioLine[]> MeasureMassLoginAsync(Action<string> progress)
+    {
+        progress(MassLogin.Name);
+        await using var servers = await HubServers.StartTrackerAsync(withOnlineList: true);
+        await using var users = new HubClientsProcess(MassLogin, servers);
+        await using var subscribers = new HubClientsProcess(OtherTopics, servers);
+        await WarmUpAsync([subscribers], WarmUpIntervals);
+
+        var connecting = users.ConnectAsync();
+        await subscribers.MakeChangesUntilAsync(connecting);
+        var otherTopics = await subscribers.TakeReportAsync();
+        var dropped = otherTopics.Dropped + (await users.TakeReportAsync()).Dropped;
+        return
+        [
+            new($"{MassLogin.Name}, until every client lists all users", " s", (await connecting).TotalSeconds, [], []),
+            new($"{MassLogin.Name}, dropped clients", "", dropped, [], [Bar.AtMost("clients", dropped, 0)]),
+            new($"{MassLogin.Name}, median latency in other topics", " ms", otherTopics.Median, [], []),
+            new($"{MassLogin.Name}, p99 latency in other topics", " ms", otherTopics.Percentile99, [], []),
+        ];
+    }
+
+    private static async Task<Comparison> CompareAsync(
+        HubWorkload workload,
+        HubServers ours,
+        HubServers? redis,
+        Action<string> progress,
+        int warmUpIntervals = WarmUpIntervals
+    )
+    {
+        progress(workload.Name);
+        await using var ourClients = new HubClientsProcess(workload, ours);
+        await using var redisClients = redis is null ? null : new HubClientsProcess(workload, redis);
+        HubClientsProcess[] systems = redisClients is null ? [ourClients] : [ourClients, redisClients];
+        await WarmUpAsync(systems, warmUpIntervals);
+        var cpuTimes = await AlternateAsync(systems, MeasuredIntervals);
+        var reports = await Task.WhenAll(systems.Select(clients => clients.TakeReportAsync()));
+        if (reports.Any(report => report.Dropped > 0))
+            throw new InvalidOperationException($"A server dropped clients during '{workload.Name}', which invalidates the comparison.");
+
+        ScenarioLine Line(string measure, string unit, double[] values) =>
+            new($"{workload.Name}, {measure}", unit, values[0], [.. values.Skip(1).Select(value => new PeerValue("Redis", value))], []);
+        return new Comparison(
+            Line(
+                "CPU time per delivered change",
+                " µs",
+                [.. cpuTimes.Zip(reports, (cpu, report) => cpu.TotalMicroseconds / report.Deliveries)]
+            ),
+            Line("median latency", " ms", [.. reports.Select(report => report.Median)]),
+            Line("p99 latency", " ms", [.. reports.Select(report => report.Percentile99)])
+        );
+    }
+
+    private static async Task WarmUpAsync(HubClientsProcess[] systems, int intervals)
+    {
+        foreach (var clients in systems)
+            await clients.ConnectAsync();
+        await AlternateAsync(systems, intervals);
+
+        // Discard the latencies so far.
+        await Task.WhenAll(systems.Select(clients => clients.TakeReportAsync()));
+    }
+
+    /// <summary>Loads one system at a time in short intervals, so that changes in the machine's speed affect all alike.</summary>
+    /// <returns>The CPU time of each system.</returns>
+    private static async Task<TimeSpan[]> AlternateAsync(HubClientsProcess[] systems, int intervals)
+    {
+        var cpuTimes = new TimeSpan[systems.Length];
+        for (var interval = 0; interval < intervals; interval++)
         {
-            await using var first = await HubProcess.StartPresenceHubAsync(HubProgram.Redis, $"{port}");
-            await using var second = await HubProcess.StartPresenceHubAsync(HubProgram.Redis, $"{port}");
-            await using var clients = await JoinAsync(first, second);
-            var peer = new UpdateLoad(clients, () => first.ProcessorTime + second.ProcessorTime + HubProcess.TimeOf(redis));
-            return await MeasureAsync(progress, ours, peer);
+            foreach (var (index, clients) in systems.Index())
+                cpuTimes[index] += await clients.MakeChangesUntilAsync(Interval());
         }
-        finally
+
+        return cpuTimes;
+    }
+
+    private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit) =>
+        line with
         {
-            redis.Kill();
-        }
-    }
+            Targets = [.. line.Peers.Select(peer => Bar.AtMost($"of {peer.Name}", line.Ours / peer.Value, limit))],
+        };
 
-    private static async Task<UpdateCost[]> MeasureAsync(Action<string> progress, params UpdateLoad[] loads)
-    {
-        progress("warming up");
-        await UpdateLoad.AlternateAsync(WarmUpSeconds, loads);
-        progress("measuring");
-        return await UpdateLoad.AlternateAsync(Seconds, loads);
-    }
-
-    private static async Task<ClientsProcess> JoinAsync(params HubProcess[] servers)
-    {
-        var clients = await ClientsProcess.StartAsync(ClientProtocol.Hub, servers, firstUser: 0, Users);
-        await clients.JoinAsync();
-        return clients;
-    }
+    private sealed record Comparison(ScenarioLine Cpu, ScenarioLine Median, ScenarioLine Percentile99);
 }

@@ -98,7 +98,7 @@ internal sealed class StartScenario : Scenario
         {
             await DisposeAsync();
             _process = await startAsync();
-            _clients = await ClientsProcess.StartAsync(ClientProtocol.Phoenix, [_process], firstUser: 0, Users, ClientCore);
+            _clients = await ClientsProcess.StartAsync([_process], firstUser: 0, Users, ClientCore);
             var joins = await _clients.JoinAsync();
             await Task.Delay(AfterJoins);
             _starts.Add(new Start(joins, await Load.RunAsync(Seconds)));

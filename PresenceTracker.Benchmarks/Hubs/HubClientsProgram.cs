@@ -1,0 +1,25 @@
+using System.Text.Json;
+
+namespace PresenceTracker.Benchmarks.Hubs;
+
+/// <summary>Runs <see cref="HubClients"/> for a <see cref="HubClientsProcess"/>.</summary>
+internal static class HubClientsProgram
+{
+    public const string Name = "hub-clients";
+
+    public static void Run(string workloadJson, string portsJson)
+    {
+        var clients = new HubClients(JsonSerializer.Deserialize<HubWorkload>(workloadJson)!, JsonSerializer.Deserialize<int[]>(portsJson)!);
+        while (Console.In.ReadLine() is { } request)
+        {
+            object response = request switch
+            {
+                "connect" => clients.Connect(),
+                "start" => clients.MakeChangesUntil(stop: Task.Run(Console.In.ReadLine)),
+                "report" => clients.TakeReport(),
+                _ => throw new InvalidOperationException($"Unknown request '{request}'."),
+            };
+            Console.Out.WriteLine(JsonSerializer.Serialize(response));
+        }
+    }
+}

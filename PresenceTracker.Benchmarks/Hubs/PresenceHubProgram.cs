@@ -1,0 +1,102 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using StackExchange.Redis;
+
+namespace PresenceTracker.Benchmarks.Hubs;
+
+/// <summary>An ASP.NET Core application with a hub for rooms and a hub with an online list, built either on the tracker or on Redis.</summary>
+internal static class PresenceHubProgram
+{
+    public const string Name = "presence-hub";
+    public const string RoomsPath = "/rooms";
+    public const string OnlinePath = "/online";
+
+    /// <summary>Selects the tracker, and adds the online list and the backplane as in the README.</summary>
+    public const string OursWithOnlineList = "presence-online";
+
+    /// <param name="kind"><see cref="HubProgram.Ours"/>, <see cref="OursWithOnlineList"/> or <see cref="HubProgram.Redis"/>.</param>
+    /// <param name="endpoint">The node to join, or the port of Redis.</param>
+    public static async Task RunAsync(string kind, string? endpoint)
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Logging.ClearProviders();
+        await (
+            kind == HubProgram.Redis
+                ? RunOnRedisAsync(builder, endpoint!)
+                : RunOnTrackerAsync(builder, endpoint, kind == OursWithOnlineList)
+        );
+    }
+
+    private static async Task RunOnTrackerAsync(WebApplicationBuilder builder, string? seed, bool withOnlineList)
+    {
+        builder.Services.AddPresenceTracker(options =>
+        {
+            options.NodePort = 0;
+            options.Hocon = "akka.loglevel = WARNING, akka.stdout-loglevel = OFF";
+            if (seed is not null)
+                options.Seeds.Add(seed);
+        });
+        var signalR = builder.Services.AddSignalR().AddPresence();
+        if (withOnlineList)
+        {
+            signalR.AddPresenceBackplane();
+            signalR.AddPresence<OnlineHub>(options =>
+            {
+                options.OnUserList = (client, users) => client.SendAsync("OnlineUsers", users);
+                options.OnUserOnline = (client, user) => client.SendAsync("UserOnline", user);
+                options.OnUserOffline = (client, user) => client.SendAsync("UserOffline", user);
+            });
+        }
+
+        await using var app = builder.Build();
+        app.MapPresenceHub(RoomsPath);
+        if (withOnlineList)
+            MapOnlineHub<OnlineHub>(app);
+        await app.StartAsync();
+        var tracker = app.Services.GetRequiredService<Tracker>();
+        await tracker.Ready;
+        await ServeAsync(app, tracker.Self.Address);
+    }
+
+    private static async Task RunOnRedisAsync(WebApplicationBuilder builder, string port)
+    {
+        // The backplane shares this connection, so a write and the message that announces it are pipelined and stay in order.
+        IConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{port},asyncTimeout=60000");
+        builder.Services.AddSingleton(redis).AddSingleton<RedisPresences>();
+        builder.Services.AddHostedService(services => services.GetRequiredService<RedisPresences>());
+        builder.Services.AddSignalR().AddStackExchangeRedis(options => options.ConnectionFactory = _ => Task.FromResult(redis));
+        await using var app = builder.Build();
+        app.MapHub<RedisPresenceHub>(RoomsPath);
+        MapOnlineHub<RedisOnlineHub>(app);
+        await app.StartAsync();
+        await ServeAsync(app, node: "");
+    }
+
+    private static void MapOnlineHub<THub>(WebApplication app)
+        where THub : Hub
+    {
+        // The query string stands in for authentication.
+        app.Use(
+            (context, next) =>
+            {
+                if (context.Request.Query["user"] is [{ } user])
+                    context.User = new ClaimsPrincipal(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, user)], "query"));
+                return next(context);
+            }
+        );
+        app.MapHub<THub>(OnlinePath);
+    }
+
+    private static async Task ServeAsync(WebApplication app, string node)
+    {
+        await Console.Out.WriteLineAsync($"{app.Urls.Single()} {node}");
+        await Console.In.ReadLineAsync();
+    }
+
+    internal sealed class OnlineHub : Hub;
+}
