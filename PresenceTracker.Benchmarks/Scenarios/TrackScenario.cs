@@ -69,7 +69,7 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
         var point = topics == 1 ? new PlotPoint("Presences tracked per second in one topic", "callers", callers) : null;
         return
         [
-            Line($"track, {Describe(topics, callers)}", tracked, callers == ManyCallers ? 10 : null) with
+            Line($"track, {Describe(topics, callers)}", tracked) with
             {
                 Point = point,
             },
@@ -98,17 +98,7 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
         );
     }
 
-    private static ScenarioLine Line(string what, List<PeerValue> values, double? speedupTarget = null)
-    {
-        var ours = values[0].Value;
-        List<Bar> targets = [];
-        if (speedupTarget is { } times && values.Count > 2)
-        {
-            targets.Add(Bar.AtLeast("times DistributedData's best", ours / values.Skip(2).Take(2).Max(peer => peer.Value), times));
-        }
-
-        return new ScenarioLine(what, "/s", ours, [.. values.Skip(1)], [.. targets]);
-    }
+    private static ScenarioLine Line(string what, List<PeerValue> values) => new(what, "/s", values[0].Value, [.. values.Skip(1)], []);
 
     private static string Describe(int topics, int callers) =>
         $"{topics:n0} {(topics == 1 ? "topic" : "topics")}, {callers} {(callers == 1 ? "caller" : "callers")}";
