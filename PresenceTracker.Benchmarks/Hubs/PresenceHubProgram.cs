@@ -8,7 +8,7 @@ using StackExchange.Redis;
 
 namespace PresenceTracker.Benchmarks.Hubs;
 
-/// <summary>An ASP.NET Core application with a hub for rooms and a hub with an online list, built either on the tracker or on Redis.</summary>
+/// <summary>An ASP.NET Core application with hubs for rooms and for an online list, built either on the tracker or on Redis.</summary>
 internal static class PresenceHubProgram
 {
     public const string Name = "presence-hub";
