@@ -19,6 +19,7 @@ internal sealed class BackplaneClient : OutboxSource
 
     private readonly BackplaneBudget _budget;
     private readonly Outbox _outbox;
+    private volatile Task _directWrite = Task.CompletedTask;
     private long _progressAt;
     private long _bytesSinceProgress;
     private bool _hasWaitedForCopy;
@@ -49,12 +50,10 @@ internal sealed class BackplaneClient : OutboxSource
     /// <summary>The <see cref="Stopwatch"/> timestamp at which the client completed its last MiB, or began to lag.</summary>
     public long ProgressAt => Volatile.Read(ref _progressAt);
 
-    public void Send(OutgoingMessage message, TaskCompletionSource? finished = null)
+    public void Send(OutgoingMessage message)
     {
-        if (Pending == 0)
-            RecordProgress();
-        if (!_outbox.TrySend(this, message, finished))
-            Disconnect(nameof(PresenceHubOptions.ConnectionQueueBytesMax));
+        if (TryWriteDirectly(message) is null)
+            Enqueue(message, finished: null);
     }
 
     /// <inheritdoc cref="SendAsync(SerializedMessage)"/>
@@ -66,8 +65,12 @@ internal sealed class BackplaneClient : OutboxSource
     public Task SendAsync(SerializedMessage encoded)
     {
         _budget.ShedIfFull();
+        var message = new OutgoingMessage(encoded, lane: Connection.ConnectionId);
+        if (TryWriteDirectly(message) is { } write)
+            return write;
+
         var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Send(new OutgoingMessage(encoded, lane: Connection.ConnectionId), finished);
+        Enqueue(message, finished);
         return finished.Task;
     }
 
@@ -114,6 +117,19 @@ internal sealed class BackplaneClient : OutboxSource
         await write.AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if ((_bytesSinceProgress += payload.Bytes) >= ProgressBytes)
             RecordProgress();
+    }
+
+    // SignalR writes a hub call's result itself. If a message waited in the outbox for a write of presence, the result of the call that
+    // sent it would overtake it. So without a backlog, a small message goes straight to SignalR, which keeps its writes in order.
+    private Task? TryWriteDirectly(OutgoingMessage message) =>
+        Pending > 0 || IsEnded || message.IsLarge || !_directWrite.IsCompleted ? null : _directWrite = WriteAsync(message).AsTask();
+
+    private void Enqueue(OutgoingMessage message, TaskCompletionSource? finished)
+    {
+        if (Pending == 0)
+            RecordProgress();
+        if (!_outbox.TrySend(this, message, finished))
+            Disconnect(nameof(PresenceHubOptions.ConnectionQueueBytesMax));
     }
 
     private void RecordProgress()

@@ -4,7 +4,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// <remarks>They are read from the <c>Presence:Hub</c> configuration section at startup. Values that you set in code win.</remarks>
 public sealed class PresenceHubOptions
 {
-    private static readonly TimeSpan DefaultDiffWindowPerConnection = TimeSpan.FromMicroseconds(100);
+    private TimeSpan? _diffWindowPerConnection;
 
     /// <summary>
     /// Whether connections of <c>MapPresenceHub</c> and <c>MapPresenceSocket</c>, and event streams, close when their authentication
@@ -53,10 +53,15 @@ public sealed class PresenceHubOptions
     /// <summary>
     /// Sets how long a topic's presence changes are batched into one diff: this value times the number of this node's connections in the
     /// topic. The first change after a quiet period is sent at once. Zero disables batching. Default: 100 µs, so a room of 300 gets a diff
-    /// every 30 ms. With the default, a topic that changes more than about 40 times per second is batched for up to 50 ms, however small it
-    /// is. Any other value turns that off.
+    /// every 30 ms. Unless you set it, a topic that changes more than about 40 times per second is batched for up to 50 ms, however small
+    /// it is.
     /// </summary>
-    public TimeSpan DiffWindowPerConnection { get; set; } = DefaultDiffWindowPerConnection;
+    /// <remarks>.NET's binder can set it although the bound section has no such key. <c>Presence:Hub</c> does not.</remarks>
+    public TimeSpan DiffWindowPerConnection
+    {
+        get => _diffWindowPerConnection ?? TimeSpan.FromMicroseconds(100);
+        set => _diffWindowPerConnection = value;
+    }
 
     /// <summary>
     /// The longest time for which presence changes are batched before they are sent to clients, however large the topic. Default: 500 ms.
@@ -137,8 +142,7 @@ public sealed class PresenceHubOptions
     /// </summary>
     public TimeSpan EnricherCacheTime { get; set; } = TimeSpan.FromSeconds(30);
 
-    // Compares the value, because .NET's configuration binder also calls the setters of options that are not configured.
-    internal bool HasDefaultDiffWindow => DiffWindowPerConnection == DefaultDiffWindowPerConnection;
+    internal bool HasDefaultDiffWindow => _diffWindowPerConnection is null;
 
     /// <summary>How long a join waits for another node to report which of its connections are open. Only tests change it.</summary>
     /// <remarks>

@@ -98,7 +98,14 @@ internal sealed class UserEventSubscriber : FeedSubscriber
     private async Task SendListAsync()
     {
         if (Interlocked.Exchange(ref _snapshot, null) is { } users && _options.OnUserList is { } callback)
+        {
+            // When thousands connect at once, their lists must not all be created and then wait for memory.
+            var (session, bytes) = (_client.Session, users.Keys.Sum(userId => (long)userId.Length));
+            if (bytes > SharedPayload.LargeBytes)
+                await session.Budget.Copies.WaitForRoomAsync(session.Outbox, users.Topic, bytes, _client.Aborted);
             await CallAsync(callback, users.Keys.ToArray());
+        }
+
         await _source.FlushAsync();
     }
 

@@ -24,18 +24,13 @@ internal sealed class CopyLimiter(long bytesMax)
     }
 
     /// <returns>Its task completes when it is granted. Dispose it when the copy has been sent, or to stop waiting.</returns>
-    public Reservation Reserve(object owner, string topic, long bytes)
-    {
-        var reservation = new Reservation(this, owner, topic, bytes);
-        lock (_lanes)
-        {
-            if (!_lanes.TryGetValue(topic, out var lane))
-                _lanes[topic] = lane = new Lane();
-            lane.Waiting.AddLast(reservation.Node);
-            Admit();
-        }
+    public Reservation Reserve(object owner, string topic, long bytes) => Enqueue(new Reservation(this, owner, topic, bytes));
 
-        return reservation;
+    /// <summary>Waits until a copy would be granted, and holds nothing afterwards. Payloads that already exist go first.</summary>
+    public async Task WaitForRoomAsync(object owner, string topic, long bytes, CancellationToken cancellationToken)
+    {
+        using var probe = Enqueue(new Reservation(this, owner, topic, bytes) { IsProbe = true });
+        await probe.Task.WaitAsync(cancellationToken);
     }
 
     /// <summary>Counts a copy that cannot wait, even if it exceeds the limits.</summary>
@@ -64,6 +59,22 @@ internal sealed class CopyLimiter(long bytesMax)
             reservation.Dispose();
             throw;
         }
+    }
+
+    private Reservation Enqueue(Reservation reservation)
+    {
+        lock (_lanes)
+        {
+            if (!_lanes.TryGetValue(reservation.Topic, out var lane))
+                _lanes[reservation.Topic] = lane = new Lane();
+            if (!reservation.IsProbe && lane.Waiting.Last?.Value.IsProbe == true)
+                lane.Waiting.AddBefore(lane.Waiting.First(waiting => waiting.IsProbe).Node, reservation.Node);
+            else
+                lane.Waiting.AddLast(reservation.Node);
+            Admit();
+        }
+
+        return reservation;
     }
 
     private void Release(Reservation reservation)
@@ -124,6 +135,9 @@ internal sealed class CopyLimiter(long bytesMax)
         public string Topic => topic;
 
         public long Bytes => bytes;
+
+        /// <summary>Whether it belongs to <see cref="WaitForRoomAsync"/>.</summary>
+        public bool IsProbe { get; init; }
 
         /// <summary>
         /// The <see cref="StallMonitor"/> ticks during which this copy waited for its client and blocked other reservations.

@@ -8,21 +8,19 @@ public sealed class BatchWindowTests
     private const int Subscribers = 10;
 
     [Theory]
-    [InlineData(10, 100, 500, 1)]
-    [InlineData(150, 100, 500, 50)]
-    [InlineData(5_000, 100, 500, 50)]
-    [InlineData(150, 100, 20, 20)]
+    [InlineData(10, null, 500, 1)]
+    [InlineData(150, null, 500, 50)]
+    [InlineData(5_000, null, 500, 50)]
+    [InlineData(150, null, 20, 20)]
+    [InlineData(150, 100, 500, 1)]
     [InlineData(150, 0, 500, 0)]
     [InlineData(150, 200, 500, 2)]
-    public void The_window_follows_the_rate_within_the_options(int perSecond, int perConnectionMicroseconds, int maxMs, int expectedMs)
+    public void The_window_follows_the_rate_within_the_options(int perSecond, int? perConnectionMicroseconds, int maxMs, int expectedMs)
     {
-        var window = new BatchWindow(
-            new()
-            {
-                DiffWindowPerConnection = TimeSpan.FromMicroseconds(perConnectionMicroseconds),
-                DiffWindowMax = TimeSpan.FromMilliseconds(maxMs),
-            }
-        );
+        var options = new PresenceHubOptions { DiffWindowMax = TimeSpan.FromMilliseconds(maxMs) };
+        if (perConnectionMicroseconds is { } microseconds)
+            options.DiffWindowPerConnection = TimeSpan.FromMicroseconds(microseconds);
+        var window = new BatchWindow(options);
 
         RunAt(window, perSecond);
 
