@@ -44,7 +44,7 @@ internal sealed class CircuitViewSource(CircuitPresence circuit) : PresenceViewS
     /// <summary>The key's entry in the format that the hub sends to a browser.</summary>
     private static ListedKey Listed(TopicView room, string key)
     {
-        var presences = room.GetByKey(key);
+        var presences = room.GetByKey(key).OrderBy(presence => presence.Ref, StringComparer.Ordinal).ToList();
         var buffer = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(buffer))
         {

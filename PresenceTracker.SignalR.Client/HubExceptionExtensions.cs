@@ -42,10 +42,6 @@ public static class HubExceptionExtensions
     internal static HubException FromNotice(JsonElement notice) =>
         new HubException(notice.GetProperty("reason").GetString()).WithCode(notice.GetProperty("code").GetString());
 
-    /// <summary>Whether the hub lacks the method. SignalR itself sends this error, without a code.</summary>
-    internal static bool IsMissingMethod(this HubException error) =>
-        error.Message.StartsWith("Method does not exist", StringComparison.Ordinal);
-
     /// <summary>
     /// Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead.
     /// </summary>

@@ -24,7 +24,7 @@ internal sealed class KeysSubscription : Subscription
     // Whether the server is reporting changes for some list. It continues to if it rejects a new one.
     private bool _isSubscribed;
 
-    // Whether the hub lacks WatchPresenceKeys: it is older than 0.4, or a custom hub.
+    // Whether the hub does not support WatchPresenceKeys: it is older than 0.4, or a custom hub.
     private bool _usesSubscribeKeys;
     private bool _hasAccess;
     private bool _hadAccessOnEarlierConnection;
@@ -149,7 +149,7 @@ internal sealed class KeysSubscription : Subscription
         void OnRejected(HubException error)
         {
             _upload = null;
-            if (error.IsMissingMethod())
+            if (error.GetErrorCode() == PresenceErrorCodes.InvalidRequest)
                 _usesSubscribeKeys = _mustSend = true;
             else
                 OnListRejected(error);

@@ -18,4 +18,7 @@ internal sealed record Grant(Func<Refusal, Task> RevokeAsync)
 
     /// <summary>The keys of a friends list.</summary>
     public IReadOnlyCollection<string>? Keys { get; init; }
+
+    /// <summary>Replaces the usual check for a grant that can be partly revoked. If it throws, the whole grant is revoked.</summary>
+    public Func<CancellationToken, Task>? RecheckAsync { get; init; }
 }

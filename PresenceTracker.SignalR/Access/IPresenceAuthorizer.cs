@@ -53,6 +53,7 @@ public interface IPresenceAuthorizer
     ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken);
 
     /// <summary>Decides whether the caller may see if these keys are online, and when they were last seen.</summary>
+    /// <remarks>If it rejects a friends list, it is called again with parts of the list, to find the keys that it allows.</remarks>
     ValueTask<PresenceAccess> MayWatchAsync(PresenceCaller caller, IReadOnlyCollection<string> keys, CancellationToken cancellationToken);
 
     /// <summary>Decides whether the caller may send this message. By default, only a caller that is present in the topic may.</summary>

@@ -96,6 +96,9 @@ internal sealed class FeedMessage : SharedPayload
 
     public static FeedMessage KeysState(IEnumerable<string> online) => new("keys_state", null, PresencePayload.Keys(online));
 
+    public static FeedMessage KeysRejected(IReadOnlyDictionary<string, Refusal> reasons) =>
+        new("presence_keys_rejected", null, PresencePayload.Notices(reasons));
+
     public static FeedMessage KeysDiff(KeyDiff diff) => new("keys_diff", null, PresencePayload.Keys(diff));
 
     public PresencePayload PayloadWith(MetaExtras extras) =>

@@ -9,8 +9,6 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
     private KeySubscription? _subscription;
     private Task _sending = Task.CompletedTask;
 
-    public IReadOnlyCollection<string> Keys => keys;
-
     /// <summary>Subscribes to the keys, so that all later changes are reported.</summary>
     public async Task SubscribeAsync() => _subscription = await tracker.SubscribeKeysAsync(keys, _end.Token);
 

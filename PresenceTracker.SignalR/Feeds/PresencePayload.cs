@@ -92,6 +92,21 @@ internal sealed class PresencePayload
             json.WriteEndObject();
         });
 
+    /// <summary><c>{key: {"reason": text, "code": text}}</c>.</summary>
+    public static PresencePayload Notices(IReadOnlyDictionary<string, Refusal> reasons) =>
+        new(json =>
+        {
+            json.WriteStartObject();
+            foreach (var (key, reason) in reasons)
+            {
+                json.WriteStartObject(key);
+                reason.WriteTo(json);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndObject();
+        });
+
     private static void WriteKeys(Utf8JsonWriter json, IEnumerable<string> keys)
     {
         json.WriteStartArray();

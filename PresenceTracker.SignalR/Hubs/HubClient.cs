@@ -11,7 +11,7 @@ using PresenceTracker.SignalR.Socket;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Translates a session to the hub protocol.</summary>
-internal sealed class HubClient : IPresenceClient, IMessageSink
+internal sealed partial class HubClient : IPresenceClient, IMessageSink
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
@@ -38,6 +38,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
     {
         (_connection, _connected, _tracker) = (connection, credentials, tracker);
         _user = connection.Features.Get<IConnectionUserFeature>();
+        _tokens = HubTokenValidator.For(connection.GetHttpContext());
         _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
         _checked = _first = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
         WantsSince = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
@@ -49,15 +50,16 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
     public ClientKind Kind => ClientKind.Hub;
 
     // The principal changes with each long-polling request, a stateful reconnect, and the authentication refresh of .NET 11.
-    public PresenceCaller Caller => Renewed is { } user ? _first with { User = user } : _first;
+    public PresenceCaller Caller => (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _first with { User = user } : _first;
 
     public Credentials Credentials =>
-        _connected.ExpiresAt is not null && Renewed is { } user
+        CurrentRenewal is { } renewal ? _connected with { ExpiresAt = renewal.ExpiresAt }
+        : _connected.ExpiresAt is not null && LaterRequestUser is { } user
             ? _connected with
             {
                 ExpiresAt = HubCredentials.ExpiryOf(user) ?? _connected.ExpiresAt,
             }
-            : _connected;
+        : _connected;
 
     public bool WantsSince { get; }
 
@@ -77,7 +79,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink
     public ClientSession Session => Presences.Session;
 
     // SignalR fixes the user id at connect, and bans go by it. The claims of another user must therefore never count.
-    private ClaimsPrincipal? Renewed => _user?.User is { } user && user != _first.User && NameOf(user) == NameOf(_first.User) ? user : null;
+    private ClaimsPrincipal? LaterRequestUser =>
+        _user?.User is { } user && user != _first.User && NameOf(user) == NameOf(_first.User) ? user : null;
 
     /// <summary>Closes a connection so that its client reconnects, which it does not do after SignalR's Abort.</summary>
     public static void End(IFeatureCollection features, Action abort)

@@ -107,6 +107,15 @@ public sealed partial class HubPresence
     public Task SubscribeKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
         CallAsync(connection, () => Of(connection).WatchAsync(keys));
 
+    /// <summary>
+    /// Like <see cref="SubscribeKeysAsync"/>, for a list that arrives in parts. Keys that the authorizer rejects appear offline instead of
+    /// failing the call, and are reported in <c>presence_keys_rejected({key: {code, reason}})</c>.
+    /// </summary>
+    /// <param name="offset">The number of keys in the earlier parts. 0 starts a new list.</param>
+    /// <param name="total">The length of the whole list, at most <see cref="PresenceHubOptions.KeysMax"/>.</param>
+    public Task WatchKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys, int offset, int total) =>
+        CallAsync(connection, () => Of(connection).WatchKeysAsync(keys, offset, total));
+
     /// <summary>Returns whether each key is online in any topic.</summary>
     public Task<IReadOnlyDictionary<string, bool>> IsOnlineAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
         CallAsync(connection, () => Of(connection).AskAsync(keys, _tracker.IsOnline));
@@ -144,6 +153,9 @@ public sealed partial class HubPresence
     /// </summary>
     public Task EnableNoticesAsync(HubCallerContext connection) =>
         CallAsync(connection, () => Task.FromResult(_connections.Of(connection).WantsNotices = true));
+
+    internal Task<double?> RenewTokenAsync(HubCallerContext connection, string? token) =>
+        CallAsync(connection, () => _connections.OfAnyProtocol(connection).RenewTokenAsync(token));
 
     internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, Meta meta) =>
         CallAsync(connection, () => Of(connection).JoinAsync(topic, key, meta));

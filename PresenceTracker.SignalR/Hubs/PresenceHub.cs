@@ -40,6 +40,24 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <inheritdoc cref="HubPresence.SubscribeKeysAsync"/>
     public virtual Task SubscribeKeys(IReadOnlyList<string> keys) => presence.SubscribeKeysAsync(Context, keys);
 
+    /// <inheritdoc cref="HubPresence.WatchKeysAsync"/>
+    /// <remarks>
+    /// If your hub overrides <see cref="SubscribeKeys"/>, this method fails with <c>InvalidRequest</c>, and clients use your override.
+    /// To support both, also override this method, and call <see cref="HubPresence.WatchKeysAsync"/>.
+    /// </remarks>
+    public virtual Task WatchPresenceKeys(IReadOnlyList<string> keys, int offset, int total) =>
+        new Func<IReadOnlyList<string>, Task>(SubscribeKeys).Method.DeclaringType == typeof(PresenceHub)
+            ? presence.WatchKeysAsync(Context, keys, offset, total)
+            : throw Refusal.Invalid("This hub overrides SubscribeKeys. Call that method instead.").ToHubException();
+
+    /// <summary>
+    /// Replaces the connection's access token, and authorizes its subscriptions again. A token of another user closes the connection.
+    /// Available only on an endpoint of <c>MapPresenceHub</c>.
+    /// </summary>
+    /// <param name="token">Null to keep the current token.</param>
+    /// <returns>The seconds until the connection's authentication expires; null if it does not.</returns>
+    public Task<double?> RenewPresenceToken(string? token) => presence.RenewTokenAsync(Context, token);
+
     /// <inheritdoc cref="HubPresence.IsOnlineAsync"/>
     public virtual Task<IReadOnlyDictionary<string, bool>> IsOnline(IReadOnlyList<string> keys) => presence.IsOnlineAsync(Context, keys);
 

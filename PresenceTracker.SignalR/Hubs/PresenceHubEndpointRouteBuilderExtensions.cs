@@ -34,11 +34,17 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     )
     {
         var presence = endpoints.ServiceProvider.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
+        var usesAzure = AzureSignalRGuards.IsServiceInUse(endpoints.ServiceProvider);
+        var canRenewTokens = false;
         var hub = endpoints.MapHub<PresenceHub>(pattern, options =>
         {
-            options.CloseOnAuthenticationExpiration = presence.CloseOnAuthenticationExpiration;
+            // The session enforces the expiry, because SignalR's timer knows nothing of renewals. With Azure, only SignalR sees the token.
+            options.CloseOnAuthenticationExpiration = presence.CloseOnAuthenticationExpiration && usesAzure;
             configure?.Invoke(options);
+            canRenewTokens = !usesAzure && !options.CloseOnAuthenticationExpiration;
         });
+        if (canRenewTokens)
+            hub.WithMetadata(HubTokenValidator.RenewableEndpoint);
         hub.Add(ExpiryGuard.AddTo);
         return DirectUpgrade.OfferTo(hub);
     }

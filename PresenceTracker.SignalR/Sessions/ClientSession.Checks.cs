@@ -58,11 +58,31 @@ internal sealed partial class ClientSession
 
     public async Task CheckKeysAsync(IReadOnlyCollection<string> keys, CancellationToken cancellationToken)
     {
+        CheckKeyLimits(keys, keys.Count);
+        (await AuthorizeKeysAsync(keys, cancellationToken))?.Throw();
+    }
+
+    /// <param name="total">The length of the list that these keys are part of.</param>
+    public void CheckKeyLimits(IReadOnlyCollection<string> keys, int total)
+    {
         TakeCall();
-        CheckCount("keys of a connection", keys.Count, _options.KeysMax, nameof(PresenceHubOptions.KeysMax));
+        CheckCount("keys of a connection", total, _options.KeysMax, nameof(PresenceHubOptions.KeysMax));
         if (keys.Contains(null!))
             throw Refusal.Invalid("The list of keys must not contain null.").ToException();
-        (await _policy.CheckKeysAsync(Requester, keys, cancellationToken))?.Throw();
+    }
+
+    /// <summary>Returns why these keys are rejected, or null. Throws if the client may watch no keys at all. Thread-safe.</summary>
+    public async Task<Refusal?> AuthorizeKeysAsync(IReadOnlyCollection<string> keys, CancellationToken cancellationToken)
+    {
+        _policy.CheckRules(Requester, topic: null, key: null)?.Throw();
+        try
+        {
+            return await _policy.CheckKeysAsync(Requester, keys, cancellationToken);
+        }
+        catch (PresenceRefusedException rejected)
+        {
+            return Refusal.Of(rejected);
+        }
     }
 
     /// <param name="key">The key under which the connection is present in the topic; null if it is not.</param>

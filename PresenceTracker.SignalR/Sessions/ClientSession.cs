@@ -16,7 +16,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
     // A revocation waits for the client's current call and write. If those take longer, the whole connection is closed.
-    private static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(1);
 
     // A Supabase client connects first and authenticates later. If it must authenticate, it cannot put that off for long.
     private static readonly TimeSpan AuthenticateWithin = TimeSpan.FromSeconds(30);
@@ -150,7 +150,11 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         using var timeout = new CancellationTokenSource(CheckTimeout, _registry.Time);
         try
         {
-            return await _policy.CheckAsync(Requester, grant, timeout.Token);
+            if (grant.RecheckAsync is null)
+                return await _policy.CheckAsync(Requester, grant, timeout.Token);
+
+            await grant.RecheckAsync(timeout.Token);
+            return null;
         }
         catch (PresenceRefusedException refused)
         {

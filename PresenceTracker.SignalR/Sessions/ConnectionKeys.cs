@@ -1,32 +1,49 @@
+using System.Collections.Immutable;
 using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>The keys that one connection watches. Not thread-safe.</summary>
+/// <summary>A connection's friends list.</summary>
+/// <param name="Keys">All requested keys, including the rejected ones.</param>
+/// <param name="Rejected">The keys that appear offline; null if the list is authorized only as a whole.</param>
+internal sealed record WatchedKeys(string[] Keys, ImmutableDictionary<string, Refusal>? Rejected = null)
+{
+    public static WatchedKeys None { get; } = new([]);
+}
+
+/// <summary>Sends one connection the changes of the keys that it watches. Not thread-safe.</summary>
 internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, Outbox outbox) : IAsyncDisposable
 {
-    private volatile KeyFeed? _feed;
+    private volatile WatchedKeys _watched = WatchedKeys.None;
+    private KeyFeed? _feed;
 
     /// <summary>Can be read from any thread.</summary>
-    public IReadOnlyCollection<string> Watched => _feed?.Keys ?? [];
+    public WatchedKeys Watched => _watched;
 
-    /// <summary>
-    /// Watches these keys and no others. Does not wait for a node that is not ready, for other calls of the connection wait for this one.
-    /// </summary>
-    public async Task WatchAsync(IReadOnlyCollection<string> keys)
+    /// <summary>Replaces the list. Does not wait until the node is ready, because the connection's other calls wait for this one.</summary>
+    /// <param name="reportsRejected">Whether to send the client the rejected keys before the new state.</param>
+    public async Task WatchAsync(WatchedKeys watched, bool reportsRejected = false)
     {
-        foreach (var key in keys)
+        foreach (var key in watched.Keys)
             tracker.Settings.CheckKey(key);
 
-        var feed = keys.Count == 0 ? null : new KeyFeed(tracker, keys, new PresenceSource(client, outbox));
+        var allowed = watched.Rejected is { IsEmpty: false } rejected ? [.. watched.Keys.Except(rejected.Keys)] : watched.Keys;
+        var feed = allowed.Length == 0 ? null : new KeyFeed(tracker, allowed, new PresenceSource(client, outbox));
         if (feed is not null && tracker.Ready.IsCompleted)
             await feed.SubscribeAsync();
 
         var before = _feed;
-        _feed = null;
+        (_feed, _watched) = (feed, watched);
         await (before?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (reportsRejected)
+        {
+            var source = new PresenceSource(client, outbox);
+            await source.SendAsync(FeedMessage.KeysRejected(watched.Rejected!));
+            if (feed is null)
+                await source.SendAsync(FeedMessage.KeysState([]));
+        }
+
         feed?.Start();
-        _feed = feed;
     }
 
     /// <summary>Nothing is sent any more when this has completed.</summary>

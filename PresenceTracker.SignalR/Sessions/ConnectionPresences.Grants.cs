@@ -39,9 +39,13 @@ internal sealed partial class ConnectionPresences
                 IsServerTracking = true,
             };
 
-        if (_keys.Watched is { Count: > 0 } keys)
+        if (_keys.Watched is { Keys.Length: > 0 } watched)
         {
-            yield return new Grant(reason => RevokeAsync(SubscriptionKind.Keys, topic: null, reason)) { Keys = keys };
+            yield return new Grant(reason => RevokeAsync(SubscriptionKind.Keys, topic: null, reason))
+            {
+                Keys = watched.Keys,
+                RecheckAsync = watched.Rejected is null ? null : timeout => RecheckKeysAsync(watched, timeout),
+            };
         }
     }
 
@@ -76,8 +80,8 @@ internal sealed partial class ConnectionPresences
                 case SubscriptionKind.Messages when _listeners!.ContainsKey(topic!):
                     ending = EndListenerAsync(topic!);
                     break;
-                case SubscriptionKind.Keys when _keys.Watched.Count > 0:
-                    ending = _keys.WatchAsync([]);
+                case SubscriptionKind.Keys when _keys.Watched.Keys.Length > 0:
+                    ending = _keys.WatchAsync(WatchedKeys.None);
                     break;
                 default:
                     return false;

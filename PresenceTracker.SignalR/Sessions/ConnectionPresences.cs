@@ -90,8 +90,16 @@ internal sealed partial class ConnectionPresences
         {
             ArgumentNullException.ThrowIfNull(keys);
             await Session.CheckKeysAsync(keys, _end.Token);
-            await _keys.WatchAsync(keys);
+            await _keys.WatchAsync(new WatchedKeys([.. keys]));
             return keys;
+        });
+
+    /// <summary>Applies the rate limit to a call that otherwise runs outside the call lock.</summary>
+    public Task TakeCallAsync() =>
+        ExclusiveAsync(() =>
+        {
+            Session.TakeCall();
+            return Task.FromResult(true);
         });
 
     /// <summary>

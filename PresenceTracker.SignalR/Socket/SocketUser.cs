@@ -1,5 +1,4 @@
 using System.Security.Claims;
-using Microsoft.AspNetCore.Authentication;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -11,37 +10,22 @@ namespace PresenceTracker.SignalR.Socket;
 /// </summary>
 internal sealed partial class SocketUser
 {
-    // Kestrel's limit for all headers of a request.
-    private const int TokenLengthMax = 32 * 1024;
-
-    // By name, because this package does not depend on the JWT library.
-    private const string JwtExpiredException = "SecurityTokenExpiredException";
-
-    // The client's other frames, including heartbeats, wait meanwhile.
-    private static readonly TimeSpan AuthenticateTimeout = TimeSpan.FromSeconds(5);
-
     // Not forever, because the scheme may have lacked its signing keys.
     private static readonly TimeSpan RejectedFor = TimeSpan.FromSeconds(5);
 
-    private static readonly Refusal Expired = new(PresenceErrorCode.TokenExpired, "The token has expired. Send a new one.");
-
-    private readonly IServiceScopeFactory _scopes;
+    private readonly BearerAuthenticator _authenticator;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly Identity _connected;
-
-    // Copied, because a long-polling session outlives its first request.
-    private readonly (string Scheme, HostString Host, PathString Base, PathString Path) _address;
     private volatile Identity _current;
     private (string? Token, long At)? _rejected;
     private volatile Refusal? _cause;
 
     public SocketUser(HttpContext context, Credentials credentials = default)
     {
-        _scopes = context.RequestServices.GetRequiredService<IServiceScopeFactory>();
+        _authenticator = new BearerAuthenticator(context);
         _logger = context.RequestServices.GetRequiredService<ILogger<SocketUser>>();
         _time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
-        _address = (context.Request.Scheme, context.Request.Host, context.Request.PathBase, context.Request.Path);
         var caller = new PresenceCaller(Guid.NewGuid().ToString("N"), IdOf(context.User), context.User);
         _current = _connected = new Identity(caller, credentials, Token: null);
     }
@@ -65,33 +49,24 @@ internal sealed partial class SocketUser
     /// <exception cref="LimitExceededException">The token is too long.</exception>
     public async Task<bool> SignInAsync(string? token, CancellationToken aborted)
     {
-        if (token?.Length > TokenLengthMax)
-        {
-            throw new LimitExceededException("access_token", $"{token.Length} characters", $"at most {TokenLengthMax}", "access_token")
-            {
-                Code = PresenceErrorCode.TooLarge,
-            };
-        }
-
+        BearerAuthenticator.CheckLength(token);
         var before = _current;
         try
         {
-            var result = await AuthenticateAsync(token, aborted);
-            var expiresAt = result?.Properties?.ExpiresUtc ?? Credentials.ExpiryClaimOf(result?.Principal);
+            var result = await _authenticator.AuthenticateAsync(token, BearerAuthenticator.UseDefaultSchemeAsync, aborted);
+            var expiresAt = BearerAuthenticator.ExpiryOf(result);
             var credentials = _connected.Credentials with { ExpiresAt = expiresAt };
             _current =
-                result?.Principal is { } user && !(expiresAt <= _time.GetUtcNow())
+                result.Principal is { } user && !(expiresAt <= _time.GetUtcNow())
                     ? new(_connected.Caller with { UserId = IdOf(user), User = user }, credentials, token)
                     : _connected;
             if (_current.Token is null)
                 _rejected = (token, _time.GetTimestamp());
 
-            // Only our own exceptions have messages that are meant for clients.
             _cause =
                 _current.Token is not null ? null
-                : result?.Principal is not null || result?.Failure?.GetType().Name == JwtExpiredException ? Expired
-                : result?.Failure is PresenceException rejected ? Refusal.Of(rejected)
-                : null;
+                : result.Succeeded ? BearerAuthenticator.Expired
+                : BearerAuthenticator.ReasonOf(result.Failure);
         }
         catch (Exception failure) when (!aborted.IsCancellationRequested)
         {
@@ -108,21 +83,6 @@ internal sealed partial class SocketUser
     public void DropToken() => _current = _connected;
 
     private static string? IdOf(ClaimsPrincipal user) => user.FindFirstValue(ClaimTypes.NameIdentifier);
-
-    /// <returns>Null if the application has no default scheme.</returns>
-    private async Task<AuthenticateResult?> AuthenticateAsync(string? token, CancellationToken aborted)
-    {
-        // A scope for each token, because a scheme caches its result in the scope.
-        await using var scope = _scopes.CreateAsyncScope();
-        var schemes = scope.ServiceProvider.GetService<IAuthenticationSchemeProvider>();
-        if (schemes is null || await schemes.GetDefaultAuthenticateSchemeAsync() is null)
-            return null;
-
-        var context = new DefaultHttpContext { RequestServices = scope.ServiceProvider, RequestAborted = aborted };
-        (context.Request.Scheme, context.Request.Host, context.Request.PathBase, context.Request.Path) = _address;
-        context.Request.Headers.Authorization = $"Bearer {token}";
-        return await context.AuthenticateAsync().WaitAsync(AuthenticateTimeout, aborted);
-    }
 
     [LoggerMessage(3201, LogLevel.Warning, "The default authentication scheme failed to validate the token of a Supabase client")]
     private partial void LogAuthenticationFailed(Exception exception);

@@ -46,6 +46,9 @@ internal static class AccessTable
         .. SubscribingMethods.Select(methods => OfHub(HttpTransportType.WebSockets, withNotices: true, methods)),
         .. SubscribingMethods.Select(methods => OfHub(HttpTransportType.WebSockets, withNotices: false, methods)),
         OfHub(HttpTransportType.LongPolling, withNotices: true, "Join ListenToTopic"),
+        OfHub(HttpTransportType.WebSockets, withNotices: true, "WatchPresenceKeys RenewPresenceToken"),
+        OfHub(HttpTransportType.WebSockets, withNotices: true, "Join ListenToTopic RenewPresenceToken"),
+        OfHub(HttpTransportType.LongPolling, withNotices: true, "Watch RenewPresenceToken"),
         OfHub(HttpTransportType.ServerSentEvents, withNotices: true, "Join ListenToTopic"),
         .. ((string[])["List", "IsOnline", "SecondsSinceSeen", "SendToTopic"]).Select(HubRequest),
         .. from polls in (bool[])[false, true]
@@ -95,7 +98,7 @@ internal static class AccessTable
         )
         {
             HubMethods = methods.Split(' '),
-            IsOfTopic = methods is not ("SubscribeKeys" or "IsOnline" or "SecondsSinceSeen"),
+            IsOfTopic = methods.Split(' ')[0] is not ("SubscribeKeys" or "WatchPresenceKeys" or "IsOnline" or "SecondsSinceSeen"),
             Joins = methods.StartsWith("Join", StringComparison.Ordinal),
 
             // Between two polls, there is no request that could carry the notice.

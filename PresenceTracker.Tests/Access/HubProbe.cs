@@ -24,6 +24,10 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
             _connection.On<JsonElement>(name, data => Record(data.GetRawText()));
         }
 
+        // Only the codes, as for a rejected call: the keys and reasons repeat the client's request, and would look like leaked data.
+        _connection.On<Dictionary<string, JsonElement>>("presence_keys_rejected", notices =>
+            notices.Values.ToList().ForEach(notice => RecordCode(notice.GetProperty("code").GetString()!))
+        );
         _connection.Closed += reason =>
         {
             // Between two polls there is no request that could carry the notice, and the next one has the expired token.
@@ -39,6 +43,10 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
             foreach (var method in withNotices ? methods.Prepend("EnablePresenceNotices") : methods)
             {
                 Record($"{await _connection.InvokeCoreAsync<JsonElement>(method, ArgumentsOf(method, visitor)).InTime()}");
+
+                // Its outcome arrives in an event, which SignalR's client can handle after the reply.
+                if (method == "WatchPresenceKeys")
+                    await UntilAsync(() => Code is not null || Received.Contains(visitor.Mark(0), StringComparison.Ordinal));
             }
         }
         catch (HttpRequestException refused) when (refused.StatusCode == HttpStatusCode.Unauthorized)
@@ -54,12 +62,23 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
     public override Task TrySendAsync(Visitor visitor, string text) =>
         Xunit.Record.ExceptionAsync(() => _connection.InvokeAsync("SendToTopic", visitor.Topic, "said", text).InTime());
 
+    public override async Task<bool> TryRenewTokenAsync(Visitor visitor)
+    {
+        if (!methods.Contains("RenewPresenceToken") || visitor.Token == "")
+            return false;
+
+        await _connection.InvokeAsync("RenewPresenceToken", visitor.Token).InTime();
+        return true;
+    }
+
     public override ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     private static object?[] ArgumentsOf(string method, Visitor visitor) =>
         method switch
         {
             "EnablePresenceNotices" => [],
+            "RenewPresenceToken" => [visitor.Token == "" ? null : visitor.Token],
+            "WatchPresenceKeys" => [visitor.Marks, 0, visitor.Marks.Length],
             "Join" => [visitor.Topic, visitor.Key, null],
             "SendToTopic" => [visitor.Topic, "said", 1],
             "SubscribeKeys" or "IsOnline" or "SecondsSinceSeen" => [visitor.Marks],

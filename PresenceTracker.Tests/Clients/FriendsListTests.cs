@@ -93,8 +93,44 @@ public sealed class FriendsListTests : HubTest
 
         Friends.Add("admin", "ann");
 
-        Assert.Equal("Cannot watch admin.", (await rejections.Reader.ReadAsync().AsTask().InTime()).Message);
+        Assert.Equal("This profile is private.", (await rejections.Reader.ReadAsync().AsTask().InTime()).Message);
         Assert.Equal(("ann", true), await NextAsync());
+    }
+
+    [Fact]
+    public async Task A_friend_who_becomes_forbidden_appears_offline_and_the_others_stay_up_to_date()
+    {
+        await App.Tracker.TrackAsync(Room, "ann", Lease);
+        await App.Tracker.TrackAsync(Room, "cat", Lease);
+        Friends.Add("ann", "cat");
+        Assert.Equal([("ann", true), ("cat", true)], new[] { await NextAsync(), await NextAsync() });
+
+        _authorizer.Forbidden = "ann";
+        await App.Tracker.ReauthorizeAsync("viewer");
+
+        Assert.Equal(("ann", false), await NextAsync());
+        await Expect.UntilAsync(() => Friends.Rejected.SetEquals(["ann"]), "ann to be reported as rejected");
+        await App.Tracker.UntrackAsync(Room, "cat", Lease);
+        Assert.Equal(("cat", false), await NextAsync());
+
+        _authorizer.Forbidden = "admin";
+        Assert.Equal(("ann", true), await NextAsync());
+    }
+
+    [Fact]
+    public async Task A_list_that_exceeds_one_SignalR_message_works_up_to_the_key_limit()
+    {
+        await using var app = await HubApp.StartAsync();
+        await using var client = new PresenceHubClient($"{app.Hub}");
+        var keys = Enumerable.Range(0, 1_000).Select(number => $"{number:D36}").ToList();
+        await app.Tracker.TrackAsync(Room, keys[0], Lease);
+        await app.Tracker.TrackAsync(Room, keys[^1], Lease);
+        await client.StartAsync().InTime();
+
+        keys.ForEach(key => client.Friends.Add(key));
+
+        await Expect.UntilAsync(() => client.Friends.Online.SetEquals([keys[0], keys[^1]]), "the first and the last friend");
+        Assert.Equal(keys.Count, (await client.Friends.LastSeenAsync(keys).InTime()).Count);
     }
 
     [Fact]
@@ -121,6 +157,6 @@ public sealed class FriendsListTests : HubTest
             PresenceCaller caller,
             IReadOnlyCollection<string> keys,
             CancellationToken cancellationToken
-        ) => new(keys.Contains(Forbidden) ? PresenceAccess.Refused("Cannot watch admin.") : PresenceAccess.Allowed);
+        ) => new(keys.Contains(Forbidden) ? PresenceAccess.Refused("This profile is private.") : PresenceAccess.Allowed);
     }
 }

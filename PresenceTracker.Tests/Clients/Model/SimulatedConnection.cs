@@ -13,6 +13,7 @@ internal sealed class SimulatedConnection
     private readonly HashSet<string> _listeners = [];
     private string[] _rejectedKeys = [];
     private string[] _uploadedKeys = [];
+    private bool _usesSubscribeKeys;
     private TimeSpan _expiresAt;
     private TimeSpan _lastCallAt;
     private TimeSpan _lastReplyAt;
@@ -75,7 +76,7 @@ internal sealed class SimulatedConnection
             Send("presence_ended", topic, Forbidden(topic));
         }
 
-        if (_server.IsLegacy && WatchedKeys.FirstOrDefault(_server.Denied.Contains) is { } key)
+        if (_usesSubscribeKeys && WatchedKeys.FirstOrDefault(_server.Denied.Contains) is { } key)
         {
             WatchedKeys = [];
             Send("presence_ended", null, Forbidden(key));
@@ -112,6 +113,7 @@ internal sealed class SimulatedConnection
             case ("SubscribeKeys", [string[] keys]):
                 if (keys.FirstOrDefault(_server.Denied.Contains) is { } denied)
                     return Forbidden(denied);
+                _usesSubscribeKeys = true;
                 WatchKeys(keys, isRecheck: false);
                 return null;
             case ("WatchPresenceKeys", [string[] keys, int offset, int total]):

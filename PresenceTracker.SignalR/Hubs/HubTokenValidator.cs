@@ -1,0 +1,130 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Authorization.Policy;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Connections.Features;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Http;
+
+namespace PresenceTracker.SignalR.Hubs;
+
+/// <summary>Checks a hub connection's new token with the authentication schemes and the authorization policy of its endpoint.</summary>
+internal sealed partial class HubTokenValidator
+{
+    private static readonly Refusal Rejected = new(PresenceErrorCode.Unauthenticated, "The token was rejected.");
+    private static readonly Refusal Forbidden = new(PresenceErrorCode.Forbidden, "The token does not allow access to this hub.");
+    private static readonly Refusal Failed = new(PresenceErrorCode.Unavailable, "The server could not check the token. Send it again.");
+
+    private readonly BearerAuthenticator _authenticator;
+    private readonly Endpoint _endpoint;
+    private readonly KeyValuePair<string, object?>[] _routeValues;
+    private readonly ILogger _logger;
+
+    private HubTokenValidator(HttpContext connect, Endpoint endpoint)
+    {
+        (_authenticator, _endpoint, _routeValues) = (new(connect), endpoint, connect.Request.RouteValues.ToArray());
+        _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
+    }
+
+    /// <summary>The metadata of an endpoint on which SignalR does not close connections at the expiry of their first token.</summary>
+    public static object RenewableEndpoint { get; } = new();
+
+    public static Refusal NotRenewable { get; } = Refusal.Invalid("This connection cannot renew its token. Reconnect with the new token.");
+
+    /// <returns>Null if the connection's endpoint does not support renewal.</returns>
+    public static HubTokenValidator? For(HttpContext? connect) =>
+        connect?.GetEndpoint() is { } endpoint && endpoint.Metadata.Contains(RenewableEndpoint) ? new(connect, endpoint) : null;
+
+    /// <exception cref="PresenceException">The token is rejected, or could not be checked.</exception>
+    public async Task<ValidatedToken> ValidateAsync(string token, CancellationToken aborted)
+    {
+        BearerAuthenticator.CheckLength(token);
+        try
+        {
+            return await _authenticator.AuthenticateAsync(token, ValidateRequestAsync, aborted);
+        }
+        catch (Exception failure) when (failure is not PresenceException && !aborted.IsCancellationRequested)
+        {
+            LogValidationFailed(failure);
+            throw Failed.ToException();
+        }
+    }
+
+    private static async Task<AuthenticateResult> AuthenticateAsync(HttpContext request, AuthorizationPolicy? policy)
+    {
+        if (policy is not { AuthenticationSchemes.Count: > 0 })
+            return await BearerAuthenticator.UseDefaultSchemeAsync(request);
+
+        // The evaluator merges the identities of all schemes, but drops their failures. Each scheme caches its result.
+        var result = await request.RequestServices.GetRequiredService<IPolicyEvaluator>().AuthenticateAsync(policy, request);
+        foreach (var scheme in policy.AuthenticationSchemes)
+            result = result.None ? await request.AuthenticateAsync(scheme) : result;
+        return result;
+    }
+
+    /// <summary>The id that SignalR would give to a connection opened by this request. An application can take it from any claim.</summary>
+    private static async Task<string?> UserIdOfAsync(HttpContext request)
+    {
+        await using var connection = new DefaultConnectionContext { User = request.User };
+        connection.Features.Set<IHttpContextFeature>(new HttpContextFeature { HttpContext = request });
+        var hubConnection = new HubConnectionContext(connection, new HubConnectionContextOptions(), NullLoggerFactory.Instance);
+        return request.RequestServices.GetRequiredService<IUserIdProvider>().GetUserId(hubConnection);
+    }
+
+    private async Task<ValidatedToken> ValidateRequestAsync(HttpContext request)
+    {
+        var services = request.RequestServices;
+        if (Credentials.OfApiKey(request.Request, services.GetRequiredService<IOptions<PresenceApiOptions>>().Value).HasApiKey)
+            throw NotRenewable.ToException();
+
+        request.SetEndpoint(_endpoint);
+        request.Request.RouteValues = new RouteValueDictionary(_routeValues);
+        var policy = await PolicyAsync(services);
+        var result = await AuthenticateAsync(request, policy);
+
+        // No result means that no scheme reads bearer tokens, as with cookie authentication.
+        if (!result.Succeeded)
+            throw (result.None ? NotRenewable : BearerAuthenticator.ReasonOf(result.Failure) ?? Rejected).ToException();
+
+        request.User = result.Principal;
+        if (policy is not null && _endpoint.Metadata.GetMetadata<IAllowAnonymous>() is null)
+        {
+            var authorization = await services.GetRequiredService<IPolicyEvaluator>().AuthorizeAsync(policy, result, request, request);
+            if (!authorization.Succeeded)
+                throw Forbidden.ToException();
+        }
+
+        return new ValidatedToken(request.User, await UserIdOfAsync(request), BearerAuthenticator.ExpiryOf(result));
+    }
+
+    /// <summary>Combines the same metadata as ASP.NET Core's authorization middleware.</summary>
+    private async Task<AuthorizationPolicy?> PolicyAsync(IServiceProvider services)
+    {
+        var metadata = _endpoint.Metadata;
+        var policy = await AuthorizationPolicy.CombineAsync(
+            services.GetRequiredService<IAuthorizationPolicyProvider>(),
+            metadata.GetOrderedMetadata<IAuthorizeData>(),
+            metadata.GetOrderedMetadata<AuthorizationPolicy>()
+        );
+        var requirements = metadata.GetOrderedMetadata<IAuthorizationRequirementData>().SelectMany(data => data.GetRequirements()).ToList();
+        return requirements.Count == 0
+            ? policy
+            : new AuthorizationPolicy(requirements.Concat(policy?.Requirements ?? []), policy?.AuthenticationSchemes ?? []);
+    }
+
+    [LoggerMessage(3210, LogLevel.Warning, "Failed to validate the new token of a hub connection")]
+    private partial void LogValidationFailed(Exception exception);
+
+    private sealed class HttpContextFeature : IHttpContextFeature
+    {
+        public HttpContext? HttpContext { get; set; }
+    }
+}
+
+internal sealed record ValidatedToken(ClaimsPrincipal User, string? UserId, DateTimeOffset? ExpiresAt);
