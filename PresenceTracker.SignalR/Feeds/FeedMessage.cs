@@ -14,12 +14,14 @@ internal sealed class FeedMessage : SharedPayload
     private readonly EncodingCache _encodings = new((int)FeedFormat.Count, isWeak: false);
     private bool _isReserved;
 
-    // Twice the payload: a connection holds it and its wire format.
+    // Counts twice the payload's size, because both the payload and its wire encoding stay in memory.
     private FeedMessage(string name, string? topic, PresencePayload payload)
         : base(2L * payload.Utf8.Length) => (Name, Topic, Payload) = (name, topic, payload);
 
-    /// <param name="encode">Encodes presences with these extras, and with or without the marks of <see cref="PrototypeNames"/>.</param>
-    /// <param name="hasMarks">Whether any key is marked for clients of Phoenix.</param>
+    /// <param name="encode">
+    /// Encodes the presences with the given extras. Its flag enables the key escaping of <see cref="PrototypeNames"/>.
+    /// </param>
+    /// <param name="hasMarks">Whether any key must be escaped for Phoenix clients.</param>
     private FeedMessage(string name, string topic, Func<MetaExtras, bool, PresencePayload> encode, bool hasMarks)
         : this(name, topic, encode(MetaExtras.None, false)) => (_encode, _hasMarks) = (encode, hasMarks);
 
@@ -30,7 +32,7 @@ internal sealed class FeedMessage : SharedPayload
 
     public PresencePayload Payload { get; }
 
-    /// <summary>What a state shows; null for other messages.</summary>
+    /// <summary>The topic snapshot in a state message; null for other messages.</summary>
     public TopicView? View { get; private init; }
 
     /// <summary>The version of the topic after a state or a diff.</summary>

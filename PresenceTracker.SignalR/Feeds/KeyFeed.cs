@@ -15,7 +15,7 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
     /// <summary>Starts sending to the connection. If there is no subscription yet, sending begins once the node is ready.</summary>
     public void Start() => _sending = Task.Run(SendAsync);
 
-    /// <summary>Nothing is sent any more when this has completed.</summary>
+    /// <summary>Stops the feed. Nothing is sent after the task has completed.</summary>
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(source.EndAsync(), _end.CancelAsync(), _sending);

@@ -22,8 +22,8 @@ internal sealed class PresencePayload
 
     public ReadOnlySpan<byte> Utf8 => _deferred is null ? _utf8 : _deferred.Value.Utf8;
 
-    /// <param name="fields">By key, what stands beside its metas.</param>
-    /// <param name="withMarks">Whether it is for clients of Phoenix.</param>
+    /// <param name="fields">The enricher's fields, by key.</param>
+    /// <param name="withMarks">Whether to escape keys for Phoenix clients.</param>
     public static PresencePayload State(
         TopicView view,
         IReadOnlyDictionary<string, Meta> fields,

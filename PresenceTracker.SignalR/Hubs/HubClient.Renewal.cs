@@ -48,6 +48,6 @@ internal sealed partial class HubClient
         _renewal = new Renewal(token.User, expiresAt, latestExpiry);
     }
 
-    /// <param name="LatestExpiry">Of all the connection's tokens so far. A request whose token expires later has a newer one.</param>
+    /// <param name="LatestExpiry">The latest expiry of the connection's tokens so far. A token that expires later is newer.</param>
     private sealed record Renewal(ClaimsPrincipal User, DateTimeOffset? ExpiresAt, DateTimeOffset? LatestExpiry);
 }

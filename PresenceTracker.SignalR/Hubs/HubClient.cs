@@ -78,7 +78,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink
 
     public ClientSession Session => Presences.Session;
 
-    // SignalR fixes the user id at connect, and bans go by it. The claims of another user must therefore never count.
+    // SignalR sets the user id once, at connect, and bans apply to that id. Claims of a different user must therefore be ignored.
     private ClaimsPrincipal? LaterRequestUser =>
         _user?.User is { } user && user != _first.User && NameOf(user) == NameOf(_first.User) ? user : null;
 
@@ -201,7 +201,8 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink
 
     public void Drop()
     {
-        // SignalR alone would keep the copy in its pipe until its send timeout. A request that has ended may be in use for another one.
+        // Abort the request, or SignalR would keep the buffered data until its send timeout. Skip this if the socket is already lost,
+        // because the HttpContext may have been reused for another request.
         if (!Session.HasLostSocket)
             _connection.GetHttpContext()?.Abort();
         Abort();

@@ -77,7 +77,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
             "This endpoint requires the API key, as \"Authorization: Bearer KEY\" or as the query parameter access_token."
         );
 
-        // phoenix.js sends its authToken with the requests that wait, and never with what it posts.
+        // phoenix.js sends its authToken with polls but not with POST requests, so the token of an open session is accepted instead.
         if (context.GetEndpoint()?.Metadata.GetMetadata<LongPollEndpoint>() is { } polling)
         {
             return polling.IsOfOpen(context.Request) ? next(context) : LongPollEndpoint.ForbidAsync(context.Response, refusal);

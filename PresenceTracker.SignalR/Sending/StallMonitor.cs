@@ -2,7 +2,7 @@ namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>
 /// Finds the connections that have stopped reading or read too slowly, and disconnects those that hold memory which other clients need. A
-/// stalled connection that delays nobody is left to its transport's timeout. Thread-safe.
+/// stalled connection that delays no other client is left to its transport's timeout. Thread-safe.
 /// </summary>
 internal sealed class StallMonitor : IDisposable
 {

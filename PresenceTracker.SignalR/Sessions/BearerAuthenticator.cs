@@ -38,7 +38,7 @@ internal sealed class BearerAuthenticator(HttpContext connect)
         }
     }
 
-    /// <summary>Has no result if the application has no default scheme.</summary>
+    /// <summary>Authenticates with the default scheme. Returns <c>NoResult</c> if the application has none.</summary>
     public static async Task<AuthenticateResult> UseDefaultSchemeAsync(HttpContext request) =>
         request.RequestServices.GetService<IAuthenticationSchemeProvider>() is { } schemes
         && await schemes.GetDefaultAuthenticateSchemeAsync() is not null

@@ -32,7 +32,7 @@ internal sealed partial class ClientSession
     public void CheckTopics(int count) =>
         CheckCount("topics of a connection", count, _options.TopicsMax, nameof(PresenceHubOptions.TopicsMax));
 
-    /// <returns>The meta with the application's fields.</returns>
+    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
     public async Task<Meta> CheckJoinAsync(string topic, string key, Meta meta, bool isServerTracking, CancellationToken cancellationToken)
     {
         TakeCall();
@@ -41,7 +41,7 @@ internal sealed partial class ClientSession
         return await CheckMetaAsync(requester.Caller, topic, key, meta, cancellationToken);
     }
 
-    /// <returns>The meta with the application's fields.</returns>
+    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
     public ValueTask<Meta> CheckMetaAsync(
         PresenceCaller caller,
         string topic,
@@ -87,7 +87,8 @@ internal sealed partial class ClientSession
 
     /// <param name="key">The key under which the connection is present in the topic; null if it is not.</param>
     /// <param name="joinable">
-    /// A key that the connection sends under if it may join with it; otherwise its user id is tried. Null if it must be present.
+    /// The sender key for a connection that is not present. It is used if the client may join under it; otherwise the user id is tried.
+    /// Null disables both fallbacks.
     /// </param>
     /// <returns>The sender's key.</returns>
     public async Task<string?> CheckSendAsync(string topic, string? key, string? joinable, string name, CancellationToken cancellationToken)

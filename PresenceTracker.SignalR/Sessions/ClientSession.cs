@@ -104,7 +104,9 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         }
     }
 
-    /// <summary>Makes bans and kicks of a key find this session, if it stays open when the presence is removed.</summary>
+    /// <summary>
+    /// Registers the session for bans and kicks of a key. Needed for sessions that stay open when their presence is removed.
+    /// </summary>
     public void FollowKey(string key)
     {
         lock (_gate)
@@ -141,7 +143,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         return CheckAgainAsync(_grants());
     }
 
-    /// <summary>As the other overload, for the grants of one topic.</summary>
+    /// <summary>Checks the grants of one topic again, and revokes those that fail.</summary>
     public Task ReauthorizeAsync(string topic) => CheckAgainAsync(_grants().Where(grant => grant.Topic == topic));
 
     /// <returns>Null if the client may have the grant. Fails closed: an authorizer that throws or times out refuses.</returns>

@@ -46,6 +46,6 @@ internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, Outbox
         feed?.Start();
     }
 
-    /// <summary>Nothing is sent any more when this has completed.</summary>
+    /// <summary>Stops watching. Nothing is sent after the task has completed.</summary>
     public ValueTask DisposeAsync() => _feed?.DisposeAsync() ?? ValueTask.CompletedTask;
 }

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-// A friends list that arrives in parts, and of which the connection receives the keys that the authorizer allows.
+// Friends lists that arrive in parts. The connection watches only the keys that the authorizer allows.
 internal sealed partial class ConnectionPresences
 {
     // Shorter than the 30 s after which our clients give up a connection that does not reply.

@@ -102,9 +102,7 @@ internal sealed partial class ConnectionPresences
             return Task.FromResult(true);
         });
 
-    /// <summary>
-    /// The client cannot be reached. Its presences are held as if the connection had ended, and it may come back on the same one.
-    /// </summary>
+    /// <summary>Starts the leave grace because the socket has broken. With stateful reconnect, the connection can still resume.</summary>
     public void SocketLost()
     {
         _hasLostSocket = true;

@@ -10,7 +10,7 @@ namespace PresenceTracker.SignalR.Socket;
 /// </summary>
 internal sealed partial class SocketUser
 {
-    // Not forever, because the scheme may have lacked its signing keys.
+    // How long a rejected token is remembered. It is retried after that, because the scheme may not have had its signing keys yet.
     private static readonly TimeSpan RejectedFor = TimeSpan.FromSeconds(5);
 
     private readonly BearerAuthenticator _authenticator;
