@@ -81,6 +81,7 @@ export class KeySubscription {
                 if (version === this.#version) {
                     this.#retry.rejected(error);
                 }
+                this.#clearUnserved();
                 this.#report(error);
             },
         };
@@ -189,11 +190,17 @@ export class KeySubscription {
         this.#version++;
         this.#confirmed.keys = new Set();
         this.#retry.revoked(error);
+        // Unless there will be no retry, its result decides who goes offline, so that friends who are still allowed do not flicker.
+        if (policyOf(error) === "final") {
+            this.#clearUnserved();
+        }
         this.#report(error);
     }
     /** Keys that the server is not watching go offline, or they would appear online for ever. */
-    #report(error) {
+    #clearUnserved() {
         this.#apply([], [...this.online].filter(key => !this.serves(key)));
+    }
+    #report(error) {
         this.publish();
         this.#observer.failed(error);
     }

@@ -106,6 +106,7 @@ export class KeySubscription implements Subscription {
           this.#retry.rejected(error);
         }
 
+        this.#clearUnserved();
         this.#report(error);
       },
     };
@@ -227,12 +228,21 @@ export class KeySubscription implements Subscription {
     this.#version++;
     this.#confirmed.keys = new Set();
     this.#retry.revoked(error);
+
+    // Unless there will be no retry, its result decides who goes offline, so that friends who are still allowed do not flicker.
+    if (policyOf(error) === "final") {
+      this.#clearUnserved();
+    }
+
     this.#report(error);
   }
 
   /** Keys that the server is not watching go offline, or they would appear online for ever. */
-  #report(error: RefusedError): void {
+  #clearUnserved(): void {
     this.#apply([], [...this.online].filter(key => !this.serves(key)));
+  }
+
+  #report(error: RefusedError): void {
     this.publish();
     this.#observer.failed(error);
   }

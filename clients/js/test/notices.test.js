@@ -83,12 +83,14 @@ test("an ended friends list is reported with its code, and subscribed again", as
   const { hub, client } = await joined(t);
   client.friends.add("bob");
   await hub.answer();
+  hub.send("keys_state", ["bob"]);
   const error = next(client.friends, "onError");
 
   hub.send("presence_ended", null, { subscription: "keys", code: "Forbidden", reason: "no" });
 
   assert.equal((await error).code, "Forbidden");
   assert.deepEqual(await hub.answer(), ["SubscribeKeys", ["bob"]]);
+  assert.deepEqual([...client.friends.online], ["bob"]);
 });
 
 test("missed messages are reported when the server says so, and after a rejoin", async t => {
