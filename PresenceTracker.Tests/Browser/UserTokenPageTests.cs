@@ -39,4 +39,34 @@ public sealed class UserTokenPageTests(Chromium chromium) : IClassFixture<Chromi
         await admin.GetByRole(AriaRole.Button, new() { Name = "Unban" }).ClickAsync();
         await Expect(admin.Locator("#bans-note")).ToHaveTextAsync("No user is banned.");
     }
+
+    /// <summary>The client has to find the callback among SignalR's private fields, which this bundle renames.</summary>
+    [BrowserFact]
+    public async Task A_hung_token_callback_does_not_block_a_connection_from_the_minified_SignalR_bundle()
+    {
+        const string Script = """
+            async token => {
+                const { Presence, PresenceClient } = await import("/lib/presence-tracker-client/index.js");
+                const firstCall = Promise.withResolvers();
+                let calls = 0;
+                const accessTokenFactory = () => calls++ > 0 ? token : new Promise(() => firstCall.resolve());
+                const hub = new signalR.HubConnectionBuilder().withUrl("/hubs/presence", { accessTokenFactory }).build();
+                const client = new PresenceClient(hub);
+                client.start();
+                await firstCall.promise;
+                await client.stop();
+                client.start();
+                await new Presence(client, "lobby").join();
+            }
+            """;
+        await using var host = await HostNode.StartAsync("--jwt-secret", TestJwts.Secret, "--jwt-topics", "lobby");
+        var page = await chromium.NewPageAsync();
+        await page.GotoAsync($"{host.Url}health/live");
+        await page.AddScriptTagAsync(new() { Url = "/lib/signalr.min.js" });
+
+        await page.EvaluateAsync(Script, TestJwts.Hs256()).InTime();
+
+        Assert.Equal(["ann"], host.Tracker.List("lobby").Keys);
+        await page.CloseAsync();
+    }
 }

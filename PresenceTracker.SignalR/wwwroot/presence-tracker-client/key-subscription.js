@@ -11,7 +11,7 @@ class Confirmed {
     hasState = false;
     /** The keys that the server does not let this client watch, least recently tried first. */
     rejected = new Map();
-    /** Whether the hub lacks `WatchPresenceKeys`. */
+    /** Whether the hub lacks `WatchPresenceKeys`, or rejects it because the application overrides `SubscribeKeys`. */
     isLegacy = false;
 }
 /** The subscription behind the friends list. */
@@ -123,7 +123,7 @@ export class KeySubscription {
             }
         }
         catch (error) {
-            if (!(error instanceof RefusedError && error.isUnknownMethod)) {
+            if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
                 throw error;
             }
             confirmed.isLegacy = true;

@@ -28,10 +28,6 @@ export class RefusedError extends Error {
             !HUB_EXCEPTION.exec(error.message)?.[1] &&
             /the presence tracker has stopped|it is down after repeated crashes/.test(error.message));
     }
-    /** Whether the hub lacks the method. SignalR itself reports this, without a code. @internal */
-    get isUnknownMethod() {
-        return this.cause instanceof Error && /^Failed to invoke .* Method does not exist/.test(this.cause.message);
-    }
     /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
     namedOf(keys) {
         const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));

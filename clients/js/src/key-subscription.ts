@@ -25,7 +25,7 @@ class Confirmed {
   /** The keys that the server does not let this client watch, least recently tried first. */
   rejected = new Map<string, RefusedError>();
 
-  /** Whether the hub lacks `WatchPresenceKeys`. */
+  /** Whether the hub lacks `WatchPresenceKeys`, or rejects it because the application overrides `SubscribeKeys`. */
   isLegacy = false;
 }
 
@@ -153,7 +153,7 @@ export class KeySubscription implements Subscription {
         offset += part.length;
       }
     } catch (error) {
-      if (!(error instanceof RefusedError && error.isUnknownMethod)) {
+      if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
         throw error;
       }
 

@@ -68,11 +68,6 @@ export class RefusedError extends Error {
     );
   }
 
-  /** Whether the hub lacks the method. SignalR itself reports this, without a code. @internal */
-  get isUnknownMethod(): boolean {
-    return this.cause instanceof Error && /^Failed to invoke .* Method does not exist/.test(this.cause.message);
-  }
-
   /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
   namedOf(keys: Iterable<string>): string | undefined {
     const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));

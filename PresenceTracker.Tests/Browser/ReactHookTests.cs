@@ -1,0 +1,237 @@
+using Microsoft.Playwright;
+using PresenceTracker.SignalR.Access;
+using PresenceTracker.Tests.Clients;
+using PresenceTracker.Tests.Host;
+using static Microsoft.Playwright.Assertions;
+
+namespace PresenceTracker.Tests.Browser;
+
+/// <summary>The components of <c>clients/js/test/support/react-scenarios.js</c>, in StrictMode, against a real hub.</summary>
+[Trait(Suite.Name, Suite.Integration)]
+public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
+{
+    private static readonly Lazy<Task<string>> Bundle = new(BuildBundleAsync);
+
+    private readonly ScriptedAuthorizer _authorizer = new();
+    private readonly List<IPage> _pages = [];
+    private readonly ConcurrentQueue<string> _sentFrames = [];
+    private readonly ConcurrentQueue<string> _pageErrors = [];
+    private HubApp _app = null!;
+
+    public async Task InitializeAsync() => _app = await StartAppAsync(first: null);
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_pages.Select(page => page.Context.CloseAsync()));
+        await _app.DisposeAsync();
+        Assert.Empty(_pageErrors);
+    }
+
+    [ForeignPageFact]
+    public async Task A_hook_recovers_with_its_latest_meta_when_the_authorizer_throws_at_a_join_or_rejoin()
+    {
+        _authorizer.ThrowsOnJoin = true;
+        var page = await OpenAsync(_app, new { shown = "Room" });
+        await HasTextAsync(page, "users", "InternalError");
+        _authorizer.ThrowsOnJoin = false;
+        await HasTextAsync(page, "users", "ann here");
+
+        _authorizer.ThrowsOnJoin = true;
+        await _app.Presence.DisconnectAsync("ann");
+        await ShowAsync(page, new { status = "busy" });
+        await HasTextAsync(page, "users", "InternalError");
+        _authorizer.ThrowsOnJoin = false;
+        await HasTextAsync(page, "users", "ann busy");
+    }
+
+    [ForeignPageFact]
+    public async Task A_friend_sees_no_change_when_the_user_switches_rooms()
+    {
+        var page = await OpenAsync(_app, new { shown = "Room", topic = "room:0" });
+        await HasTextAsync(page, "users", "ann here");
+        await using var friends = await _app.Tracker.SubscribeKeysAsync(["ann", "marker"]);
+
+        for (var room = 1; room <= 10; room++)
+        {
+            await ShowAsync(page, new { topic = $"room:{room}" });
+            await Surface.Expect.UntilAsync(
+                () => _app.Tracker.List($"room:{room}").Contains("ann") && !_app.Tracker.List($"room:{room - 1}").Contains("ann"),
+                "ann to switch rooms"
+            );
+        }
+
+        await _app.PutAsync("elsewhere", "marker");
+        var firstChange = await friends.NextAsync();
+        Assert.Equal(["marker"], firstChange.CameOnline.Concat(firstChange.WentOffline));
+    }
+
+    [ForeignPageFact]
+    public async Task A_timestamp_in_the_meta_causes_no_update_and_a_real_change_next_to_it_is_published()
+    {
+        const string IsIdle = "() => performance.now() - renderedAt > 500";
+        var page = await OpenAsync(_app, new { shown = "Timestamped" });
+        await HasTextAsync(page, "users", "ann alone");
+        await page.WaitForFunctionAsync(IsIdle);
+        Assert.Equal(0, CallsOf("Update"));
+
+        await _app.PutAsync("lobby", "bob", """{"status":"here"}""");
+        await HasTextAsync(page, "users", "ann together, bob here");
+        await page.WaitForFunctionAsync(IsIdle);
+        Assert.Equal(1, CallsOf("Update"));
+    }
+
+    [ForeignPageFact]
+    public async Task A_forbidden_room_is_joined_on_the_same_connection_when_a_prop_brings_a_token_that_allows_it()
+    {
+        await using var host = await HostNode.StartAsync("--jwt-secret", TestJwts.Secret);
+        var page = await OpenAsync(host, new { shown = "Room", token = TestJwts.Hs256("""{"presence":{"join":["other"]}}""") });
+        await HasTextAsync(page, "users", "Forbidden");
+
+        await ShowAsync(page, new { token = TestJwts.Hs256("""{"presence":{"join":["lobby"]}}""") });
+
+        await HasTextAsync(page, "users", "ann here");
+        Assert.Equal(1, CallsOf("EnablePresenceNotices"));
+        await page.CloseAsync();
+    }
+
+    [ForeignPageFact]
+    public async Task Open_and_new_pages_agree_on_the_order_of_devices_on_two_nodes()
+    {
+        await using var second = await StartAppAsync(_app);
+        var open = await OpenAsync(_app, new { shown = "Room", user = "bob" });
+        (HubApp Node, string Name)[] devices = [(_app, "phone"), (second, "laptop")];
+        foreach (var (node, name) in devices)
+        {
+            await node.Tracker.TrackAsync("lobby", "ann", Owner.Connection(name), new { status = name });
+            await Expect(open.Locator("#users")).ToContainTextAsync(name);
+        }
+
+        foreach (var (node, name) in devices)
+        {
+            await node.Tracker.UpdateAsync("lobby", "ann", Owner.Connection(name), new { status = $"{name}-away" });
+            await Expect(open.Locator("#users")).ToContainTextAsync($"{name}-away");
+            var rowOfAnn = (await open.InnerTextAsync("#users")).Split(", ")[0];
+            var opened = await OpenAsync(second, new { shown = "Room", user = "cat" });
+            await Expect(opened.Locator("#users")).ToContainTextAsync(rowOfAnn);
+        }
+    }
+
+    [ForeignPageFact]
+    public async Task A_thousand_rows_with_GUID_keys_show_who_is_online()
+    {
+        var keys = Enumerable.Range(0, 1000).Select(_ => Guid.NewGuid().ToString()).ToArray();
+        await _app.PutAsync("elsewhere", keys[0]);
+        var page = await OpenAsync(_app, new { shown = "Friends", keys });
+        await HasTextAsync(page, "friends", keys[0]);
+
+        await _app.PutAsync("elsewhere", keys[^1]);
+
+        await HasTextAsync(page, "friends", $"{keys[0]} {keys[^1]}");
+    }
+
+    [ForeignPageFact]
+    public async Task A_friend_who_may_no_longer_be_watched_goes_offline_and_the_other_stays_correct()
+    {
+        string[] keys = ["bob", "cat"];
+        await Task.WhenAll(keys.Select(key => _app.PutAsync("elsewhere", key)));
+        var page = await OpenAsync(_app, new { shown = "Friends", keys });
+        await HasTextAsync(page, "friends", "bob cat");
+
+        _authorizer.HiddenKey = "bob";
+        await _app.Presence.ReauthorizeAsync("ann");
+        await HasTextAsync(page, "friends", "cat");
+        await HasTextAsync(page, "friends-status", "retrying");
+
+        await _app.Tracker.UntrackKeyAsync("elsewhere", "cat");
+        await HasTextAsync(page, "friends", "");
+    }
+
+    [ForeignPageFact]
+    public async Task Components_that_count_a_topic_keep_working_while_another_joins_and_leaves_it()
+    {
+        await _app.PutAsync("lobby", "bob", """{"status":"away"}""");
+        var page = await OpenAsync(_app, new { shown = "Count OwnCount" });
+        await CountIsAsync("1");
+
+        await ShowAsync(page, new { shown = "Count OwnCount Room" });
+        await HasTextAsync(page, "users", "ann here, bob away");
+        await CountIsAsync("2");
+
+        await ShowAsync(page, new { shown = "Count OwnCount" });
+        await CountIsAsync("1");
+
+        Task CountIsAsync(string count) => Task.WhenAll(HasTextAsync(page, "count", count), HasTextAsync(page, "own-count", count));
+    }
+
+    [ForeignPageFact]
+    public async Task A_chat_shows_messages_gaps_last_seen_and_the_connection_status()
+    {
+        var ann = await OpenAsync(_app, new { shown = "Room Chat LastSeen Connection" });
+        var bob = await OpenAsync(_app, new { shown = "Room Chat", user = "bob" });
+        await HasTextAsync(ann, "users", "ann here, bob here");
+        await bob.ClickAsync("button");
+        await HasTextAsync(ann, "chat", "bob: hello");
+        await HasTextAsync(ann, "seen", "none");
+
+        await ShowAsync(bob, new { shown = "Connection" });
+        await HasTextAsync(ann, "seen", "known");
+        await _app.Presence.DisconnectAsync("ann");
+        await HasTextAsync(ann, "chat", "bob: hello, gap");
+        await HasTextAsync(ann, "connection", "connected");
+
+        await _app.StopAsync();
+        await HasTextAsync(ann, "connection", "reconnecting");
+    }
+
+    private static async Task<string> BuildBundleAsync()
+    {
+        await JavaScriptClient.BuiltAsync();
+        using var folder = new TestFolder();
+        await ConsoleProcess.ExecuteAsync("node", JavaScriptClient.SupportFile("build-react-page.js"), folder.FullName);
+        return await File.ReadAllTextAsync(Path.Combine(folder.FullName, "scenarios.js"));
+    }
+
+    private static async Task ShowAsync(IPage page, object props) => await page.EvaluateAsync("props => show(props)", props);
+
+    private static Task HasTextAsync(IPage page, string id, string text) => Expect(page.Locator($"#{id}")).ToHaveTextAsync(text);
+
+    private int CallsOf(string method) => _sentFrames.Count(frame => frame.Contains($"\"target\":\"{method}\"", StringComparison.Ordinal));
+
+    private Task<HubApp> StartAppAsync(HubApp? first) =>
+        HubApp.StartAsync(first: first, map: HubApp.SignInByQuery, authorizer: _authorizer);
+
+    private async Task<IPage> OpenAsync(EdgeServer server, object props)
+    {
+        var bundle = await Bundle.Value;
+        var page = await chromium.NewPageAsync();
+        _pages.Add(page);
+        page.PageError += (_, error) => _pageErrors.Enqueue(error);
+        page.WebSocket += (_, socket) => socket.FrameSent += (_, frame) => _sentFrames.Enqueue(frame.Text ?? "");
+
+        // Any document from the server will do. Chromium does not let a page that only the test serves connect to loopback.
+        await page.GotoAsync($"{server.Url}{(server is HostNode ? "health/live" : "api/topics/empty/presences")}");
+        await page.AddScriptTagAsync(new() { Content = bundle });
+        await ShowAsync(page, props);
+        return page;
+    }
+
+    private sealed class ScriptedAuthorizer : OpenAuthorizer
+    {
+        public bool ThrowsOnJoin { get; set; }
+
+        public string HiddenKey { get; set; } = "";
+
+        public override ValueTask<PresenceAccess> MayJoinAsync(
+            PresenceCaller caller,
+            string topic,
+            string key,
+            CancellationToken cancellationToken
+        ) => ThrowsOnJoin ? throw new InvalidOperationException("The database is down.") : new(PresenceAccess.Allowed);
+
+        public override ValueTask<PresenceAccess> MayWatchAsync(
+            PresenceCaller caller,
+            IReadOnlyCollection<string> keys,
+            CancellationToken cancellationToken
+        ) => new(keys.Contains(HiddenKey) ? PresenceAccess.Refused("Not a friend.") : PresenceAccess.Allowed);
+    }
+}
