@@ -30,12 +30,12 @@ public sealed partial class CircuitPresence
     private readonly Tracker _tracker;
     private readonly CircuitTable _circuits;
     private readonly PagesLoading _pages;
-    private readonly AuthenticationStateProvider? _users;
+    private readonly AuthenticationStateProvider? _authentication;
     private readonly ILogger _logger;
-    private readonly string _guest = $"guest-{RandomNumberGenerator.GetHexString(10, lowercase: true)}";
+    private readonly string _guestKey = $"guest-{RandomNumberGenerator.GetHexString(10, lowercase: true)}";
 
     private readonly Lock _gate = new();
-    private Task _last = Task.CompletedTask;
+    private Task _lastCall = Task.CompletedTask;
 
     // Accessed only inside ExclusiveAsync.
     private readonly Dictionary<string, CircuitTopic> _topics = new(StringComparer.Ordinal);
@@ -47,9 +47,9 @@ public sealed partial class CircuitPresence
         CircuitTable circuits,
         PagesLoading pages,
         CircuitClient client,
-        AuthenticationStateProvider? users,
+        AuthenticationStateProvider? authentication,
         ILogger logger
-    ) => (_tracker, _circuits, _pages, Client, _users, _logger) = (tracker, circuits, pages, client, users, logger);
+    ) => (_tracker, _circuits, _pages, Client, _authentication, _logger) = (tracker, circuits, pages, client, authentication, logger);
 
     /// <summary>
     /// Raised when the page's user is removed from a topic, for example by a kick or a ban on any node, or is not allowed to join it. The
@@ -59,7 +59,7 @@ public sealed partial class CircuitPresence
     public event Action<string, string>? Removed;
 
     /// <summary>Raised with the topic when a page that was kicked is listed there again.</summary>
-    internal event Action<string>? Returned;
+    internal event Action<string>? Rejoined;
 
     internal CircuitClient Client { get; }
 
@@ -72,9 +72,9 @@ public sealed partial class CircuitPresence
     /// <exception cref="InvalidOperationException">The user is authenticated but has no id.</exception>
     public async Task<string> GetKeyAsync()
     {
-        var user = _users is null ? null : (await _users.GetAuthenticationStateAsync().ConfigureAwait(false)).User;
+        var user = _authentication is null ? null : (await _authentication.GetAuthenticationStateAsync().ConfigureAwait(false)).User;
         return user?.Identities.Any(identity => identity.IsAuthenticated) != true
-            ? _guest
+            ? _guestKey
             : user.FindFirst(ClaimTypes.NameIdentifier)?.Value
                 ?? throw new InvalidOperationException(
                     $"The authenticated user has no id. Add the claim {nameof(ClaimTypes.NameIdentifier)}, or pass a key."
@@ -88,29 +88,29 @@ public sealed partial class CircuitPresence
     /// <param name="key">Null or empty for the result of <see cref="GetKeyAsync"/>.</param>
     /// <exception cref="LimitExceededException">The topic, key or meta is too long.</exception>
     /// <exception cref="InvalidOperationException">The page has already joined the topic under another key.</exception>
-    public Task JoinAsync(string topic, string? key = null, Meta? meta = null) => EnterAsync(this, topic, key, meta ?? Meta.Empty);
+    public Task JoinAsync(string topic, string? key = null, Meta? meta = null) => AddHolderAsync(this, topic, key, meta ?? Meta.Empty);
 
     /// <summary>Joins the topic, and serializes <c>meta</c> to JSON as the user's metadata.</summary>
     /// <inheritdoc cref="JoinAsync(string, string?, Meta?)"/>
     public Task JoinAsync<TMeta>(string topic, string? key, TMeta meta) => JoinAsync(topic, key, Metas.From(meta));
 
     /// <summary>Leaves the topic immediately, unless a <see cref="PresenceList"/> component on the same page has also joined it.</summary>
-    public Task LeaveAsync(string topic) => ExitAsync(this, topic);
+    public Task LeaveAsync(string topic) => RemoveHolderAsync(this, topic);
 
     internal async Task<bool> HasUserIdAsync() =>
-        _users is not null
-        && (await _users.GetAuthenticationStateAsync().ConfigureAwait(false)).User is var user
+        _authentication is not null
+        && (await _authentication.GetAuthenticationStateAsync().ConfigureAwait(false)).User is var user
         && user.Identities.Any(identity => identity.IsAuthenticated)
         && user.HasClaim(claim => claim.Type == ClaimTypes.NameIdentifier);
 
-    /// <param name="user">The component that keeps the page in the topic, or this object for a call from application code.</param>
-    /// <param name="given">Null keeps the meta that another holder has set, or uses an empty meta if there is none.</param>
-    internal Task EnterAsync(object user, string topic, string? key, Meta? given)
+    /// <param name="holder">The component that keeps the page in the topic, or this object for a call from application code.</param>
+    /// <param name="requestedMeta">Null keeps the meta that another holder has set, or uses an empty meta if there is none.</param>
+    internal Task AddHolderAsync(object holder, string topic, string? key, Meta? requestedMeta)
     {
         ArgumentNullException.ThrowIfNull(topic);
         _tracker.Settings.CheckTopic(topic);
-        if (given is not null)
-            _tracker.Settings.CheckMeta(given);
+        if (requestedMeta is not null)
+            _tracker.Settings.CheckMeta(requestedMeta);
         return ExclusiveAsync(async () =>
         {
             if (string.IsNullOrEmpty(key))
@@ -124,7 +124,7 @@ public sealed partial class CircuitPresence
             var joined = _topics.GetValueOrDefault(topic);
             if (joined is not null && joined.Key != key)
             {
-                if (joined.Users.Any(other => other != user))
+                if (joined.Holders.Any(other => other != holder))
                 {
                     throw new InvalidOperationException($"This page has joined {topic} as {joined.Key}, and cannot also join as {key}.");
                 }
@@ -133,34 +133,35 @@ public sealed partial class CircuitPresence
                 joined = null;
             }
 
-            var isOfOther = given is null && joined?.MetaGiver is { } giver && giver != user && joined.Users.Contains(giver);
-            var meta = isOfOther ? joined!.Meta : given ?? Meta.Empty;
+            var keepsOtherHoldersMeta =
+                requestedMeta is null && joined?.MetaSetBy is { } setter && setter != holder && joined.Holders.Contains(setter);
+            var meta = keepsOtherHoldersMeta ? joined!.Meta : requestedMeta ?? Meta.Empty;
 
             // Only an explicit JoinAsync rejoins after a removal. Components call this whenever their parameters are set.
-            var isBack = user == this && joined is { IsRemoved: true } or { IsUntracked: true };
-            var isThere = joined?.Users.Contains(user) == true && joined.Meta.StructurallyEquals(meta) && !isBack;
+            var isRejoin = holder == this && joined is { IsRemoved: true } or { IsUntracked: true };
+            var isUnchanged = joined?.Holders.Contains(holder) == true && joined.Meta.StructurallyEquals(meta) && !isRejoin;
             joined ??= _topics[topic] = new CircuitTopic(topic, key);
-            if (isBack)
+            if (isRejoin)
             {
                 // The kick may not have been reported for the old connection id yet, and must not remove the page again.
-                joined.Reconnected();
+                joined.RenewConnectionId();
                 joined.IsRemoved = false;
             }
 
-            joined.Users.Add(user);
+            joined.Holders.Add(holder);
             joined.Meta = meta;
-            if (!isOfOther)
-                joined.MetaGiver = given is null ? null : user;
-            await (isThere ? Task.CompletedTask : TrackPresenceAsync(joined)).ConfigureAwait(false);
+            if (!keepsOtherHoldersMeta)
+                joined.MetaSetBy = requestedMeta is null ? null : holder;
+            await (isUnchanged ? Task.CompletedTask : TrackPresenceAsync(joined)).ConfigureAwait(false);
         });
     }
 
-    internal Task ExitAsync(object user, string topic)
+    internal Task RemoveHolderAsync(object holder, string topic)
     {
         ArgumentNullException.ThrowIfNull(topic);
         return ExclusiveAsync(async () =>
         {
-            if (_topics.GetValueOrDefault(topic) is { } joined && joined.Users.Remove(user) && joined.Users.Count == 0)
+            if (_topics.GetValueOrDefault(topic) is { } joined && joined.Holders.Remove(holder) && joined.Holders.Count == 0)
             {
                 await EndAsync(joined).ConfigureAwait(false);
             }
@@ -168,7 +169,7 @@ public sealed partial class CircuitPresence
     }
 
     /// <summary>Records, during prerendering, that the page will join the topic once its circuit starts.</summary>
-    internal async Task ExpectAsync(string topic, string? key) =>
+    internal async Task ExpectJoinAsync(string topic, string? key) =>
         _pages.Begin(topic, string.IsNullOrEmpty(key) ? await GetKeyAsync() : key);
 
     /// <summary>The reason to display when a page loses access to a topic. For a ban, it is the moderator's text, as for a kick.</summary>
@@ -183,10 +184,10 @@ public sealed partial class CircuitPresence
             _isConnected = true;
             foreach (var joined in _topics.Values.Where(joined => !joined.IsUntracked).ToList())
             {
-                var lost = joined.ConnectionId;
-                joined.Reconnected();
+                var previousConnectionId = joined.ConnectionId;
+                joined.RenewConnectionId();
                 await TrackPresenceAsync(joined).ConfigureAwait(false);
-                await UntrackPresenceAsync(joined, lost).ConfigureAwait(false);
+                await UntrackPresenceAsync(joined, previousConnectionId).ConfigureAwait(false);
             }
         });
 
@@ -247,14 +248,14 @@ public sealed partial class CircuitPresence
             joined.IsUntracked = false;
             await Client.TrackAsync(joined).ConfigureAwait(false);
             _pages.End(joined.Topic, joined.Key);
-            if (joined.ReasonTold is not null)
+            if (joined.ReportedReason is not null)
             {
-                joined.ReasonTold = null;
-                Returned?.Invoke(joined.Topic);
+                joined.ReportedReason = null;
+                Rejoined?.Invoke(joined.Topic);
             }
         }
-        catch (Exception fault)
-            when (fault is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true })
+        catch (Exception failure)
+            when (failure is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true })
         {
             _tracker.Background.Observe(nameof(CircuitPresence), RetryTrackAsync(joined));
         }
@@ -263,9 +264,9 @@ public sealed partial class CircuitPresence
             _circuits.Remove(joined.ConnectionId);
             Remove(joined, TextOf(Refusal.Of(banned), topic, key));
         }
-        catch (PresenceException fault)
+        catch (PresenceException failure)
         {
-            NotListed(fault, LogText.Escape(joined.Key), LogText.Escape(joined.Topic));
+            NotListed(failure, LogText.Escape(joined.Key), LogText.Escape(joined.Topic));
         }
     }
 
@@ -299,10 +300,10 @@ public sealed partial class CircuitPresence
         Client.Unsubscribe(joined);
 
         // Report each reason once, or a Removed handler that rejoins would loop for as long as a ban lasts.
-        if (joined.ReasonTold == reason)
+        if (joined.ReportedReason == reason)
             return;
 
-        joined.ReasonTold = reason;
+        joined.ReportedReason = reason;
 
         // Raised outside ExclusiveAsync, because a handler that waits for another call to this object would deadlock.
         _tracker.Background.Observe(nameof(CircuitPresence), Task.Run(() => Removed?.Invoke(joined.Topic, reason)));
@@ -327,7 +328,7 @@ public sealed partial class CircuitPresence
     {
         lock (_gate)
         {
-            return _last = AfterAsync(_last, call);
+            return _lastCall = AfterAsync(_lastCall, call);
         }
     }
 
@@ -338,5 +339,5 @@ public sealed partial class CircuitPresence
     }
 
     [LoggerMessage(3401, LogLevel.Warning, "Failed to add the user {Key} of a Blazor page to topic {Topic}")]
-    private partial void NotListed(Exception fault, string key, string topic);
+    private partial void NotListed(Exception failure, string key, string topic);
 }

@@ -13,10 +13,10 @@ internal sealed class CircuitTopic(string topic, string key)
     public Meta Meta { get; set; } = Meta.Empty;
 
     /// <summary>The holder that set the meta; null if none has.</summary>
-    public object? MetaGiver { get; set; }
+    public object? MetaSetBy { get; set; }
 
     /// <summary>The components and application code that have joined the topic. The presence ends when the last of them leaves.</summary>
-    public HashSet<object> Users { get; } = new(ReferenceEqualityComparer.Instance);
+    public HashSet<object> Holders { get; } = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Whether the page was kicked or denied access. It stays out until application code joins again.</summary>
     public bool IsRemoved { get; set; }
@@ -25,13 +25,13 @@ internal sealed class CircuitTopic(string topic, string key)
     public bool IsUntracked { get; set; }
 
     /// <summary>The removal reason that was last reported to the page; null once the page is listed again.</summary>
-    public string? ReasonTold { get; set; }
+    public string? ReportedReason { get; set; }
 
     /// <summary>The id under which the tracker knows the circuit's current connection.</summary>
     public string ConnectionId { get; private set; } = NewConnectionId();
 
     /// <summary>Generates a new id, so that a late disconnect or kick of the previous connection does not affect the new one.</summary>
-    public void Reconnected() => ConnectionId = NewConnectionId();
+    public void RenewConnectionId() => ConnectionId = NewConnectionId();
 
     private static string NewConnectionId() => $"blazor-{Guid.NewGuid():n}";
 }

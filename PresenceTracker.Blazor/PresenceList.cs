@@ -19,10 +19,10 @@ namespace PresenceTracker.Blazor;
 public sealed class PresenceList : ComponentBase, IAsyncDisposable
 {
     // A longer list needs a template.
-    private const int NamesMax = 100;
+    private const int DisplayedKeysMax = 100;
 
     // Cached, because all pages on a server show the same list, and sorting a large one takes milliseconds.
-    private static readonly ConditionalWeakTable<TopicView, string[]> FirstNames = [];
+    private static readonly ConditionalWeakTable<TopicView, string[]> DisplayedKeys = [];
 
     private static readonly TimeSpan RenderIntervalMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RenderIntervalMax = TimeSpan.FromSeconds(1);
@@ -31,7 +31,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private CancellationTokenSource? _end;
     private (string Topic, string? Key)? _watched;
     private string? _joined;
-    private string? _removal;
+    private string? _removalReason;
 
     // Null while the user may not see the topic.
     private TopicView? _room;
@@ -75,19 +75,19 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Circuit.Removed -= ShowRemoval;
-        Circuit.Returned -= HideRemoval;
+        Circuit.Rejoined -= HideRemoval;
         Unfollow();
         _watched = null;
         Circuit.Client.Unsubscribe(this);
         var joined = _joined;
         _joined = null;
-        await (joined is null ? Task.CompletedTask : Circuit.ExitAsync(this, joined));
+        await (joined is null ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, joined));
     }
 
     protected override void OnInitialized()
     {
         Circuit.Removed += ShowRemoval;
-        Circuit.Returned += HideRemoval;
+        Circuit.Rejoined += HideRemoval;
     }
 
     protected override async Task OnParametersSetAsync()
@@ -110,25 +110,25 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
         if (!RendererInfo.IsInteractive)
         {
-            await (WatchOnly ? Task.CompletedTask : Circuit.ExpectAsync(Topic, Key));
+            await (WatchOnly ? Task.CompletedTask : Circuit.ExpectJoinAsync(Topic, Key));
             return;
         }
 
         var (before, joined) = (_joined, WatchOnly ? null : Topic);
         _joined = joined;
-        var leaving = before is null || before == joined ? Task.CompletedTask : Circuit.ExitAsync(this, before);
-        await (joined is null ? Task.CompletedTask : EnterAsync(joined));
+        var leaving = before is null || before == joined ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, before);
+        await (joined is null ? Task.CompletedTask : JoinAsync(joined));
         await leaving;
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        if (_removal is not null)
+        if (_removalReason is not null)
         {
             builder.OpenElement(0, "p");
             builder.AddAttribute(1, "class", "presence-removed");
             builder.AddAttribute(2, "role", "alert");
-            builder.AddContent(3, _removal);
+            builder.AddContent(3, _removalReason);
             builder.CloseElement();
         }
 
@@ -138,14 +138,14 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
         else if (_room is not null)
         {
-            BuildNames(builder, _room);
+            BuildDefaultList(builder, _room);
         }
     }
 
     private async Task WatchAsync((string Topic, string? Key) watched)
     {
         Unfollow();
-        (_watched, _room, _removal) = (watched, null, null);
+        (_watched, _room, _removalReason) = (watched, null, null);
         var end = (_end = new CancellationTokenSource()).Token;
         var refusal = await Circuit.Client.SubscribeAsync(this, watched.Topic, watched.Key, revoked => InvokeAsync(() =>
             {
@@ -154,13 +154,13 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
                 Unfollow();
                 Circuit.Client.Unsubscribe(this);
-                (_room, _removal) = (null, TextOf(Circuit.TextOf(revoked, watched.Topic, watched.Key)));
+                (_room, _removalReason) = (null, TextOf(Circuit.TextOf(revoked, watched.Topic, watched.Key)));
                 StateHasChanged();
             }));
         if (end.IsCancellationRequested)
             return;
 
-        _removal = refusal?.Message;
+        _removalReason = refusal?.Message;
         if (refusal is not null)
             return;
 
@@ -171,26 +171,30 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     private static string TextOf(string reason) => reason.Length == 0 ? "removed" : reason;
 
-    private async Task EnterAsync(string topic)
+    private async Task JoinAsync(string topic)
     {
         var meta = Meta is null ? null : Metas.From(Meta);
         try
         {
-            await Circuit.EnterAsync(this, topic, Key, meta);
+            await Circuit.AddHolderAsync(this, topic, Key, meta);
         }
         catch (InvalidOperationException)
         {
             // The component that this one replaces may still hold the topic under another key. Retry after Blazor has disposed it.
             await Task.Yield();
-            await (_joined == topic ? Circuit.EnterAsync(this, topic, Key, meta) : Task.CompletedTask);
+            await (_joined == topic ? Circuit.AddHolderAsync(this, topic, Key, meta) : Task.CompletedTask);
         }
     }
 
-    private static void BuildNames(RenderTreeBuilder builder, TopicView room)
+    private static void BuildDefaultList(RenderTreeBuilder builder, TopicView room)
     {
         builder.OpenElement(5, "ul");
         builder.AddAttribute(6, "class", "presence-list");
-        foreach (var key in FirstNames.GetValue(room, static room => [.. room.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(NamesMax)]))
+        foreach (
+            var key in DisplayedKeys.GetValue(room, static room =>
+                [.. room.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(DisplayedKeysMax)]
+            )
+        )
         {
             builder.OpenElement(7, "li");
             builder.SetKey(key);
@@ -198,10 +202,10 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             builder.CloseElement();
         }
 
-        if (room.KeyCount > NamesMax)
+        if (room.KeyCount > DisplayedKeysMax)
         {
             builder.OpenElement(9, "li");
-            builder.AddContent(10, $"and {room.KeyCount - NamesMax} more");
+            builder.AddContent(10, $"and {room.KeyCount - DisplayedKeysMax} more");
             builder.CloseElement();
         }
 
@@ -249,9 +253,9 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         {
             // The tracker or the topic's shard has stopped, which is already logged. The page keeps showing the last list.
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
-            await DispatchExceptionAsync(fault);
+            await DispatchExceptionAsync(failure);
         }
     }
 
@@ -292,7 +296,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             {
                 if (topic == _joined)
                 {
-                    _removal = TextOf(reason);
+                    _removalReason = TextOf(reason);
                     StateHasChanged();
                 }
             })
@@ -305,7 +309,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             {
                 if (topic == _joined)
                 {
-                    _removal = null;
+                    _removalReason = null;
                     if (_room is null && _watched is { } watched)
                         await WatchAsync(watched);
                     StateHasChanged();

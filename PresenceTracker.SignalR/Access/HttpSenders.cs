@@ -12,7 +12,7 @@ internal sealed class HttpSenders(PresenceHubOptions options, TimeProvider time)
 
     private const int LimiterBytes = 400;
 
-    private static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan IdleExpiration = TimeSpan.FromMinutes(5);
 
     private readonly MemoryCache _limiters = new(new MemoryCacheOptions { SizeLimit = BytesMax, TrackStatistics = true });
 
@@ -25,7 +25,7 @@ internal sealed class HttpSenders(PresenceHubOptions options, TimeProvider time)
         {
             return _limiters.GetOrCreate(sender, entry =>
             {
-                (entry.Size, entry.SlidingExpiration) = (LimiterBytes + (sizeof(char) * ((sender as string)?.Length ?? 0)), KeptFor);
+                (entry.Size, entry.SlidingExpiration) = (LimiterBytes + (sizeof(char) * ((sender as string)?.Length ?? 0)), IdleExpiration);
                 return new MessageRateLimiter(options, time);
             })!;
         }

@@ -108,8 +108,8 @@ internal sealed partial class BackplaneBudget : IDisposable
     /// limit, provided that copies are making progress or the recipient's queue is full.
     /// </summary>
     /// <param name="backlogged">The recipients whose queues are half full.</param>
-    /// <param name="areAll">Whether there are no other recipients on this node.</param>
-    public async Task PaceAsync(List<BackplaneClient> backlogged, bool areAll)
+    /// <param name="areAllRecipients">Whether there are no other recipients on this node.</param>
+    public async Task PaceAsync(List<BackplaneClient> backlogged, bool areAllRecipients)
     {
         while (backlogged.Exists(IsWorthWaitingFor))
             await Task.Delay(PaceInterval).ConfigureAwait(false);
@@ -118,7 +118,7 @@ internal sealed partial class BackplaneBudget : IDisposable
             client.IsBacklogged
             && (
                 client.IsWriting
-                    ? areAll && IsRecent(client.ProgressAt)
+                    ? areAllRecipients && IsRecent(client.ProgressAt)
                     : client.IsFull || IsRecent(Math.Max(client.ProgressAt, CopyStartedAt))
             );
 

@@ -146,7 +146,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
 
     public override Task SetConnectionResultAsync(string connectionId, CompletionMessage result)
     {
-        _results.Answered(connectionId, result);
+        _results.SetResult(connectionId, result);
         return Task.CompletedTask;
     }
 
@@ -191,26 +191,26 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         HubMessageCodec.Add(delivery.Encoded, encoded);
 
         // Queue it for the other nodes first, so that no client receives a message that is rejected at once.
-        var others = _nodes.DeliverAsync(delivery);
-        if (others.IsFaulted)
-            await others;
+        var remoteDelivery = _nodes.DeliverAsync(delivery);
+        if (remoteDelivery.IsFaulted)
+            await remoteDelivery;
 
-        var backlogged = DeliverHere(delivery, encoded, out var recipients);
+        var backlogged = DeliverLocally(delivery, encoded, out var recipients);
 
         // A token that is canceled already must not make the message skip the wait for the node to join, or hide its rejection.
-        await (cancellationToken.IsCancellationRequested ? others : others.WaitAsync(cancellationToken));
+        await (cancellationToken.IsCancellationRequested ? remoteDelivery : remoteDelivery.WaitAsync(cancellationToken));
         if (backlogged is not null)
             await WaitAsync(_budget.Value.PaceAsync(backlogged, backlogged.Count == recipients), cancellationToken);
     }
 
     /// <returns>The recipients that have a backlog; null if there are none.</returns>
-    private List<BackplaneClient>? DeliverHere(Delivery delivery, List<SerializedMessage> encoded, out int recipients)
+    private List<BackplaneClient>? DeliverLocally(Delivery delivery, List<SerializedMessage> encoded, out int recipients)
     {
         _budget.Value.ShedIfFull();
         var messages = new OutgoingMessage?[encoded.Count];
         List<BackplaneClient>? backlogged = null;
         recipients = 0;
-        foreach (var client in _connections.Of(delivery.Audience, delivery.Names, delivery.ExcludedConnections))
+        foreach (var client in _connections.RecipientsOf(delivery.Audience, delivery.Names, delivery.ExcludedConnections))
         {
             var index = HubMessageCodec.IndexOf(client.Connection.Protocol, encoded);
             client.Send(messages[index] ??= new OutgoingMessage(encoded[index], lane: delivery.Names.Count > 0 ? delivery.Names[0] : ""));
@@ -231,11 +231,11 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         switch (payload.BodyCase)
         {
             case BackplaneMessage.BodyOneofCase.Delivery:
-                DeliverHere(payload.Delivery, HubMessageCodec.FromWire(payload.Delivery.Encoded), out _);
+                DeliverLocally(payload.Delivery, HubMessageCodec.FromWire(payload.Delivery.Encoded), out _);
                 break;
             case BackplaneMessage.BodyOneofCase.GroupChange:
                 _nodes.GroupChanges.Observe(payload.GroupChange);
-                _nodes.Background.Observe(nameof(BackplaneHubLifetimeManager<>), ChangeGroupForAsync(from, payload.GroupChange));
+                _nodes.Background.Observe(nameof(BackplaneHubLifetimeManager<>), HandleGroupChangeAsync(from, payload.GroupChange));
                 break;
             default:
                 _invocations.Receive(from, payload);
@@ -244,7 +244,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     }
 
     // The reply waits until the other nodes know of the group. Later messages are handled in the meantime.
-    private async Task ChangeGroupForAsync(NodeId from, GroupChange change)
+    private async Task HandleGroupChangeAsync(NodeId from, GroupChange change)
     {
         var changed = _connections.ChangeGroup(change.Connection, change.Group, change.IsRemoval, change.Stamp, out var laterStamp);
         await (changed ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -254,6 +254,6 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
             IsHere = changed is not null,
             LaterStamp = laterStamp,
         };
-        _nodes.Tell(new BackplaneMessage { Answer = answer }, from);
+        _nodes.SendInBackground(new BackplaneMessage { Answer = answer }, from);
     }
 }

@@ -42,7 +42,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
                     client.Connection.ConnectionAborted,
                     cancellationToken
                 )
-                : await InvokeElsewhereAsync(connectionId, invocation, typeof(T), cancellationToken);
+                : await InvokeRemoteAsync(connectionId, invocation, typeof(T), cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -71,13 +71,13 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         {
             case BackplaneMessage.BodyOneofCase.Invocation when connections.Find(payload.Invocation.Connection) is { } client:
                 // Not awaited, because the client may wait for user input.
-                nodes.Background.Observe(nameof(ClientInvocations), InvokeForAsync(from, payload.Invocation, client));
+                nodes.Background.Observe(nameof(ClientInvocations), HandleInvocationAsync(from, payload.Invocation, client));
                 break;
             case BackplaneMessage.BodyOneofCase.Invocation:
-                nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Invocation.Question } }, from);
+                nodes.SendInBackground(new BackplaneMessage { Answer = new Answer { Question = payload.Invocation.Question } }, from);
                 break;
             case BackplaneMessage.BodyOneofCase.Reminder when !_remoteInvocations.ContainsKey(payload.Reminder.InvocationId):
-                nodes.Tell(new BackplaneMessage { Answer = new Answer { Question = payload.Reminder.Question } }, from);
+                nodes.SendInBackground(new BackplaneMessage { Answer = new Answer { Question = payload.Reminder.Question } }, from);
                 break;
             case BackplaneMessage.BodyOneofCase.Cancellation:
                 results.Cancel(payload.Cancellation.InvocationId);
@@ -85,24 +85,24 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         }
     }
 
-    private async Task<CompletionMessage?> InvokeElsewhereAsync(
+    private async Task<CompletionMessage?> InvokeRemoteAsync(
         string connectionId,
         InvocationMessage invocation,
         Type type,
         CancellationToken cancellationToken
     )
     {
-        var asked = new Invocation { Connection = connectionId, InvocationId = invocation.InvocationId! };
-        HubMessageCodec.Add(asked.Encoded, codec.Encode(invocation));
+        var request = new Invocation { Connection = connectionId, InvocationId = invocation.InvocationId! };
+        HubMessageCodec.Add(request.Encoded, codec.Encode(invocation));
         var answer = await nodes.AskAsync(
-            question =>
+            requestId =>
             {
-                asked.Question = question;
-                return new BackplaneMessage { Invocation = asked };
+                request.Question = requestId;
+                return new BackplaneMessage { Invocation = request };
             },
-            question => new BackplaneMessage
+            requestId => new BackplaneMessage
             {
-                Reminder = new Reminder { Question = question, InvocationId = asked.InvocationId },
+                Reminder = new Reminder { Question = requestId, InvocationId = request.InvocationId },
             },
             cancellationToken
         ) ?? throw new IOException($"Connection '{connectionId}' does not exist, or its server is not responding.");
@@ -115,32 +115,32 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
                 );
     }
 
-    private async Task InvokeForAsync(NodeId from, Invocation asked, BackplaneClient client)
+    private async Task HandleInvocationAsync(NodeId from, Invocation request, BackplaneClient client)
     {
-        _remoteInvocations[asked.InvocationId] = true;
+        _remoteInvocations[request.InvocationId] = true;
         try
         {
-            nodes.Tell(new BackplaneMessage { Answer = await AnswerOfAsync(asked, client) }, from);
+            nodes.SendInBackground(new BackplaneMessage { Answer = await InvokeLocalClientAsync(request, client) }, from);
         }
         finally
         {
-            _remoteInvocations.TryRemove(asked.InvocationId, out _);
+            _remoteInvocations.TryRemove(request.InvocationId, out _);
         }
     }
 
-    private async Task<Answer> AnswerOfAsync(Invocation asked, BackplaneClient client)
+    private async Task<Answer> InvokeLocalClientAsync(Invocation request, BackplaneClient client)
     {
         // The result stays raw, because only the calling node knows its type.
-        var (connection, encoded) = (client.Connection, HubMessageCodec.FromWire(asked.Encoded));
+        var (connection, encoded) = (client.Connection, HubMessageCodec.FromWire(request.Encoded));
         var completion = await results.WaitAsync(
-            asked.InvocationId,
-            asked.Connection,
+            request.InvocationId,
+            request.Connection,
             typeof(RawResult),
             () => client.SendAsync(encoded[HubMessageCodec.IndexOf(connection.Protocol, encoded)]),
             connection.ConnectionAborted,
             CancellationToken.None
         );
-        var answer = new Answer { Question = asked.Question, IsHere = true };
+        var answer = new Answer { Question = request.Question, IsHere = true };
         if (completion is not null)
         {
             var result = connection.Protocol.GetMessageBytes(completion);
@@ -148,7 +148,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
             {
                 result = connection.Protocol.GetMessageBytes(
                     CompletionMessage.WithError(
-                        asked.InvocationId,
+                        request.InvocationId,
                         $"The client's result has {result.Length} bytes, which "
                             + $"exceeds the backplane's limit of {NodeChannel.MessageBytesMax} bytes."
                     )

@@ -25,7 +25,7 @@ internal sealed class ClientResults
         _pending[invocationId] = new Pending(connectionId, type, answer);
         try
         {
-            using var gone = disconnected.UnsafeRegister(
+            using var registration = disconnected.UnsafeRegister(
                 static state => ((TaskCompletionSource<CompletionMessage?>)state!).TrySetResult(null),
                 answer
             );
@@ -54,7 +54,7 @@ internal sealed class ClientResults
     }
 
     /// <summary>Completes an invocation. A result from any connection other than the invoked one is ignored.</summary>
-    public void Answered(string connectionId, CompletionMessage result)
+    public void SetResult(string connectionId, CompletionMessage result)
     {
         if (_pending.TryGetValue(result.InvocationId!, out var pending) && pending.ConnectionId == connectionId)
             pending.Answer.TrySetResult(result);

@@ -15,7 +15,7 @@ internal sealed partial class HubNodes : IDisposable
 {
     // Every node that serves the hub joins this group. A SignalR group with an empty name still works, because its members are all on those
     // nodes.
-    private static readonly string[] Servers = [""];
+    private static readonly string[] AllServersGroup = [""];
 
     private readonly Lock _opening = new();
     private readonly NodeRequests<Answer> _requests = new();
@@ -58,13 +58,13 @@ internal sealed partial class HubNodes : IDisposable
     /// <summary>Sends to the other nodes that serve the hub. Does nothing after this node has left its cluster.</summary>
     /// <exception cref="LimitExceededException">The message is too large, or too many are queued.</exception>
     public Task SendAsync(BackplaneMessage payload, CancellationToken cancellationToken) =>
-        UnlessStoppedAsync(channel => channel.SendAsync(payload.ToByteArray(), Servers, cancellationToken));
+        UnlessStoppedAsync(channel => channel.SendAsync(payload.ToByteArray(), AllServersGroup, cancellationToken));
 
     /// <summary>Sends a hub message to the nodes that may have recipients.</summary>
     /// <inheritdoc cref="SendAsync" path="/exception"/>
     public async Task DeliverAsync(Delivery delivery)
     {
-        IEnumerable<string> groups = delivery.Audience == Audience.Groups ? delivery.Names : Servers;
+        IEnumerable<string> groups = delivery.Audience == Audience.Groups ? delivery.Names : AllServersGroup;
         await UnlessStoppedAsync(channel => channel.SendAsync(new BackplaneMessage { Delivery = delivery }.ToByteArray(), groups))
             .ConfigureAwait(false);
 
@@ -91,24 +91,24 @@ internal sealed partial class HubNodes : IDisposable
         var channel = await OpenAsync().ConfigureAwait(false);
         return await _requests
             .AskAsync(
-                () => channel.FindAsync(Servers[0], cancellationToken),
-                question => SendAsync(payload(question), cancellationToken),
-                reminder is null ? null : (question, node) => Tell(reminder(question), node),
+                () => channel.FindAsync(AllServersGroup[0], cancellationToken),
+                requestId => SendAsync(payload(requestId), cancellationToken),
+                reminder is null ? null : (requestId, node) => SendInBackground(reminder(requestId), node),
                 cancellationToken
             )
             .ConfigureAwait(false);
     }
 
     /// <summary>Sends to one node without waiting, so that a slow node cannot block the read loop. Failures are logged.</summary>
-    public async void Tell(BackplaneMessage payload, NodeId to)
+    public async void SendInBackground(BackplaneMessage payload, NodeId to)
     {
         try
         {
             await UnlessStoppedAsync(channel => channel.SendAsync(payload.ToByteArray(), to)).ConfigureAwait(false);
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
-            NotTold(_hub, to, fault);
+            LogSendFailed(_hub, to, failure);
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed partial class HubNodes : IDisposable
             Background.Observe(nameof(HubNodes), Task.Run(() => ReadAsync(channel)));
 
         // After this, other nodes include this node in their broadcasts and connection queries.
-        await channel.JoinAsync(Servers[0]).ConfigureAwait(false);
+        await channel.JoinAsync(AllServersGroup[0]).ConfigureAwait(false);
         return channel;
     }
 
@@ -186,9 +186,9 @@ internal sealed partial class HubNodes : IDisposable
                     break;
             }
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
-            NotHandled(_hub, message.From, fault);
+            NotHandled(_hub, message.From, failure);
         }
     }
 
@@ -206,10 +206,10 @@ internal sealed partial class HubNodes : IDisposable
     }
 
     [LoggerMessage(1100, LogLevel.Warning, "Failed to deliver a backplane message from node {Node} to local clients of hub {Hub}.")]
-    private partial void NotHandled(string hub, NodeId node, Exception fault);
+    private partial void NotHandled(string hub, NodeId node, Exception failure);
 
     [LoggerMessage(1101, LogLevel.Warning, "Failed to send a backplane message for hub {Hub} to node {Node}.")]
-    private partial void NotTold(string hub, NodeId node, Exception fault);
+    private partial void LogSendFailed(string hub, NodeId node, Exception failure);
 
     [LoggerMessage(
         1102,

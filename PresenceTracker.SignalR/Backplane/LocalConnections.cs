@@ -32,7 +32,7 @@ internal sealed class LocalConnections(HubNodes nodes)
 
         lock (member)
         {
-            member.IsGone = true;
+            member.IsDisconnected = true;
             foreach (var group in member.Groups.Groups)
             {
                 _groups.Remove(group, member.Client);
@@ -57,7 +57,7 @@ internal sealed class LocalConnections(HubNodes nodes)
         lock (member)
         {
             // Nothing would remove the connection from the group again.
-            if (member.IsGone)
+            if (member.IsDisconnected)
                 return Task.CompletedTask;
 
             var wasMember = member.Groups.Contains(group);
@@ -85,7 +85,7 @@ internal sealed class LocalConnections(HubNodes nodes)
     /// <summary>
     /// The recipients of a message. A connection in two of the named groups receives it twice, as with SignalR's own manager.
     /// </summary>
-    public IEnumerable<BackplaneClient> Of(Audience audience, IReadOnlyList<string> names, IReadOnlyList<string> excluded)
+    public IEnumerable<BackplaneClient> RecipientsOf(Audience audience, IReadOnlyList<string> names, IReadOnlyList<string> excluded)
     {
         var clients = audience switch
         {
@@ -103,7 +103,7 @@ internal sealed class LocalConnections(HubNodes nodes)
 
         public ConnectionGroups Groups { get; } = new();
 
-        public bool IsGone { get; set; }
+        public bool IsDisconnected { get; set; }
 
         /// <summary>Completes when other nodes know of the latest group join. Joins complete in order.</summary>
         public Task Joined { get; set; } = Task.CompletedTask;

@@ -35,7 +35,7 @@ public static class PresenceBackplaneExtensions
             == typeof(HubConnectionHandler<>)
         )
         {
-            builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(LateHubConnectionHandler<>));
+            builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(ShutdownAwareConnectionHandler<>));
         }
 
         return builder;

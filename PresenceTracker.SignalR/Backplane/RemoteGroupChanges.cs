@@ -11,7 +11,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
     // About 60,000 changes.
     private const int PendingBytesMax = 16 * 1024 * 1024;
 
-    private const int ConcurrentRepeats = 64;
+    private const int ConcurrentRetries = 64;
 
     // The same as in the Redis backplane.
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(30);
@@ -20,7 +20,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
 
     private readonly PendingGroupChanges _pending = new(PendingBytesMax);
     private readonly Lock _gate = new();
-    private bool _isRepeating;
+    private bool _isRetrying;
 
     public long PendingBytes => _pending.Bytes;
 
@@ -37,9 +37,9 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
         try
         {
             // A call in progress must win over earlier changes despite clock skew, so retry with a higher timestamp if it loses.
-            var rejectedFor = 0L;
-            do rejectedFor = await TryChangeAsync(connection, group, isRemoval, rejectedFor, timeout.Token).ConfigureAwait(false);
-            while (rejectedFor != 0);
+            var conflictingStamp = 0L;
+            do conflictingStamp = await TryChangeAsync(connection, group, isRemoval, conflictingStamp, timeout.Token).ConfigureAwait(false);
+            while (conflictingStamp != 0);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -69,7 +69,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
     }
 
     /// <summary>Runs for as long as changes are pending.</summary>
-    private async Task RepeatAsync()
+    private async Task RetryPendingAsync()
     {
         while (!tracker.Value.Stopped.IsCompleted)
         {
@@ -78,12 +78,12 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
             lock (_gate)
             {
                 due = _pending.Tick(Now, IsNodeMissing);
-                _isRepeating = _pending.Bytes > 0;
-                if (!_isRepeating)
+                _isRetrying = _pending.Bytes > 0;
+                if (!_isRetrying)
                     return;
             }
 
-            await Parallel.ForEachAsync(due, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentRepeats }, async (change, _) =>
+            await Parallel.ForEachAsync(due, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentRetries }, async (change, _) =>
             {
                 // A change that fails stays pending.
                 using var timeout = new CancellationTokenSource(ReplyTimeout);
@@ -93,11 +93,17 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
     }
 
     /// <returns>The newer timestamp that caused the change to be rejected; 0 if it was not rejected.</returns>
-    private async Task<long> TryChangeAsync(string connection, string group, bool isRemoval, long rejectedFor, CancellationToken timeout)
+    private async Task<long> TryChangeAsync(
+        string connection,
+        string group,
+        bool isRemoval,
+        long conflictingStamp,
+        CancellationToken timeout
+    )
     {
         StampedGroupChange change;
         lock (_gate)
-            change = _pending.Stamp(connection, group, isRemoval, DateTime.UtcNow.Ticks, rejectedFor);
+            change = _pending.Stamp(connection, group, isRemoval, DateTime.UtcNow.Ticks, conflictingStamp);
         if (await SendAsync(change, timeout).ConfigureAwait(false) is { } answer)
             return answer.LaterStamp;
 
@@ -105,11 +111,11 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
         lock (_gate)
         {
             var isAccepted = _pending.NotFound(change, Now, isNodeMissing);
-            if (_pending.Bytes > 0 && !_isRepeating)
+            if (_pending.Bytes > 0 && !_isRetrying)
             {
-                _isRepeating = true;
+                _isRetrying = true;
                 ThreadPool.UnsafeQueueUserWorkItem(
-                    changes => nodes.Background.Observe(nameof(RemoteGroupChanges), changes.RepeatAsync()),
+                    changes => nodes.Background.Observe(nameof(RemoteGroupChanges), changes.RetryPendingAsync()),
                     this,
                     preferLocal: false
                 );
@@ -143,7 +149,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
         };
         var answer = await nodes
             .AskAsync(
-                question => new BackplaneMessage { GroupChange = new GroupChange(request) { Question = question } },
+                requestId => new BackplaneMessage { GroupChange = new GroupChange(request) { Question = requestId } },
                 reminder: null,
                 timeout
             )

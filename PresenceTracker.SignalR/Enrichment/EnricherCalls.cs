@@ -16,11 +16,11 @@ internal sealed partial class EnricherCalls : IDisposable
     internal const int InFlightMax = 32;
 
     // A cache entry under this key pauses the topic's lookups after a failure. Real keys are never empty.
-    private const string Pause = "";
+    private const string PauseKey = "";
 
     private static readonly TimeSpan PauseTime = TimeSpan.FromSeconds(5);
 
-    private static readonly FrozenDictionary<string, Meta> Nothing = FrozenDictionary<string, Meta>.Empty;
+    private static readonly FrozenDictionary<string, Meta> NoFields = FrozenDictionary<string, Meta>.Empty;
 
     private readonly SemaphoreSlim _slots = new(InFlightMax);
     private readonly IPresenceEnricher? _enricher;
@@ -34,7 +34,7 @@ internal sealed partial class EnricherCalls : IDisposable
     private readonly Counter<long> _fallbacks;
 
     // Set when waiting for a slot times out. Cleared when a slot is free or a call completes in time.
-    private volatile bool _isStuck;
+    private volatile bool _isSaturated;
 
     public EnricherCalls(
         Tracker tracker,
@@ -53,7 +53,7 @@ internal sealed partial class EnricherCalls : IDisposable
 
         // Use the tracker's event, because topics without a feed on this node can be cached too.
         if (enricher is not null)
-            tracker.Refreshed += presence => _cache.Outdate(presence.Topic, presence.Key);
+            tracker.Refreshed += presence => _cache.Invalidate(presence.Topic, presence.Key);
         _node = new("node", tracker.Self.Address);
         _meter = new Meter(new MeterOptions("PresenceTracker") { Tags = [_node] });
         _fallbacks = _meter.CreateCounter<long>(
@@ -78,7 +78,7 @@ internal sealed partial class EnricherCalls : IDisposable
     {
         if (_enricher is null)
         {
-            return new(Nothing);
+            return new(NoFields);
         }
 
         var byKey = changes.ToLookup(
@@ -98,19 +98,19 @@ internal sealed partial class EnricherCalls : IDisposable
     private async ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(
         string topic,
         IEnumerable<string> keys,
-        Func<string, bool> isAsked
+        Func<string, bool> needsLookup
     )
     {
         if (_enricher is null)
         {
-            return Nothing;
+            return NoFields;
         }
 
         var known = new Dictionary<string, Meta>(StringComparer.Ordinal);
         var unknown = new HashSet<string>(StringComparer.Ordinal);
         foreach (var key in keys)
         {
-            if (!_cache.TryGet(topic, key, out var fields) && isAsked(key))
+            if (!_cache.TryGet(topic, key, out var fields) && needsLookup(key))
             {
                 unknown.Add(key);
             }
@@ -122,7 +122,7 @@ internal sealed partial class EnricherCalls : IDisposable
             }
         }
 
-        if (unknown.Count > 0 && await AskAsync(topic, unknown) is { } found)
+        if (unknown.Count > 0 && await LookUpAsync(topic, unknown) is { } found)
         {
             foreach (var key in unknown)
             {
@@ -141,65 +141,65 @@ internal sealed partial class EnricherCalls : IDisposable
     }
 
     /// <returns>Null if the lookup was skipped, failed or timed out.</returns>
-    private async Task<IReadOnlyDictionary<string, Meta>?> AskAsync(string topic, HashSet<string> keys)
+    private async Task<IReadOnlyDictionary<string, Meta>?> LookUpAsync(string topic, HashSet<string> keys)
     {
-        if (_cache.TryGet(topic, Pause, out _))
+        if (_cache.TryGet(topic, PauseKey, out _))
         {
             return FallBack("Paused");
         }
 
         // Fail fast while all slots are stuck, or every diff in every topic would wait for the full timeout.
-        _isStuck &= _slots.CurrentCount == 0;
-        if (_isStuck)
+        _isSaturated &= _slots.CurrentCount == 0;
+        if (_isSaturated)
         {
             return FallBack("Busy");
         }
 
-        using var overdue = new CancellationTokenSource(_options.EnricherTimeout, _time);
-        var slot = _slots.WaitAsync(overdue.Token);
+        using var timeout = new CancellationTokenSource(_options.EnricherTimeout, _time);
+        var slot = _slots.WaitAsync(timeout.Token);
         await slot.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!slot.IsCompletedSuccessfully)
         {
             // This topic did not cause the problem, so it is not paused.
-            _isStuck = true;
+            _isSaturated = true;
             return FallBack("Busy");
         }
 
         // On another thread, because the enricher may block. Outside the caller's context, because all clients get the cached result.
         Task<IReadOnlyDictionary<string, Meta>?> call;
-        var token = overdue.Token;
+        var token = timeout.Token;
         using (ExecutionContext.SuppressFlow())
         {
             call = Task.Run(() => CallAsync(topic, keys, token), CancellationToken.None);
         }
 
-        await ((Task)call).WaitAsync(overdue.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)call).WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (call.IsCompleted && await call is { } found)
         {
             return found;
         }
 
-        if (!overdue.IsCancellationRequested)
+        if (!timeout.IsCancellationRequested)
         {
             return FallBack("Failed");
         }
 
-        _cache.Set(topic, Pause, null, PauseTime);
+        _cache.Set(topic, PauseKey, null, PauseTime);
         LogOverdue(LogText.Escape(topic), _options.EnricherTimeout);
         return FallBack("Overdue");
     }
 
     /// <summary>Calls the enricher and caches its result, even if it arrives after the timeout.</summary>
     /// <returns>Null if the enricher threw or was canceled.</returns>
-    private async Task<IReadOnlyDictionary<string, Meta>?> CallAsync(string topic, HashSet<string> keys, CancellationToken overdue)
+    private async Task<IReadOnlyDictionary<string, Meta>?> CallAsync(string topic, HashSet<string> keys, CancellationToken timeout)
     {
         try
         {
-            var outdates = _cache.Outdates;
-            var answer = await _enricher!.FetchAsync(topic, keys, overdue);
-            if (!overdue.IsCancellationRequested)
-                _isStuck = false;
-            var lifetime = outdates == _cache.Outdates ? _options.EnricherCacheTime : TimeSpan.Zero;
+            var invalidations = _cache.Invalidations;
+            var answer = await _enricher!.FetchAsync(topic, keys, timeout);
+            if (!timeout.IsCancellationRequested)
+                _isSaturated = false;
+            var lifetime = invalidations == _cache.Invalidations ? _options.EnricherCacheTime : TimeSpan.Zero;
             var found = new Dictionary<string, Meta>(StringComparer.Ordinal);
             foreach (var key in keys)
             {
@@ -219,14 +219,14 @@ internal sealed partial class EnricherCalls : IDisposable
 
             return found;
         }
-        catch (OperationCanceledException) when (overdue.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             return null;
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
-            _cache.Set(topic, Pause, null, PauseTime);
-            LogFault(fault, LogText.Escape(topic));
+            _cache.Set(topic, PauseKey, null, PauseTime);
+            LogFault(failure, LogText.Escape(topic));
             return null;
         }
         finally
@@ -242,7 +242,7 @@ internal sealed partial class EnricherCalls : IDisposable
     }
 
     [LoggerMessage(3101, LogLevel.Error, "The enricher failed for topic {Topic}. Clients receive cached fields or only the metas")]
-    private partial void LogFault(Exception fault, string topic);
+    private partial void LogFault(Exception failure, string topic);
 
     [LoggerMessage(
         3102,

@@ -12,7 +12,7 @@ internal sealed class EnrichmentCache(TimeProvider time)
     private const int BytesMax = 64 << 20;
 
     private readonly Lock _gate = new();
-    private int _outdates;
+    private int _invalidations;
     private int _youngBytes;
     private int _oldBytes;
     private readonly long _began = time.GetTimestamp();
@@ -20,7 +20,7 @@ internal sealed class EnrichmentCache(TimeProvider time)
     private Dictionary<(string Topic, string Key), (Meta? Fields, TimeSpan Until)> _old = [];
 
     /// <summary>Counts invalidations. If it changes during a lookup, the result may already be stale.</summary>
-    public int Outdates => Volatile.Read(ref _outdates);
+    public int Invalidations => Volatile.Read(ref _invalidations);
 
     public long Bytes => Volatile.Read(ref _youngBytes) + Volatile.Read(ref _oldBytes);
 
@@ -57,15 +57,15 @@ internal sealed class EnrichmentCache(TimeProvider time)
     }
 
     /// <summary>Marks the key's cached fields as expired. They are still shown until they have been fetched again.</summary>
-    public void Outdate(string topic, string key)
+    public void Invalidate(string topic, string key)
     {
         lock (_gate)
         {
-            _outdates++;
-            foreach (var half in new[] { _young, _old })
+            _invalidations++;
+            foreach (var generation in new[] { _young, _old })
             {
-                if (half.TryGetValue((topic, key), out var entry))
-                    half[(topic, key)] = (entry.Fields, TimeSpan.Zero);
+                if (generation.TryGetValue((topic, key), out var entry))
+                    generation[(topic, key)] = (entry.Fields, TimeSpan.Zero);
             }
         }
     }

@@ -14,7 +14,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
         {
             if (!_feeds.TryGetValue(topic, out var feed))
                 _feeds[topic] = feed = new Feed(tracker, topic, budget);
-            feed.Users++;
+            feed.References++;
             return new MessageListener(this, feed, outbox, sink);
         }
     }
@@ -23,7 +23,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
     {
         lock (_feeds)
         {
-            if (--feed.Users > 0)
+            if (--feed.References > 0)
                 return;
 
             _feeds.Remove(feed.Topic);
@@ -50,7 +50,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
         public MemberSet<MessageListener> Listeners { get; } = new();
 
         /// <summary>The number of listeners, including those that have not started.</summary>
-        public int Users { get; set; }
+        public int References { get; set; }
 
         public async Task EndAsync()
         {

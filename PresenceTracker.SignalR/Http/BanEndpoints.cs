@@ -11,23 +11,23 @@ internal static class BanEndpoints
 {
     private const int ListedMax = 1_000;
 
-    /// <param name="names">The prefix of the endpoints' names, which must be unique in an application.</param>
-    public static void MapBans(this IEndpointRouteBuilder api, string names = "")
+    /// <param name="namePrefix">The prefix of the endpoints' names, which must be unique in an application.</param>
+    public static void MapBans(this IEndpointRouteBuilder api, string namePrefix = "")
     {
         api.MapGet("bans", List)
             .AddEndpointFilter<ReadyFilter>()
-            .WithName(names + "ListBans")
-            .WithMetadata(LaterRoutes.Mark)
+            .WithName(namePrefix + "ListBans")
+            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Lists up to 1,000 active bans, optionally only those of one key.");
         api.MapPut("bans", BanAsync)
             .AddEndpointFilter<ReadyFilter>()
-            .WithName(names + "Ban")
-            .WithMetadata(LaterRoutes.Mark)
+            .WithName(namePrefix + "Ban")
+            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Bans a key for a number of seconds, from one topic or from all, and disconnects it.");
         api.MapDelete("bans", UnbanAsync)
             .AddEndpointFilter<ReadyFilter>()
-            .WithName(names + "Unban")
-            .WithMetadata(LaterRoutes.Mark)
+            .WithName(namePrefix + "Unban")
+            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Lifts a key's ban from the given topic. If no topic is given, lifts the ban that covers all topics.");
     }
 
@@ -69,7 +69,7 @@ internal static class BanEndpoints
 
         // A node that does not answer now enforces the ban as soon as it learns of it.
         var result = await tracker.BanAsync(
-            Checked(key, topic, tracker),
+            ValidatedKey(key, topic, tracker),
             TimeSpan.FromSeconds(duration),
             reason ?? "",
             topic,
@@ -80,12 +80,12 @@ internal static class BanEndpoints
 
     private static async Task<NoContent> UnbanAsync(string? key, string? topic, Tracker tracker, CancellationToken cancellationToken)
     {
-        await tracker.UnbanAsync(Checked(key, topic, tracker), topic, cancellationToken);
+        await tracker.UnbanAsync(ValidatedKey(key, topic, tracker), topic, cancellationToken);
         return TypedResults.NoContent();
     }
 
     // An empty topic must not widen a ban to all topics.
-    private static string Checked(string? key, string? topic, Tracker tracker)
+    private static string ValidatedKey(string? key, string? topic, Tracker tracker)
     {
         if (topic is not null)
             tracker.Settings.CheckTopic(topic);

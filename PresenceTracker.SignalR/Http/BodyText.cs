@@ -9,17 +9,17 @@ namespace PresenceTracker.SignalR.Http;
 /// <summary>Reads a body as UTF-8. Decompresses gzip, skips a byte order mark, and converts UTF-16 and UTF-32.</summary>
 internal static class BodyText
 {
-    private const int CountedBytes = 64 * 1024;
+    private const int BufferBytes = 64 * 1024;
 
     // The length of the longest byte order mark (BOM).
-    private const int MarkBytesMax = 4;
+    private const int BomBytesMax = 4;
 
     // The maximum compression ratio of DEFLATE (RFC 1951).
-    private const int UnpackedPerByteMax = 1032;
+    private const int CompressionRatioMax = 1032;
 
     // UTF-32 comes before UTF-16, whose little-endian BOM is a prefix of its own. Without a BOM, the pattern of zero bytes identifies the
     // encoding, because JSON starts with an ASCII character.
-    private static readonly (byte[] Mark, byte?[] Start, Encoding? Encoding)[] Encodings =
+    private static readonly (byte[] Bom, byte?[] Start, Encoding? Encoding)[] Encodings =
     [
         ([0xEF, 0xBB, 0xBF], [], null),
         ([0xFF, 0xFE, 0, 0], [null, 0, 0, 0], new UTF32Encoding(bigEndian: false, byteOrderMark: false, throwOnInvalidCharacters: true)),
@@ -40,19 +40,19 @@ internal static class BodyText
         if (start is [0x1F, 0x8B, ..])
         {
             // Check the decompressed size first, to reject a gzip bomb. That takes milliseconds; parsing takes 100 times as long.
-            var packed = await RequestBody.ReadAsync(reader, context, bytesMax, limit, option);
-            if (SaysItIsLonger(packed, bytesMax))
+            var compressed = await RequestBody.ReadAsync(reader, context, bytesMax, limit, option);
+            if (DeclaredSizeExceeds(compressed, bytesMax))
             {
-                var size = $"{packed.Length} bytes of gzip that are truncated or declare more than {bytesMax} bytes of content";
+                var size = $"{compressed.Length} bytes of gzip that are truncated or declare more than {bytesMax} bytes of content";
                 throw RequestBody.Exceeded(limit, size, bytesMax, option);
             }
 
-            if (await IsLongerAsync(Unpack(packed), bytesMax, context.RequestAborted))
+            if (await LengthExceedsAsync(Decompress(compressed), bytesMax, context.RequestAborted))
             {
-                throw RequestBody.Exceeded(limit, $"{packed.Length} bytes that decompress to more than {bytesMax}", bytesMax, option);
+                throw RequestBody.Exceeded(limit, $"{compressed.Length} bytes that decompress to more than {bytesMax}", bytesMax, option);
             }
 
-            reader = ReaderOf(Unpack(packed), context);
+            reader = ReaderOf(Decompress(compressed), context);
             start = await PeekAsync(reader, context.RequestAborted);
         }
         else if (
@@ -66,18 +66,18 @@ internal static class BodyText
             );
         }
 
-        foreach (var (mark, zeros, encoding) in Encodings)
+        foreach (var (bom, zeros, encoding) in Encodings)
         {
-            var isMarked = start.AsSpan().StartsWith(mark);
-            if (!isMarked && !HasZeros(start, zeros))
+            var hasBom = start.AsSpan().StartsWith(bom);
+            if (!hasBom && !MatchesZeroPattern(start, zeros))
             {
                 continue;
             }
 
-            if (isMarked)
+            if (hasBom)
             {
                 var read = await reader.ReadAsync(context.RequestAborted);
-                reader.AdvanceTo(read.Buffer.GetPosition(mark.Length));
+                reader.AdvanceTo(read.Buffer.GetPosition(bom.Length));
             }
 
             return encoding is null
@@ -89,7 +89,7 @@ internal static class BodyText
     }
 
     /// <summary>Why a body could not be decompressed or converted; null for any other exception.</summary>
-    public static string? FaultOf(Exception thrown) =>
+    public static string? DescribeError(Exception thrown) =>
         thrown switch
         {
             InvalidDataException => "The gzip body is corrupt or truncated.",
@@ -116,21 +116,21 @@ internal static class BodyText
                     ..,
                 ];
 
-    private static GZipStream Unpack(byte[] packed) => new(new MemoryStream(packed), CompressionMode.Decompress);
+    private static GZipStream Decompress(byte[] compressed) => new(new MemoryStream(compressed), CompressionMode.Decompress);
 
     /// <summary>Checks the uncompressed size in the gzip trailer (RFC 1952), without decompressing.</summary>
-    private static bool SaysItIsLonger(byte[] packed, int bytesMax) =>
-        packed.Length > sizeof(uint)
-        && BinaryPrimitives.ReadUInt32LittleEndian(packed.AsSpan(packed.Length - sizeof(uint))) is var length
+    private static bool DeclaredSizeExceeds(byte[] compressed, int bytesMax) =>
+        compressed.Length > sizeof(uint)
+        && BinaryPrimitives.ReadUInt32LittleEndian(compressed.AsSpan(compressed.Length - sizeof(uint))) is var length
         && length > bytesMax
-        && length <= (long)packed.Length * UnpackedPerByteMax;
+        && length <= (long)compressed.Length * CompressionRatioMax;
 
-    private static async Task<bool> IsLongerAsync(Stream stream, int bytesMax, CancellationToken cancellationToken)
+    private static async Task<bool> LengthExceedsAsync(Stream stream, int bytesMax, CancellationToken cancellationToken)
     {
-        await using var unpacked = stream;
-        var buffer = new byte[CountedBytes];
+        await using var decompressed = stream;
+        var buffer = new byte[BufferBytes];
         var left = (long)bytesMax;
-        while (left >= 0 && await unpacked.ReadAsync(buffer, cancellationToken) is > 0 and var read)
+        while (left >= 0 && await decompressed.ReadAsync(buffer, cancellationToken) is > 0 and var read)
         {
             left -= read;
         }
@@ -151,9 +151,9 @@ internal static class BodyText
         while (true)
         {
             var read = await reader.ReadAsync(cancellationToken);
-            if (read.Buffer.Length >= MarkBytesMax || read.IsCompleted)
+            if (read.Buffer.Length >= BomBytesMax || read.IsCompleted)
             {
-                var start = read.Buffer.Slice(0, Math.Min(MarkBytesMax, read.Buffer.Length)).ToArray();
+                var start = read.Buffer.Slice(0, Math.Min(BomBytesMax, read.Buffer.Length)).ToArray();
                 reader.AdvanceTo(read.Buffer.Start);
                 return start;
             }
@@ -163,7 +163,7 @@ internal static class BodyText
     }
 
     /// <param name="zeros">The expected pattern: 0 for a zero byte, and null for any nonzero byte.</param>
-    private static bool HasZeros(byte[] start, byte?[] zeros) =>
+    private static bool MatchesZeroPattern(byte[] start, byte?[] zeros) =>
         zeros.Length > 0
         && start.Length >= zeros.Length
         && zeros.Zip(start).All(pair => pair.First is null ? pair.Second != 0 : pair.Second == 0);

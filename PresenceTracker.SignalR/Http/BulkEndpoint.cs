@@ -39,15 +39,15 @@ internal static class BulkEndpoint
         try
         {
             await TrackItemsAsync(tracker, authorizer, leaseOwner, outcome, context);
-            return outcome is { Taken: 0, Failed: > 0 } ? NothingTaken(outcome, context.Response) : TypedResults.Ok(outcome);
+            return outcome is { Accepted: 0, Failed: > 0 } ? AllRejected(outcome, context.Response) : TypedResults.Ok(outcome);
         }
-        catch (Exception fault) when (Problems.IsOfCaller(fault))
+        catch (Exception failure) when (Problems.IsReportable(failure))
         {
-            return Refused(Problems.From(fault, context.Response), outcome);
+            return WithAcceptedCount(Problems.From(failure, context.Response), outcome);
         }
     }
 
-    private static ProblemHttpResult NothingTaken(BulkOutcome outcome, HttpResponse response)
+    private static ProblemHttpResult AllRejected(BulkOutcome outcome, HttpResponse response)
     {
         var first = outcome.Errors[0];
         return Refusal
@@ -58,15 +58,15 @@ internal static class BulkEndpoint
     }
 
     /// <summary>Earlier batches are not rolled back, so the error reports how many presences they contained.</summary>
-    private static ProblemHttpResult Refused(ProblemHttpResult problem, BulkOutcome outcome)
+    private static ProblemHttpResult WithAcceptedCount(ProblemHttpResult problem, BulkOutcome outcome)
     {
-        if (outcome.Taken > 0)
+        if (outcome.Accepted > 0)
         {
             problem.ProblemDetails.Detail += string.Create(
                 CultureInfo.InvariantCulture,
-                $" {outcome.Taken} presences were accepted before the error."
+                $" {outcome.Accepted} presences were accepted before the error."
             );
-            problem.ProblemDetails.Extensions["taken"] = outcome.Taken;
+            problem.ProblemDetails.Extensions["taken"] = outcome.Accepted;
         }
 
         return problem;
@@ -107,7 +107,7 @@ internal static class BulkEndpoint
                 }
             }
         }
-        catch (Exception fault) when (batch.Count > 0 && JsonItems.IsOfBody(fault))
+        catch (Exception failure) when (batch.Count > 0 && JsonItems.IsBodyError(failure))
         {
             // The items before the error are valid, so track them.
             await TrackBatchAsync(tracker, batch, outcome, CancellationToken.None);

@@ -21,7 +21,7 @@ internal sealed class BulkOutcome
     /// <summary>The first ten errors.</summary>
     public IReadOnlyList<LineError> Errors => _errors;
 
-    internal int Taken => Tracked + Updated + Unchanged;
+    internal int Accepted => Tracked + Updated + Unchanged;
 
     public void Add(TrackStatus status)
     {

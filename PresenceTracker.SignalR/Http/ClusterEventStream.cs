@@ -13,12 +13,12 @@ namespace PresenceTracker.SignalR.Http;
 /// presences.
 /// </summary>
 /// <param name="events">Disposed at the end.</param>
-/// <param name="answers">Caches which topics the client may list.</param>
+/// <param name="accessCache">Caches which topics the client may list.</param>
 /// <param name="slots">One slot has been acquired, and is released when the stream ends.</param>
 internal sealed class ClusterEventStream(
     EventSubscription events,
     StreamClient client,
-    ListAnswers answers,
+    ListAccessCache accessCache,
     AccessPolicy policy,
     EventStreamSlots slots
 ) : IResult
@@ -26,30 +26,30 @@ internal sealed class ClusterEventStream(
     private const int ChunkBytes = 16 * 1024;
     private const int BannedTopicsMax = 10_000;
 
-    private readonly HashSet<string> _untold = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _skippedWhileBanned = new(StringComparer.Ordinal);
 
     public Task ExecuteAsync(HttpContext httpContext) => EventStream.ServeAsync(httpContext, client, slots, async (writer, end) =>
         {
             await using (events)
             {
                 events.LimitQueue(client.TryReserve);
-                await WritePresentAsync(writer, end.Token);
+                await WriteSnapshotAsync(writer, end.Token);
                 await writer.WriteAsync("event: synced\ndata: {}\n\n"u8.ToArray(), end.Token);
                 await writer.WriteAllAsync(
                     events.Events(end.Token),
-                    told => WriteEventAsync(writer, told.Change, told.Key, end.Token),
+                    item => WriteEventAsync(writer, item.Change, item.Key, end.Token),
                     end
                 );
             }
         });
 
     // A separate method, so that the snapshot and the buffer can be garbage collected while the stream continues.
-    private async Task WritePresentAsync(EventStreamWriter writer, CancellationToken end)
+    private async Task WriteSnapshotAsync(EventStreamWriter writer, CancellationToken end)
     {
         var frames = new ArrayBufferWriter<byte>();
         foreach (var topic in events.TakeSnapshot())
         {
-            if (!await MayTellAsync(topic.Topic, end))
+            if (!await MayReceiveAsync(topic.Topic, end))
                 continue;
 
             foreach (var presence in topic)
@@ -68,7 +68,7 @@ internal sealed class ClusterEventStream(
 
     private async Task WriteEventAsync(EventStreamWriter writer, PresenceEvent change, KeyChange key, CancellationToken end)
     {
-        if (!await MayTellAsync(change.Presence.Topic, end))
+        if (!await MayReceiveAsync(change.Presence.Topic, end))
             return;
 
         var frame = new ArrayBufferWriter<byte>();
@@ -76,7 +76,7 @@ internal sealed class ClusterEventStream(
         await writer.WriteAsync(frame.WrittenMemory, end);
     }
 
-    private async ValueTask<bool> MayTellAsync(string topic, CancellationToken end)
+    private async ValueTask<bool> MayReceiveAsync(string topic, CancellationToken end)
     {
         if (client.Credentials.IsBackend)
             return true;
@@ -85,18 +85,20 @@ internal sealed class ClusterEventStream(
         var epoch = session.Epoch;
         if (session.IsBannedFrom(topic, key: null))
         {
-            if (_untold.Count < BannedTopicsMax)
-                _untold.Add(topic);
+            if (_skippedWhileBanned.Count < BannedTopicsMax)
+                _skippedWhileBanned.Add(topic);
             return false;
         }
 
         // The client has missed the topic's changes during its ban, so it must reconnect and start from scratch.
-        if (_untold.Contains(topic))
+        if (_skippedWhileBanned.Contains(topic))
             throw new OperationCanceledException($"The client missed changes while banned from {topic}, and must reconnect to catch up.");
 
-        var may = await answers.MayListAsync(topic, async topic => await policy.CheckListAsync(session.Requester, topic, end) is null);
+        var isAllowed = await accessCache.MayListAsync(topic, async topic =>
+            await policy.CheckListAsync(session.Requester, topic, end) is null
+        );
         session.CheckAgainIfChanged(epoch);
-        return may;
+        return isAllowed;
     }
 
     private static void Write(ArrayBufferWriter<byte> frame, PresenceEvent change, KeyChange key, string? name)

@@ -10,7 +10,7 @@ internal static class EventEndpoint
     public static void MapEvents(this IEndpointRouteBuilder api) =>
         api.MapGet("events", GetAsync)
             .WithName("WatchTopics")
-            .WithMetadata(LaterRoutes.Mark)
+            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary(
                 "Streams the presences of all topics that start with 'prefix' as server-sent events. Sends a 'present' event for each "
                     + "current presence, then one 'synced' event, then 'joined', 'updated' and 'left' events as presences change."
@@ -34,19 +34,25 @@ internal static class EventEndpoint
             return Problems.Unauthorized(context.Response);
         }
 
-        var answers = new ListAnswers(sessions.AuthorizerResults);
-        context.Response.RegisterForDispose(answers);
-        var client = access.OpenStream(context, () => answers.Allowed);
+        var accessCache = new ListAccessCache(sessions.AuthorizerResults);
+        context.Response.RegisterForDispose(accessCache);
+        var client = access.OpenStream(context, () => accessCache.Allowed);
         access.CheckCaller(context);
 
         // Respond with 200 and a retry delay, because an EventSource never reconnects after an error status.
         if (lifetime.ApplicationStopping.IsCancellationRequested || !tracker.IsReady)
         {
-            return new EventStreamLater(tracker.WhyNotReady is { } why ? Refusal.NotReady with { Message = why } : Refusal.Stopping);
+            return new EventStreamRetry(tracker.WhyNotReady is { } why ? Refusal.NotReady with { Message = why } : Refusal.Stopping);
         }
 
         return await slots.OpenAsync(async () =>
-            new ClusterEventStream(await tracker.SubscribeEventsAsync(prefix ?? "", context.RequestAborted), client, answers, policy, slots)
+            new ClusterEventStream(
+                await tracker.SubscribeEventsAsync(prefix ?? "", context.RequestAborted),
+                client,
+                accessCache,
+                policy,
+                slots
+            )
         );
     }
 }

@@ -76,7 +76,7 @@ internal sealed class EventStream(
             Begin(context);
             await write(writer, end);
         }
-        catch (Exception over) when (IsEnd(over))
+        catch (Exception failure) when (IsEnd(failure))
         {
             // The client reconnects, perhaps to another node.
         }

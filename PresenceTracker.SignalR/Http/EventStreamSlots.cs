@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Http;
 /// <summary>Limits the number of open event streams. Thread-safe.</summary>
 internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
 {
-    private int _taken;
+    private int _openStreams;
 
     /// <summary>
     /// Opens a stream that holds a slot until it ends. If no slot is free, or this node cannot start the stream, the client is asked to
@@ -15,10 +15,10 @@ internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
     public async Task<IResult> OpenAsync(Func<Task<IResult>> begin)
     {
         var max = options.Value.EventStreamsMax;
-        if (Interlocked.Increment(ref _taken) > max)
+        if (Interlocked.Increment(ref _openStreams) > max)
         {
             Release();
-            return new EventStreamLater(
+            return new EventStreamRetry(
                 new Refusal(
                     PresenceErrorCode.Overloaded,
                     $"Too many event streams. Allowed: at most {max} (option: {nameof(PresenceApiOptions.EventStreamsMax)})."
@@ -36,12 +36,12 @@ internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
 
             // The client's retry may reach a healthy node.
             if (failed is TrackerStoppedException or ShardUnavailableException)
-                return new EventStreamLater(Refusal.Of(failed)!);
+                return new EventStreamRetry(Refusal.Of(failed)!);
             throw;
         }
     }
 
-    public void Release() => Interlocked.Decrement(ref _taken);
+    public void Release() => Interlocked.Decrement(ref _openStreams);
 }
 
 /// <summary>
@@ -49,7 +49,7 @@ internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
 /// <c>EventSource</c> never reconnects after any status other than 200.
 /// </summary>
 /// <param name="refusal">Sent as a comment.</param>
-internal sealed class EventStreamLater(Refusal refusal) : IResult
+internal sealed class EventStreamRetry(Refusal refusal) : IResult
 {
     // The delay is jittered, because all clients of a stopping node receive it at the same time.
     private const int RetryMillisecondsMin = 1_000;

@@ -7,8 +7,8 @@ namespace PresenceTracker.SignalR.Http;
 
 /// <summary>One JSON value of a body. Its bytes are valid until the next one is read.</summary>
 /// <param name="Line">The one-based line on which the value starts.</param>
-/// <param name="Fault">Why the value is invalid, or null. An invalid value has no bytes, and the rest of its line is skipped.</param>
-internal readonly record struct JsonItem(int Line, ReadOnlyMemory<byte> Utf8, string? Fault);
+/// <param name="Error">Why the value is invalid, or null. An invalid value has no bytes, and the rest of its line is skipped.</param>
+internal readonly record struct JsonItem(int Line, ReadOnlyMemory<byte> Utf8, string? Error);
 
 /// <summary>
 /// Splits a streamed body into JSON values, buffering one at a time. Accepts NDJSON, a JSON array, or consecutive multi-line objects.
@@ -19,15 +19,17 @@ internal sealed class JsonItems
     public const int ItemBytesMax = 16 * 1024;
 
     private const string ItemLimit = "presence";
-    private const int FaultCharactersMax = 300;
+    private const int ErrorCharactersMax = 300;
 
     // Depth is effectively unlimited, because this reader only finds where each value ends.
-    private static readonly JsonReaderState Start = new(new JsonReaderOptions { MaxDepth = ItemBytesMax, AllowTrailingCommas = true });
+    private static readonly JsonReaderState InitialState = new(
+        new JsonReaderOptions { MaxDepth = ItemBytesMax, AllowTrailingCommas = true }
+    );
 
     private int _line = 1;
     private bool _isInArray;
     private bool _hasItems;
-    private bool _skipsLine;
+    private bool _isSkippingLine;
 
     private JsonItems() { }
 
@@ -56,7 +58,7 @@ internal sealed class JsonItems
                     throw RequestBody.Exceeded(RequestBody.BodyLimit, $"more than {bodyBytesMax} bytes", bodyBytesMax, "none");
                 }
 
-                while (items.Take(ref rest, read.IsCompleted) is { } item)
+                while (items.ReadNext(ref rest, read.IsCompleted) is { } item)
                 {
                     yield return item;
                 }
@@ -76,23 +78,23 @@ internal sealed class JsonItems
     }
 
     /// <summary>Whether the exception comes from reading the body, as opposed to tracking its items.</summary>
-    public static bool IsOfBody(Exception fault) =>
-        fault is BadHttpRequestException or LimitExceededException { Limit: RequestBody.BodyLimit or ItemLimit }
-        || BodyText.FaultOf(fault) is not null;
+    public static bool IsBodyError(Exception error) =>
+        error is BadHttpRequestException or LimitExceededException { Limit: RequestBody.BodyLimit or ItemLimit }
+        || BodyText.DescribeError(error) is not null;
 
     /// <summary>Returns the parser's message, or only the position if the message quotes a long part of the body.</summary>
-    public static string FaultOf(JsonException malformed) =>
-        malformed.Message.Length <= FaultCharactersMax
+    public static string DescribeError(JsonException malformed) =>
+        malformed.Message.Length <= ErrorCharactersMax
             ? $"not valid JSON: {malformed.Message}"
             : $"not valid JSON at byte {malformed.BytePositionInLine}";
 
     /// <returns>Null if more data is needed, or the body has ended.</returns>
-    private JsonItem? Take(ref ReadOnlySequence<byte> rest, bool isWhole)
+    private JsonItem? ReadNext(ref ReadOnlySequence<byte> rest, bool isFinalBlock)
     {
         SkipSeparators(ref rest);
         if (rest.IsEmpty)
         {
-            if (isWhole && _isInArray)
+            if (isFinalBlock && _isInArray)
                 throw new BadHttpRequestException("The body has an unclosed JSON array: it was cut off.");
             return null;
         }
@@ -102,8 +104,8 @@ internal sealed class JsonItems
         var start = isLong ? rest.Slice(0, ItemBytesMax) : rest;
         try
         {
-            var json = new Utf8JsonReader(start, isWhole && !isLong, Start);
-            return json.Read() && json.TrySkip() ? Found(ref rest, rest.Slice(0, json.BytesConsumed))
+            var json = new Utf8JsonReader(start, isFinalBlock && !isLong, InitialState);
+            return json.Read() && json.TrySkip() ? Consume(ref rest, rest.Slice(0, json.BytesConsumed))
                 : isLong ? TooLong(start)
                 : null;
         }
@@ -111,15 +113,15 @@ internal sealed class JsonItems
         {
             // A malformed line can be skipped. For a truncated line, the parser only fails at the next object or at the end of the body, so
             // an error on a later line does not prove that the item spans several lines.
-            return !_isInArray && (malformed.LineNumber is null or 0 || IsLineAlone(rest))
-                ? Skipped(FaultOf(malformed))
-                : throw new BadHttpRequestException($"The item that starts on line {_line} is {FaultOf(malformed)}");
+            return !_isInArray && (malformed.LineNumber is null or 0 || IsSingleLineItem(rest))
+                ? SkipLine(DescribeError(malformed))
+                : throw new BadHttpRequestException($"The item that starts on line {_line} is {DescribeError(malformed)}");
         }
     }
 
-    private JsonItem Found(ref ReadOnlySequence<byte> rest, ReadOnlySequence<byte> value)
+    private JsonItem Consume(ref ReadOnlySequence<byte> rest, ReadOnlySequence<byte> value)
     {
-        var item = new JsonItem(_line, value.IsSingleSegment ? value.First : value.ToArray(), Fault: null);
+        var item = new JsonItem(_line, value.IsSingleSegment ? value.First : value.ToArray(), Error: null);
         _line += item.Utf8.Span.Count((byte)'\n');
         _hasItems = true;
         rest = rest.Slice(value.End);
@@ -128,7 +130,7 @@ internal sealed class JsonItems
 
     private JsonItem TooLong(ReadOnlySequence<byte> start) =>
         !_isInArray && start.PositionOf((byte)'\n') is null
-            ? Skipped($"the line is longer than {ItemBytesMax} bytes")
+            ? SkipLine($"the line is longer than {ItemBytesMax} bytes")
             : throw new LimitExceededException(
                 ItemLimit,
                 $"more than {ItemBytesMax} bytes, starting on line {_line}",
@@ -139,11 +141,11 @@ internal sealed class JsonItems
                 Code = PresenceErrorCode.LimitExceeded,
             };
 
-    private JsonItem Skipped(string fault)
+    private JsonItem SkipLine(string error)
     {
-        _skipsLine = true;
+        _isSkippingLine = true;
         _hasItems = true;
-        return new JsonItem(_line, default, fault);
+        return new JsonItem(_line, default, error);
     }
 
     /// <summary>
@@ -153,10 +155,10 @@ internal sealed class JsonItems
     private void SkipSeparators(ref ReadOnlySequence<byte> rest)
     {
         var reader = new SequenceReader<byte>(rest);
-        if (_skipsLine)
+        if (_isSkippingLine)
         {
-            _skipsLine = !reader.TryAdvanceTo((byte)'\n', advancePastDelimiter: false);
-            if (_skipsLine)
+            _isSkippingLine = !reader.TryAdvanceTo((byte)'\n', advancePastDelimiter: false);
+            if (_isSkippingLine)
                 reader.AdvanceToEnd();
         }
 
@@ -186,7 +188,7 @@ internal sealed class JsonItems
     }
 
     /// <summary>Whether the current line is followed by another object, or by no more data.</summary>
-    private static bool IsLineAlone(ReadOnlySequence<byte> rest)
+    private static bool IsSingleLineItem(ReadOnlySequence<byte> rest)
     {
         var reader = new SequenceReader<byte>(rest);
         reader.TryAdvanceTo((byte)'\n');

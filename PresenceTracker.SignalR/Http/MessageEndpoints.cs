@@ -11,7 +11,7 @@ internal static class MessageEndpoints
     public static void MapMessages(this IEndpointRouteBuilder api) =>
         api.MapPost("topics/{topic}/messages", PublishAsync)
             .WithName("PublishMessage")
-            .WithMetadata(LaterRoutes.Mark)
+            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Sends a message to the topic's listeners on every node. The body is any JSON value.")
             .Accepts<object>("application/json", RequestBody.AnyContentType)
             .ProducesProblem(StatusCodes.Status413PayloadTooLarge)

@@ -8,9 +8,11 @@ namespace PresenceTracker.SignalR.Http;
 /// <summary>The cluster as this node sees it.</summary>
 internal static class NodeEndpoints
 {
-    /// <param name="names">A prefix for the endpoint name, which must be unique within an application.</param>
-    public static void MapNodes(this IEndpointRouteBuilder api, string names = "") =>
-        api.MapGet("nodes", Get).WithName(names + "ListNodes").WithSummary("Lists the nodes that this node knows, starting with itself.");
+    /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
+    public static void MapNodes(this IEndpointRouteBuilder api, string namePrefix = "") =>
+        api.MapGet("nodes", Get)
+            .WithName(namePrefix + "ListNodes")
+            .WithSummary("Lists the nodes that this node knows, starting with itself.");
 
     private static Ok<NodeList> Get(Tracker tracker) =>
         TypedResults.Ok(new NodeList(tracker.Self.Address, [.. tracker.Nodes.Select(NodeEntry.From)]));

@@ -34,21 +34,21 @@ internal static class OperatorEndpoints
 {
     private const int ListedMax = 1_000;
 
-    /// <param name="names">A prefix for the endpoint names, which must be unique within an application.</param>
-    /// <param name="seesAll">Whether every caller may see all topics; otherwise the application's authorizer decides per topic.</param>
-    public static void MapOperators(this IEndpointRouteBuilder api, string names = "", bool seesAll = false)
+    /// <param name="namePrefix">A prefix for the endpoint names, which must be unique within an application.</param>
+    /// <param name="skipAuthorizer">Whether every caller may see all topics; otherwise the authorizer decides per topic.</param>
+    public static void MapOperators(this IEndpointRouteBuilder api, string namePrefix = "", bool skipAuthorizer = false)
     {
-        Delegate list = seesAll ? List : ListAsync;
+        Delegate list = skipAuthorizer ? List : ListAsync;
         api.MapGet("presences", list)
             .AddEndpointFilter<ReadyFilter>()
-            .WithName(names + "FindPresences")
-            .WithMetadata(LaterRoutes.Mark)
+            .WithName(namePrefix + "FindPresences")
+            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
-        Delegate end = seesAll ? EndAsync : EndAsCallerAsync;
+        Delegate end = skipAuthorizer ? EndAsync : EndAsCallerAsync;
         api.MapDelete("presences", end)
             .AddEndpointFilter<ReadyFilter>()
-            .WithName(names + "EndPresences")
-            .WithMetadata(LaterRoutes.Mark)
+            .WithName(namePrefix + "EndPresences")
+            .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Ends the presences of a key or an owner, optionally in one topic, and optionally closes their connections.");
     }
 
@@ -64,7 +64,7 @@ internal static class OperatorEndpoints
         if (topic is not null)
             await access.CheckTopicAsync(context, topic);
 
-        var found = Find(topic, key, owner, tracker, orTopic: true);
+        var found = Find(topic, key, owner, tracker, allowTopicOnly: true);
         var listable = (
             await access.ListableAsync(context, found.Select(presence => presence.Topic).Distinct(StringComparer.Ordinal))
         ).ToHashSet(StringComparer.Ordinal);
@@ -72,7 +72,7 @@ internal static class OperatorEndpoints
     }
 
     private static Ok<PresenceRows> List(string? topic, string? key, string? owner, Tracker tracker) =>
-        Rows(Find(topic, key, owner, tracker, orTopic: true));
+        Rows(Find(topic, key, owner, tracker, allowTopicOnly: true));
 
     private static Ok<PresenceRows> Rows(IReadOnlyCollection<Presence> found) =>
         TypedResults.Ok(new PresenceRows(found.Count, [.. found.Take(ListedMax).Select(PresenceRow.Of)]));
@@ -89,7 +89,7 @@ internal static class OperatorEndpoints
         HttpContext context
     )
     {
-        foreach (var presence in access.HasApiKey(context) ? [] : Find(topic, key, owner, tracker, orTopic: false))
+        foreach (var presence in access.HasApiKey(context) ? [] : Find(topic, key, owner, tracker, allowTopicOnly: false))
         {
             Bans.Check(tracker, presence.Topic, key: null);
         }
@@ -109,7 +109,7 @@ internal static class OperatorEndpoints
     )
     {
         var closesConnections = TopicEndpoints.IsSet(disconnect, "disconnect");
-        var found = Find(topic, key, owner, tracker, orTopic: false);
+        var found = Find(topic, key, owner, tracker, allowTopicOnly: false);
         var result =
             closesConnections && key is not null && topic is null && owner is null
                 ? await tracker.DisconnectAsync(key, reason ?? "", cancellationToken)
@@ -129,8 +129,8 @@ internal static class OperatorEndpoints
             .With("unanswered", unanswered);
     }
 
-    /// <param name="orTopic">Whether a topic alone is enough.</param>
-    private static IReadOnlyCollection<Presence> Find(string? topic, string? key, string? owner, Tracker tracker, bool orTopic)
+    /// <param name="allowTopicOnly">Whether a topic alone is enough.</param>
+    private static IReadOnlyCollection<Presence> Find(string? topic, string? key, string? owner, Tracker tracker, bool allowTopicOnly)
     {
         // An empty filter is usually an unset variable, and must not match everything.
         foreach (var (name, value) in new[] { ("topic", topic), ("key", key), ("owner", owner) })
@@ -146,11 +146,11 @@ internal static class OperatorEndpoints
             (null, not null, _) => [.. tracker.GetByKey(key).Where(IsOwned)],
             (not null, not null, _) => [.. tracker.GetByKey(topic, key).Where(IsOwned)],
             (null, null, not null) => [.. tracker.Topics().SelectMany(listed => listed).Where(IsOwned)],
-            (not null, null, _) when orTopic || owner is not null => [.. tracker.List(topic).Where(IsOwned)],
+            (not null, null, _) when allowTopicOnly || owner is not null => [.. tracker.List(topic).Where(IsOwned)],
             _ => throw new LimitExceededException(
                 "presences",
                 "all",
-                orTopic ? "a key, an owner or a topic" : "a key or an owner",
+                allowTopicOnly ? "a key, an owner or a topic" : "a key or an owner",
                 "the parameters key and owner"
             ),
         };

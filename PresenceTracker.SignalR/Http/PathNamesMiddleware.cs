@@ -26,7 +26,7 @@ internal sealed class PathNamesMiddleware(RequestDelegate next)
         var request = context.Request;
         var routed = request.Path.Value.AsSpan();
         var raw = RawPath.Of(context);
-        if (raw.IsEmpty || !(MayBeOurs(raw) || MayBeOurs(routed)))
+        if (raw.IsEmpty || !(MayBeApiPath(raw) || MayBeApiPath(routed)))
             return next(context);
 
         var segments = RawPath.Split(raw);
@@ -59,7 +59,7 @@ internal sealed class PathNamesMiddleware(RequestDelegate next)
         return next(context);
     }
 
-    private static bool MayBeOurs(ReadOnlySpan<char> path) => path.Contains("/api/", StringComparison.OrdinalIgnoreCase);
+    private static bool MayBeApiPath(ReadOnlySpan<char> path) => path.Contains("/api/", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsName(string part) => part[0] == '{';
 

@@ -13,18 +13,19 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
     private const int ShownCharactersMax = 100;
 
     /// <summary>The metadata of the API's own endpoints.</summary>
-    public static object Mark { get; } = new PathNamesPolicy();
+    public static object Metadata { get; } = new PathNamesPolicy();
 
-    // After LaterRoutes, which can rule out a candidate.
+    // After OverridableRoutes, which can rule out a candidate.
     public override int Order => 1;
 
-    public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => ContainsDynamicEndpoints(endpoints) || endpoints.Any(IsMarked);
+    public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) =>
+        ContainsDynamicEndpoints(endpoints) || endpoints.Any(IsApiEndpoint);
 
     public Task ApplyAsync(HttpContext httpContext, CandidateSet candidates)
     {
         for (var i = 0; i < candidates.Count; i++)
         {
-            if (!candidates.IsValidCandidate(i) || candidates[i].Endpoint is not RouteEndpoint endpoint || !IsMarked(endpoint))
+            if (!candidates.IsValidCandidate(i) || candidates[i].Endpoint is not RouteEndpoint endpoint || !IsApiEndpoint(endpoint))
                 continue;
 
             var values = candidates[i].Values;
@@ -77,7 +78,7 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
         return null;
     }
 
-    private static bool IsMarked(Endpoint endpoint) => endpoint.Metadata.GetMetadata<PathNamesPolicy>() is not null;
+    private static bool IsApiEndpoint(Endpoint endpoint) => endpoint.Metadata.GetMetadata<PathNamesPolicy>() is not null;
 
     // The server decodes everything except %2F.
     private static string WithSlashes(string name) => name.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);

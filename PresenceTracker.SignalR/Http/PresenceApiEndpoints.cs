@@ -25,7 +25,7 @@ public static class PresenceApiEndpoints
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
 
         // A group of its own, because the application can add routes to the one that is returned.
-        var api = group.MapGroup("").WithMetadata(PathNamesPolicy.Mark);
+        var api = group.MapGroup("").WithMetadata(PathNamesPolicy.Metadata);
         api.MapTopics();
         api.MapKeys();
         api.MapEvents();

@@ -18,7 +18,7 @@ public static class PresenceApiServiceCollectionExtensions
     {
         services.AddProblemDetails();
         services.TryAddEnumerable(ServiceDescriptor.Transient<IStartupFilter, PathNamesStartupFilter>());
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, LaterRoutes>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, OverridableRoutes>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, PathNamesPolicy>());
         services.TryAddSingleton<EventStreamSlots>();
         SessionRegistry.AddTo(services);

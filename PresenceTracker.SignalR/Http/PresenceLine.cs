@@ -30,7 +30,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
     )
     {
         request = null;
-        error = item.Fault is null ? null : Refusal.Invalid(item.Fault);
+        error = item.Error is null ? null : Refusal.Invalid(item.Error);
         if (error is not null)
         {
             return false;
@@ -43,7 +43,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
         }
         catch (JsonException malformed)
         {
-            error = Refusal.Invalid(JsonItems.FaultOf(malformed));
+            error = Refusal.Invalid(JsonItems.DescribeError(malformed));
         }
         catch (FormatException malformed)
         {

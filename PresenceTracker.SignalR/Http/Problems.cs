@@ -14,12 +14,14 @@ internal static class Problems
     public static ProblemHttpResult Unauthorized(HttpResponse response) => NoApiKey.ToProblem(response);
 
     /// <summary>Whether the cause is reported to the caller. Any other exception is a server error.</summary>
-    public static bool IsOfCaller(Exception fault) =>
-        fault is PresenceException or BadHttpRequestException || RequestBody.IsBroken(fault) || BodyText.FaultOf(fault) is not null;
+    public static bool IsReportable(Exception failure) =>
+        failure is PresenceException or BadHttpRequestException
+        || RequestBody.IsBroken(failure)
+        || BodyText.DescribeError(failure) is not null;
 
-    /// <param name="fault">An exception for which <see cref="IsOfCaller"/> is true.</param>
-    public static ProblemHttpResult From(Exception fault, HttpResponse response) =>
-        fault switch
+    /// <param name="failure">An exception for which <see cref="IsReportable"/> is true.</param>
+    public static ProblemHttpResult From(Exception failure, HttpResponse response) =>
+        failure switch
         {
             LimitExceededException limit => Refusal
                 .Of(limit)
@@ -29,13 +31,13 @@ internal static class Problems
                 .With("allowed", limit.Allowed)
                 .With("option", limit.Option),
             PresenceException refused => Refusal.Of(refused).ToProblem(response),
-            _ when RequestBody.IsBroken(fault) => RequestBody.CloseAfterBroken(response.HttpContext, fault).ToProblem(response),
+            _ when RequestBody.IsBroken(failure) => RequestBody.CloseAfterBroken(response.HttpContext, failure).ToProblem(response),
             BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge } => new Refusal(
                 PresenceErrorCode.TooLarge,
-                fault.Message
+                failure.Message
             ).ToProblem(response),
-            BadHttpRequestException malformed => Refusal.Invalid(fault.Message).ToProblem(response, malformed.StatusCode),
-            _ => Refusal.Invalid(BodyText.FaultOf(fault)!).ToProblem(response),
+            BadHttpRequestException malformed => Refusal.Invalid(failure.Message).ToProblem(response, malformed.StatusCode),
+            _ => Refusal.Invalid(BodyText.DescribeError(failure)!).ToProblem(response),
         };
 
     /// <summary>Adds an extension member.</summary>
@@ -55,11 +57,11 @@ internal sealed class ProblemsFilter(IServiceProvider services) : IEndpointFilte
         {
             return await next(context);
         }
-        catch (Exception fault) when (Problems.IsOfCaller(fault))
+        catch (Exception failure) when (Problems.IsReportable(failure))
         {
-            if (fault is PresenceException known)
+            if (failure is PresenceException known)
                 services.GetRequiredService<SessionRegistry>().Metrics.Refused(known.Code);
-            return Problems.From(fault, context.HttpContext.Response);
+            return Problems.From(failure, context.HttpContext.Response);
         }
     }
 }

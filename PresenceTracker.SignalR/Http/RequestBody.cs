@@ -11,7 +11,7 @@ internal static class RequestBody
 {
     // Some clients read the response only after they have sent the whole body, and would miss the error if the connection were reset. The
     // server therefore drains an oversized body up to this size (Kestrel for at most 5 s) before it closes the connection.
-    private const long ForgottenBytesMax = 256 * 1024 * 1024;
+    private const long DrainedBytesMax = 256 * 1024 * 1024;
 
     public const string MetaLimit = "meta";
     public const string BodyLimit = "body";
@@ -64,7 +64,7 @@ internal static class RequestBody
     {
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } server)
         {
-            server.MaxRequestBodySize = ForgottenBytesMax;
+            server.MaxRequestBodySize = DrainedBytesMax;
         }
 
         if (context.Request.ContentLength is { } length && length > bytesMax)

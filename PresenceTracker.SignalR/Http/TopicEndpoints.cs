@@ -98,7 +98,7 @@ internal static class TopicEndpoints
         var (name, extras, withMessages) = (NameOf(topic, tracker), ExtrasOf(nodes, since), IsSet(messages, "messages"));
         if (lifetime.ApplicationStopping.IsCancellationRequested)
         {
-            return new EventStreamLater(Refusal.Stopping);
+            return new EventStreamRetry(Refusal.Stopping);
         }
 
         // Before the check, so that a ban during the check finds the session.

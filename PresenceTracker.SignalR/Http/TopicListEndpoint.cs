@@ -13,13 +13,13 @@ internal static class TopicListEndpoint
 {
     private const int TopicsMax = 1_000;
 
-    private static readonly string[] OwnTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
+    private static readonly string[] HiddenTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
 
-    /// <param name="names">A prefix for the endpoint name, which must be unique within an application.</param>
-    public static void MapTopicList(this IEndpointRouteBuilder api, string names = "") =>
+    /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
+    public static void MapTopicList(this IEndpointRouteBuilder api, string namePrefix = "") =>
         api.MapGet("topics", Get)
             .AddEndpointFilter<ReadyFilter>()
-            .WithName(names + "ListTopics")
+            .WithName(namePrefix + "ListTopics")
             .WithSummary("Lists the topics that have presences, with their counts, in ordinal order.");
 
     /// <param name="after">The last topic of the previous page.</param>
@@ -28,8 +28,8 @@ internal static class TopicListEndpoint
         // Reserved topics are hidden. Fetch extra topics to make up for them, because a short page would look like the last one.
         var topicsMax = LimitOf(limit);
         var topics = tracker
-            .Topics(prefix ?? "", after, topicsMax + OwnTopics.Length)
-            .Where(topic => !OwnTopics.Contains(topic.Topic))
+            .Topics(prefix ?? "", after, topicsMax + HiddenTopics.Length)
+            .Where(topic => !HiddenTopics.Contains(topic.Topic))
             .Take(topicsMax);
         return TypedResults.Ok(new TopicPage([.. topics.Select(topic => new TopicEntry(topic.Topic, topic.KeyCount, topic.MetaCount))]));
     }

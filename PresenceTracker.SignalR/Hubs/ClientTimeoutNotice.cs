@@ -10,8 +10,8 @@ namespace PresenceTracker.SignalR.Hubs;
 /// between online and offline.
 /// </summary>
 internal sealed partial class ClientTimeoutNotice(
-    IOptions<HubOptions> all,
-    IOptions<HubOptions<PresenceHub>> own,
+    IOptions<HubOptions> globalOptions,
+    IOptions<HubOptions<PresenceHub>> hubOptions,
     ILogger<ClientTimeoutNotice> logger
 ) : IHostedService
 {
@@ -20,12 +20,15 @@ internal sealed partial class ClientTimeoutNotice(
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        if ((own.Value.ClientTimeoutInterval ?? all.Value.ClientTimeoutInterval) is { } timeout && timeout < 2 * ClientInterval)
+        if (
+            (hubOptions.Value.ClientTimeoutInterval ?? globalOptions.Value.ClientTimeoutInterval) is { } timeout
+            && timeout < 2 * ClientInterval
+        )
         {
             ShortTimeout(timeout.TotalSeconds);
         }
 
-        if ((own.Value.KeepAliveInterval ?? all.Value.KeepAliveInterval) is { } interval && interval > ClientInterval)
+        if ((hubOptions.Value.KeepAliveInterval ?? globalOptions.Value.KeepAliveInterval) is { } interval && interval > ClientInterval)
         {
             LongInterval(interval.TotalSeconds);
         }

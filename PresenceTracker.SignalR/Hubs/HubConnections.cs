@@ -19,13 +19,15 @@ internal sealed class HubConnections(
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
 
-    private readonly ConcurrentDictionary<string, (HubClient Client, string? OtherProtocol)> _connections = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (HubClient Client, string? UnsupportedProtocol)> _connections = new(
+        StringComparer.Ordinal
+    );
 
     public void Add(HubConnectionContext connection)
     {
         var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), tracker, sessions, feeds, policy);
         var presences = client.Presences;
-        _connections[connection.ConnectionId] = (client, Unserved(connection.Protocol));
+        _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 
         // The backplane writes through the same outbox.
         connection.Features.Set(presences.Session.Outbox);
@@ -54,19 +56,19 @@ internal sealed class HubConnections(
     public HubClient Of(HubCallerContext connection)
     {
         var found = Find(connection);
-        return found.OtherProtocol is null
+        return found.UnsupportedProtocol is null
             ? found.Client
             : throw Refusal
-                .Invalid($"The hub protocol {found.OtherProtocol} is not supported. Use SignalR's JSON or MessagePack protocol.")
+                .Invalid($"The hub protocol {found.UnsupportedProtocol} is not supported. Use SignalR's JSON or MessagePack protocol.")
                 .ToHubException();
     }
 
-    private (HubClient Client, string? OtherProtocol) Find(HubCallerContext connection) =>
+    private (HubClient Client, string? UnsupportedProtocol) Find(HubCallerContext connection) =>
         _connections.TryGetValue(connection.ConnectionId, out var found) ? found : throw Refusal.ConnectionClosed.ToHubException();
 
     /// <returns>Null for SignalR's own JSON and MessagePack. Newtonsoft's protocol is also named json, but garbles our payloads.</returns>
-    private static string? Unserved(IHubProtocol protocol) =>
-        protocol is LimitReportingProtocol limited ? Unserved(limited.Inner)
+    private static string? NameIfUnsupported(IHubProtocol protocol) =>
+        protocol is LimitReportingProtocol limited ? NameIfUnsupported(limited.Inner)
         : protocol is MessagePackProtocol ? null
         : protocol.Name != "json" ? protocol.Name
         : protocol.GetMessageBytes(Sample).Span.IndexOf("[\"ann\"]"u8) < 0 ? protocol.GetType().Name

@@ -36,7 +36,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
     private const int DepthMax = 65;
 
     // Avoids six-byte escapes for non-ASCII letters, because the meta is stored and replicated exactly as serialized here.
-    private static readonly JsonSerializerOptions Written = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public string Name => inner.Name;
 
@@ -61,7 +61,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
         {
             try
             {
-                TakeMaps(call.Arguments, binder.GetParameterTypes(call.Target));
+                ConvertArgumentsToJson(call.Arguments, binder.GetParameterTypes(call.Target));
             }
             catch (Exception unreadable) when (unreadable is JsonException or ArgumentException or NotSupportedException)
             {
@@ -77,14 +77,14 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
     private static bool IsJson(Type type) => type == typeof(JsonElement) || type == typeof(JsonElement?);
 
     /// <summary>Converts the arguments that the hub method declares as <see cref="JsonElement"/>.</summary>
-    private static void TakeMaps(object?[] arguments, IReadOnlyList<Type> types)
+    private static void ConvertArgumentsToJson(object?[] arguments, IReadOnlyList<Type> types)
     {
         for (var i = 0; i < arguments.Length; i++)
         {
             // For a non-nullable JsonElement parameter, null becomes the JSON value null.
             if (types[i] == typeof(JsonElement) || (IsJson(types[i]) && arguments[i] is not null))
             {
-                arguments[i] = JsonSerializer.SerializeToElement(arguments[i], Written);
+                arguments[i] = JsonSerializer.SerializeToElement(arguments[i], JsonOptions);
             }
         }
     }
@@ -101,14 +101,14 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
             {
                 Headers = call.Headers,
             },
-            CompletionMessage { Result: PresencePayload payload } answer => new CompletionMessage(
-                answer.InvocationId!,
+            CompletionMessage { Result: PresencePayload payload } completion => new CompletionMessage(
+                completion.InvocationId!,
                 error: null,
                 MapOf(payload),
                 hasResult: true
             )
             {
-                Headers = answer.Headers,
+                Headers = completion.Headers,
             },
             _ => message,
         };
@@ -134,7 +134,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
                 .ToDictionary(fields => fields.Key, fields => MapOf(fields.Last().Value), StringComparer.Ordinal),
             JsonValueKind.Array => json.EnumerateArray().Select(MapOf).ToArray(),
             JsonValueKind.String => json.GetString(),
-            JsonValueKind.Number => json.TryGetInt64(out var whole) ? (object)whole : json.GetDouble(),
+            JsonValueKind.Number => json.TryGetInt64(out var integer) ? (object)integer : json.GetDouble(),
             JsonValueKind.True => true,
             JsonValueKind.False => false,
             _ => null,

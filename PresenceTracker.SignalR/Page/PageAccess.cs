@@ -25,7 +25,7 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
     {
         var http = context.HttpContext;
         var metadata = http.GetEndpoint()!.Metadata;
-        if (ApiKey.IsInHeader(http.Request, options.Value) || NamesOperators(metadata))
+        if (ApiKey.IsInHeader(http.Request, options.Value) || RequiresRoleOrPolicy(metadata))
             return await next(context);
 
         var policy = http.RequestServices.GetRequiredService<AccessPolicy>();
@@ -50,7 +50,7 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
     }
 
     // The authorization middleware has already enforced whatever the endpoint requires.
-    private static bool NamesOperators(EndpointMetadataCollection metadata) =>
+    private static bool RequiresRoleOrPolicy(EndpointMetadataCollection metadata) =>
         metadata.GetMetadata<IAllowAnonymous>() is null
         && (
             metadata.GetOrderedMetadata<IAuthorizeData>().Any(data => !string.IsNullOrWhiteSpace(data.Policy + data.Roles))

@@ -44,7 +44,7 @@ public static class PresencePageEndpoints
             .AddEndpointFilter(HttpAccess.RejectExpiredToken)
             .AddEndpointFilter(access);
         data.MapTopicList(pattern + " ");
-        data.MapOperators(pattern + " ", seesAll: true);
+        data.MapOperators(pattern + " ", skipAuthorizer: true);
         data.MapBans(pattern + " ");
         data.MapNodes(pattern + " ");
         return page;

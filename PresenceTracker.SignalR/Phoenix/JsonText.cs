@@ -6,25 +6,25 @@ namespace PresenceTracker.SignalR.Phoenix;
 /// <summary>Writes JSON with a reused per-thread buffer. A new buffer would allocate ten times the size of a short payload.</summary>
 internal static class JsonText
 {
-    private const int KeptBytesMax = 16 * 1024;
+    private const int CachedBytesMax = 16 * 1024;
 
     [ThreadStatic]
-    private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Writer)? _kept;
+    private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Writer)? _cached;
 
     public static byte[] Of(Action<Utf8JsonWriter> write)
     {
-        var (buffer, writer) = _kept ?? New();
+        var (buffer, writer) = _cached ?? New();
 
         // Take the buffer out of the cache, because the callback may call this method recursively.
-        _kept = null;
+        _cached = null;
         write(writer);
         writer.Flush();
         var text = buffer.WrittenSpan.ToArray();
-        if (buffer.Capacity <= KeptBytesMax)
+        if (buffer.Capacity <= CachedBytesMax)
         {
             buffer.ResetWrittenCount();
             writer.Reset();
-            _kept = (buffer, writer);
+            _cached = (buffer, writer);
         }
 
         return text;

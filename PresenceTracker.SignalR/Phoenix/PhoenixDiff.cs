@@ -57,8 +57,8 @@ internal sealed class PhoenixDiff
 
     public bool IsEmpty => Joins.Length == 0 && Leaves.Length == 0;
 
-    public bool HasKey(Func<string, bool> isMeant) =>
-        Array.Exists(Joins, meta => isMeant(meta.Presence.Key)) || Array.Exists(Leaves, meta => isMeant(meta.Presence.Key));
+    public bool HasKey(Func<string, bool> predicate) =>
+        Array.Exists(Joins, meta => predicate(meta.Presence.Key)) || Array.Exists(Leaves, meta => predicate(meta.Presence.Key));
 
     private static PhoenixMeta[] ByKey(IEnumerable<PhoenixMeta> metas) =>
         [.. metas.GroupBy(meta => meta.Presence.Key, StringComparer.Ordinal).SelectMany(ofKey => ofKey)];

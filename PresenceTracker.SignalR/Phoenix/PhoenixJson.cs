@@ -32,14 +32,14 @@ internal static class PhoenixJson
 
     /// <summary>Writes all presences of a topic: <c>{key: {"metas": [meta]}}</c>.</summary>
     /// <param name="fields">The fields to write next to each key's metas.</param>
-    /// <param name="withMarks">Whether keys are escaped for Phoenix clients: see <see cref="PrototypeNames.Marked"/>.</param>
+    /// <param name="escapeKeys">Whether keys are escaped for Phoenix clients: see <see cref="PrototypeNames.Escape"/>.</param>
     public static void WriteState(
         Utf8JsonWriter json,
         TopicView view,
         MetaExtras extras = MetaExtras.None,
         IReadOnlyDictionary<string, Meta>? fields = null,
-        bool withMarks = false
-    ) => WriteKeys(json, view.Select(presence => new PhoenixMeta(presence)), extras, fields, withMarks);
+        bool escapeKeys = false
+    ) => WriteKeys(json, view.Select(presence => new PhoenixMeta(presence)), extras, fields, escapeKeys);
 
     /// <summary>Encodes a state piece by piece, so that a slow reader holds one piece. Each is valid until the next is requested.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> StateChunks(TopicView view, MetaExtras extras, IReadOnlyDictionary<string, Meta> fields)
@@ -50,7 +50,7 @@ internal static class PhoenixJson
         string? key = null;
         foreach (var presence in view)
         {
-            WriteNext(json, ref key, new PhoenixMeta(presence), extras, fields, withMarks: false);
+            WriteNext(json, ref key, new PhoenixMeta(presence), extras, fields, escapeKeys: false);
             if (buffer.WrittenCount + json.BytesPending < ChunkBytes)
                 continue;
 
@@ -77,14 +77,14 @@ internal static class PhoenixJson
         PhoenixDiff diff,
         MetaExtras extras = MetaExtras.None,
         IReadOnlyDictionary<string, Meta>? fields = null,
-        bool withMarks = false
+        bool escapeKeys = false
     )
     {
         json.WriteStartObject();
         json.WritePropertyName("joins"u8);
-        WriteKeys(json, diff.Joins, extras, fields, withMarks);
+        WriteKeys(json, diff.Joins, extras, fields, escapeKeys);
         json.WritePropertyName("leaves"u8);
-        WriteKeys(json, diff.Leaves, extras, fields, withMarks);
+        WriteKeys(json, diff.Leaves, extras, fields, escapeKeys);
         json.WriteEndObject();
     }
 
@@ -94,14 +94,14 @@ internal static class PhoenixJson
         IEnumerable<PhoenixMeta> metas,
         MetaExtras extras,
         IReadOnlyDictionary<string, Meta>? fields,
-        bool withMarks
+        bool escapeKeys
     )
     {
         json.WriteStartObject();
         string? key = null;
         foreach (var meta in metas)
         {
-            WriteNext(json, ref key, meta, extras, fields, withMarks);
+            WriteNext(json, ref key, meta, extras, fields, escapeKeys);
         }
 
         if (key is not null)
@@ -116,7 +116,7 @@ internal static class PhoenixJson
         PhoenixMeta meta,
         MetaExtras extras,
         IReadOnlyDictionary<string, Meta>? fields,
-        bool withMarks
+        bool escapeKeys
     )
     {
         var (presence, previous) = meta;
@@ -125,7 +125,7 @@ internal static class PhoenixJson
             if (key is not null)
                 EndKey(json, key, fields);
             key = presence.Key;
-            json.WriteStartObject(withMarks ? PrototypeNames.Marked(key) : key);
+            json.WriteStartObject(escapeKeys ? PrototypeNames.Escape(key) : key);
             json.WriteStartArray(MetasName);
         }
 
@@ -135,9 +135,9 @@ internal static class PhoenixJson
     private static void EndKey(Utf8JsonWriter json, string key, IReadOnlyDictionary<string, Meta>? fields)
     {
         json.WriteEndArray();
-        if (fields?.GetValueOrDefault(key) is { } beside)
+        if (fields?.GetValueOrDefault(key) is { } extraFields)
         {
-            using var members = JsonDocument.Parse(beside.Utf8);
+            using var members = JsonDocument.Parse(extraFields.Utf8);
             foreach (var member in members.RootElement.EnumerateObject().Where(member => !member.NameEquals(MetasName)))
             {
                 member.WriteTo(json);
@@ -151,12 +151,12 @@ internal static class PhoenixJson
     {
         if (
             extras == MetaExtras.None
-            && IsWrittenAlike(presence.Meta.Utf8.Span)
+            && IsCompact(presence.Meta.Utf8.Span)
             && HasPlainRef(presence)
             && (previous is null || HasPlainRef(previous))
         )
         {
-            WriteAsItIs(json, presence, previous);
+            WriteVerbatim(json, presence, previous);
             return;
         }
 
@@ -199,7 +199,7 @@ internal static class PhoenixJson
     /// <summary>
     /// Copies the meta's bytes and appends the refs. Parsing each meta would dominate the cost of encoding a large topic.
     /// </summary>
-    private static void WriteAsItIs(Utf8JsonWriter json, Presence presence, Presence? previous)
+    private static void WriteVerbatim(Utf8JsonWriter json, Presence presence, Presence? previous)
     {
         var members = presence.Meta.Utf8.Span[..^1];
         var text = ArrayPool<byte>.Shared.Rent(
@@ -229,15 +229,15 @@ internal static class PhoenixJson
     private static bool HasPlainRef(Presence presence) => WriterOptions.Encoder!.FindFirstCharacterToEncodeUtf8(presence.RefUtf8.Span) < 0;
 
     /// <summary>Whether the JSON has no escapes and no whitespace between tokens, so that rewriting it would change nothing.</summary>
-    private static bool IsWrittenAlike(ReadOnlySpan<byte> json)
+    private static bool IsCompact(ReadOnlySpan<byte> json)
     {
         if (json.Contains((byte)'\\'))
             return false;
 
-        for (var isText = false; !json.IsEmpty; isText = !isText)
+        for (var isInString = false; !json.IsEmpty; isInString = !isInString)
         {
             var end = json.IndexOf((byte)'"');
-            if (!isText && (end < 0 ? json : json[..end]).ContainsAny(WhiteSpace))
+            if (!isInString && (end < 0 ? json : json[..end]).ContainsAny(WhiteSpace))
                 return false;
             json = end < 0 ? [] : json[(end + 1)..];
         }

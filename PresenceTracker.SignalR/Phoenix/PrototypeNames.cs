@@ -9,7 +9,7 @@ namespace PresenceTracker.SignalR.Phoenix;
 internal static class PrototypeNames
 {
     // A zero-width space, so that the escaped key looks unchanged when displayed.
-    private const char Mark = '\u200B';
+    private const char EscapeSuffix = '\u200B';
 
     // __proto__ is omitted, because the tracker rejects it as a key.
     private static readonly FrozenSet<string>.AlternateLookup<ReadOnlySpan<char>> Names = FrozenSet
@@ -29,11 +29,11 @@ internal static class PrototypeNames
         .GetAlternateLookup<ReadOnlySpan<char>>();
 
     /// <summary>Whether the key is sent to Phoenix clients under a different name.</summary>
-    public static bool Has(string key) => Names.Contains(key.AsSpan().TrimEnd(Mark));
+    public static bool Has(string key) => Names.Contains(key.AsSpan().TrimEnd(EscapeSuffix));
 
     /// <summary>
     /// The key as sent to Phoenix clients. An affected key gets a zero-width space appended, even if it already ends in one, so no two keys
     /// collide.
     /// </summary>
-    public static string Marked(string key) => Has(key) ? key + Mark : key;
+    public static string Escape(string key) => Has(key) ? key + EscapeSuffix : key;
 }

@@ -4,7 +4,7 @@ namespace PresenceTracker.SignalR.Sessions;
 internal sealed class CallLock
 {
     private readonly SemaphoreSlim _lock = new(1, 1);
-    private bool _isOver;
+    private bool _isEnded;
 
     /// <exception cref="PresenceRefusedException">The connection has ended.</exception>
     public async Task<T> RunAsync<T>(Func<Task<T>> call)
@@ -12,7 +12,7 @@ internal sealed class CallLock
         await _lock.WaitAsync();
         try
         {
-            return _isOver ? throw Refusal.ConnectionClosed.ToException() : await call();
+            return _isEnded ? throw Refusal.ConnectionClosed.ToException() : await call();
         }
         finally
         {
@@ -24,7 +24,7 @@ internal sealed class CallLock
     public async Task EndAsync(Func<Task> last)
     {
         await _lock.WaitAsync();
-        _isOver = true;
+        _isEnded = true;
         try
         {
             await last();

@@ -11,7 +11,7 @@ namespace PresenceTracker.SignalR.Sessions;
 internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions options, OpenConnections connections)
 {
     // When a user navigates, the new page can join just before the server notices that the old one has closed.
-    private static readonly TimeSpan EndIsNoticedWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CloseDetectionTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     // Joins wait for each other only if they can compete for a limit: for the same key, then for the same topic. The locks are striped.
@@ -62,16 +62,16 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
             using (await LockAsync(_keyLocks, key, cancellationToken))
             using (await LockAsync(_topicLocks, topic, cancellationToken))
             {
-                exceeded = Find(topic, key, owner, closed);
+                exceeded = FindExceededLimit(topic, key, owner, closed);
                 if (exceeded is null)
                     return (await tracker.TrackOrUpdateAsync(topic, key, owner, meta, leaveGrace)).Ref!;
             }
 
             closed.UnionWith((await connections.ClosedAsync(exceeded.Others, cancellationToken)).Select(presence => presence.Owner));
-            if (Find(topic, key, owner, closed) is null)
+            if (FindExceededLimit(topic, key, owner, closed) is null)
                 continue;
 
-            if (!exceeded.Others.Any(OpenConnections.HasConnection) || waited >= EndIsNoticedWithin)
+            if (!exceeded.Others.Any(OpenConnections.HasConnection) || waited >= CloseDetectionTimeout)
             {
                 throw new LimitExceededException(exceeded.Limit, $"{exceeded.Max + 1}", $"at most {exceeded.Max}", exceeded.Option)
                 {
@@ -94,9 +94,12 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
 
     /// <param name="closed">Owners that are listed and do not count.</param>
     /// <returns>The limit that the connection would exceed, or null.</returns>
-    private ExceededLimit? Find(string topic, string key, Owner owner, HashSet<string> closed)
+    private ExceededLimit? FindExceededLimit(string topic, string key, Owner owner, HashSet<string> closed)
     {
-        if ((options.ConnectionsPerKeyMax ?? options.TopicsPerKeyMax) is not null && FindOfKey(topic, key, owner, closed) is { } exceeded)
+        if (
+            (options.ConnectionsPerKeyMax ?? options.TopicsPerKeyMax) is not null
+            && FindExceededKeyLimit(topic, key, owner, closed) is { } exceeded
+        )
             return exceeded;
 
         var room = tracker.List(topic);
@@ -105,7 +108,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
             : null;
     }
 
-    private ExceededLimit? FindOfKey(string topic, string key, Owner owner, HashSet<string> closed)
+    private ExceededLimit? FindExceededKeyLimit(string topic, string key, Owner owner, HashSet<string> closed)
     {
         var present = tracker.GetByKey(key);
         var others = present.Where(presence => !presence.IsOwnedBy(owner.Id) && !closed.Contains(presence.Owner)).ToList();

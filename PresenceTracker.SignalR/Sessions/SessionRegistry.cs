@@ -69,7 +69,7 @@ internal sealed partial class SessionRegistry : IDisposable
     public HttpSenders Senders { get; }
 
     /// <summary>The authorizer results that streams of many topics have cached.</summary>
-    public BytePool AuthorizerResults { get; } = new(ListAnswers.NodeBytesMax);
+    public BytePool AuthorizerResults { get; } = new(ListAccessCache.NodeBytesMax);
 
     public MessageFeeds Messages { get; }
 

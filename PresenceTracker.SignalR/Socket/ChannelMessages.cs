@@ -76,7 +76,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
             return;
 
         _ = Listener.EndAsync();
-        await connection.SendAsync(SocketFrames.Crashed(connection.Version, channel.JoinRef, channel.Topic, Outbox.TooSlow));
+        await connection.SendAsync(SocketFrames.ChannelError(connection.Version, channel.JoinRef, channel.Topic, Outbox.TooSlow));
     }
 
     private static byte[] EncodeWrapped(TopicMessage message, WireFormat format)
@@ -103,9 +103,9 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         var encoder = PhoenixJson.WriterOptions.Encoder!;
         var payload = message.Payload.Span;
         var end = Encoding.UTF8.GetBytes(
-            message.Sender is { } sender ? $",\"sender\":\"{encoder.Encode(PrototypeNames.Marked(sender))}\"}}" : "}"
+            message.Sender is { } sender ? $",\"sender\":\"{encoder.Encode(PrototypeNames.Escape(sender))}\"}}" : "}"
         );
-        if (FlatBroadcast.Is(message.Payload, message.Name))
+        if (FlatBroadcast.IsFlat(message.Payload, message.Name))
             return [.. payload[..payload.LastIndexOf((byte)'}')], .. end];
 
         var start = Encoding.UTF8.GetBytes($"{{\"type\":\"broadcast\",\"event\":\"{encoder.Encode(message.Name)}\",\"payload\":");

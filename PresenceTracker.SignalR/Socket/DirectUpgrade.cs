@@ -33,7 +33,7 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
             var next = endpoint.RequestDelegate!;
             endpoint.RequestDelegate = context =>
             {
-                Offer(context);
+                ReplaceUpgradeFeature(context);
                 return next(context);
             };
         });
@@ -42,7 +42,7 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
 
     public async Task<Stream> UpgradeAsync() => _stream = new DirectStream(await upgrade.UpgradeAsync(), connection);
 
-    private static void Offer(HttpContext context)
+    private static void ReplaceUpgradeFeature(HttpContext context)
     {
         var features = context.Features;
         if (
@@ -55,13 +55,13 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
         features.Set<IHttpUpgradeFeature>(new DirectUpgrade(upgrade, isPlain ? features.Get<IConnectionSocketFeature>()?.Socket : null));
     }
 
-    /// <param name="queued">Kestrel's stream, which serves all reads.</param>
-    private sealed class DirectStream(Stream queued, TcpSocket? connection) : Stream
+    /// <param name="kestrelStream">Kestrel's stream, which serves all reads.</param>
+    private sealed class DirectStream(Stream kestrelStream, TcpSocket? connection) : Stream
     {
         private volatile bool _hasReceived;
         private volatile bool _isDisposed;
         private volatile int _writes;
-        private Stream? _written;
+        private Stream? _output;
 
         public long? Writes => _isDisposed ? null : _writes;
 
@@ -80,19 +80,19 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
         }
 
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _hasReceived ? queued.ReadAsync(buffer, cancellationToken) : ReadFirstAsync(buffer, cancellationToken);
+            _hasReceived ? kestrelStream.ReadAsync(buffer, cancellationToken) : ReadFirstAsync(buffer, cancellationToken);
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
             // Until the client has sent something, the upgrade response may still be in Kestrel's pipe. A first write at that time must
             // follow it through the pipe, and so must all later writes, to stay in order.
-            _written ??= _hasReceived && connection is not null ? new NetworkStream(connection) : queued;
+            _output ??= _hasReceived && connection is not null ? new NetworkStream(connection) : kestrelStream;
             _writes++;
-            return _written.WriteAsync(buffer, cancellationToken);
+            return _output.WriteAsync(buffer, cancellationToken);
         }
 
         public override Task FlushAsync(CancellationToken cancellationToken) =>
-            _written?.FlushAsync(cancellationToken) ?? Task.CompletedTask;
+            _output?.FlushAsync(cancellationToken) ?? Task.CompletedTask;
 
         public override void Flush() => throw new NotSupportedException();
 
@@ -107,14 +107,14 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
         protected override void Dispose(bool disposing)
         {
             _isDisposed = true;
-            _written?.Dispose();
-            queued.Dispose();
+            _output?.Dispose();
+            kestrelStream.Dispose();
             base.Dispose(disposing);
         }
 
         private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
-            var count = await queued.ReadAsync(buffer, cancellationToken);
+            var count = await kestrelStream.ReadAsync(buffer, cancellationToken);
             _hasReceived |= count > 0;
             return count;
         }

@@ -11,26 +11,26 @@ internal static class FlatBroadcast
 {
     /// <returns>The whole broadcast if it is flat; otherwise its <c>payload</c>.</returns>
     public static ReadOnlyMemory<byte> ContentOf(JsonElement broadcast) =>
-        SaysMore(broadcast) ? JsonMarshal.GetRawUtf8Value(broadcast).ToArray() : SocketJoin.JsonIn(broadcast, "payload");
+        HasInlineFields(broadcast) ? JsonMarshal.GetRawUtf8Value(broadcast).ToArray() : SocketJoin.JsonIn(broadcast, "payload");
 
     /// <summary>Whether a message payload, possibly from another node, is a flat broadcast with this event name.</summary>
-    public static bool Is(ReadOnlyMemory<byte> said, string name)
+    public static bool IsFlat(ReadOnlyMemory<byte> utf8, string name)
     {
         // Avoids parsing in the common case.
-        if (said.Span.IndexOf("\"event\""u8) < 0)
+        if (utf8.Span.IndexOf("\"event\""u8) < 0)
             return false;
 
-        using var json = JsonDocument.Parse(said);
+        using var json = JsonDocument.Parse(utf8);
         var content = json.RootElement;
-        return SaysMore(content)
-            && IsText(content, "event", name)
-            && (IsText(content, "type", "broadcast") || content.TryGetProperty("payload", out _));
+        return HasInlineFields(content)
+            && HasString(content, "event", name)
+            && (HasString(content, "type", "broadcast") || content.TryGetProperty("payload", out _));
     }
 
-    private static bool IsText(JsonElement json, string member, string text) =>
+    private static bool HasString(JsonElement json, string member, string text) =>
         json.TryGetProperty(member, out var value) && value.ValueKind == JsonValueKind.String && value.ValueEquals(text);
 
-    private static bool SaysMore(JsonElement json) =>
+    private static bool HasInlineFields(JsonElement json) =>
         json.ValueKind == JsonValueKind.Object
         && !(json.TryGetProperty("payload", out var payload) && payload.ValueKind != JsonValueKind.Null)
         && json.EnumerateObject().Any(member => member.Name is not ("type" or "event" or "payload"));

@@ -42,7 +42,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
 
     /// <summary>Rejects a connection as Phoenix does, with 403 in the body. The client retries later.</summary>
     public static Task ForbidAsync(HttpResponse response, Refusal refusal) =>
-        AnswerAsync(response, StatusCodes.Status403Forbidden, refusal: refusal);
+        RespondAsync(response, StatusCodes.Status403Forbidden, refusal: refusal);
 
     /// <summary>Whether the request has the token of an open session. Only a client that was allowed to connect knows one.</summary>
     public bool IsOfOpen(HttpRequest request) => _sockets.ContainsKey(TokenOf(request));
@@ -54,7 +54,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         if (HttpMethods.IsPost(context.Request.Method))
         {
             var refusal = socket is null ? NoSession : await PostAsync(socket, context);
-            await AnswerAsync(context.Response, refusal is null ? StatusCodes.Status200OK : StatusCodes.Status410Gone, refusal: refusal);
+            await RespondAsync(context.Response, refusal is null ? StatusCodes.Status200OK : StatusCodes.Status410Gone, refusal: refusal);
         }
         else if (socket is not null)
         {
@@ -68,7 +68,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         {
             // Phoenix returns 410 with a new token here, but phoenix.js before 1.8 then never rejoins its channels. A 500 makes it
             // reconnect.
-            await AnswerAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: NoSession);
+            await RespondAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: NoSession);
         }
     }
 
@@ -88,8 +88,8 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         {
             // A response that the client does not read would keep its frames after the session has ended.
             var isLarge = frames?.Sum(frame => frame.Length) > SharedPayload.LargeBytes;
-            using var stalled = isLarge ? socket.Gone.Register(context.Abort) : default;
-            await AnswerAsync(context.Response, status, token, frames ?? [], frames is null ? NoSession : null);
+            using var stalled = isLarge ? socket.Abandoned.Register(context.Abort) : default;
+            await RespondAsync(context.Response, status, token, frames ?? [], frames is null ? NoSession : null);
         }
         finally
         {
@@ -133,7 +133,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         }
 
         // One frame per line. Older clients send a single frame.
-        using var givenUp = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, upload.Evicted);
+        using var canceled = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, upload.Evicted);
         var rest = body.AsMemory();
         for (var frames = 0; !rest.IsEmpty; frames++)
         {
@@ -146,7 +146,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
                 return new(PresenceErrorCode.TooLarge, $"The body exceeds the limit of {FramesMax} frames.");
             if (FrameOf(line.Span) is not var (frame, type))
                 return Refusal.Invalid("Each line of the body must be one frame: JSON text, or Base64 for a binary frame.");
-            if (!await socket.PostAsync(frame, type, givenUp.Token))
+            if (!await socket.PostAsync(frame, type, canceled.Token))
                 return NoSession;
         }
 
@@ -184,7 +184,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             var refusal = _stopping.IsCancellationRequested
                 ? Refusal.Stopping
                 : new Refusal(PresenceErrorCode.Overloaded, $"Too many long-polling sessions. Allowed: at most {ConnectionsMax}.");
-            await AnswerAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: refusal);
+            await RespondAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: refusal);
             return;
         }
 
@@ -193,7 +193,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         var socket = new LongPollSocket(sessions.Time, sessions.PolledFrames);
         _sockets[token] = socket;
         _ = RunAsync(token, socket, version, new SocketUser(context, credentials));
-        await AnswerAsync(context.Response, StatusCodes.Status410Gone, token, []);
+        await RespondAsync(context.Response, StatusCodes.Status410Gone, token, []);
     }
 
     private async Task RunAsync(string token, LongPollSocket socket, SocketVersion version, SocketUser user)
@@ -206,23 +206,23 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
                 {
                     IdleTimeout = Timeout.InfiniteTimeSpan,
                 };
-                await SocketSession.RunAsync(services, connection, user, socket.Gone);
+                await SocketSession.RunAsync(services, connection, user, socket.Abandoned);
             }
-            catch (Exception fault)
+            catch (Exception failure)
             {
                 // No request awaits this task, so the web server would not log the exception.
-                LogFault(fault);
+                LogFault(failure);
             }
             finally
             {
                 // Let the client fetch the last frames, or a kicked client would miss phx_close and rejoin.
-                await socket.TakenAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await socket.CloseAndDrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 _sockets.TryRemove(token, out _);
             }
         }
     }
 
-    private static async Task AnswerAsync(
+    private static async Task RespondAsync(
         HttpResponse response,
         int status,
         string? token = null,
@@ -266,5 +266,5 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     }
 
     [LoggerMessage(3203, LogLevel.Error, "A long-polling session failed and was closed")]
-    private partial void LogFault(Exception fault);
+    private partial void LogFault(Exception failure);
 }

@@ -14,10 +14,10 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     public static readonly TimeSpan Window = TimeSpan.FromSeconds(10);
 
     // The slowest download rate that the idle timeout allows for.
-    private const int SlowLineBytes = 10_000;
+    private const int BytesPerSecondMin = 10_000;
 
     // A client polls again as soon as it has its response.
-    private static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollGapMax = TimeSpan.FromSeconds(5);
 
     // Together with the gap above, this equals the WebSocket idle timeout. By default, phoenix.js abandons a response after 20 s.
     private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(55);
@@ -43,7 +43,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     public SemaphoreSlim Posts { get; } = new(PostsMax, PostsMax);
 
     /// <summary>Canceled when the client has stopped polling.</summary>
-    public CancellationToken Gone => _idle.Token;
+    public CancellationToken Abandoned => _idle.Token;
 
     public override WebSocketCloseStatus? CloseStatus => null;
 
@@ -85,8 +85,8 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         }
 
         // The client polls again only after it has downloaded these frames, so extend the idle timeout according to their size.
-        var readTime = TimeSpan.FromSeconds(frames.Sum(frame => frame.Length) / SlowLineBytes);
-        _idle.CancelAfter(GapMax + (readTime < ReadTimeMax ? readTime : ReadTimeMax));
+        var readTime = TimeSpan.FromSeconds(frames.Sum(frame => frame.Length) / BytesPerSecondMin);
+        _idle.CancelAfter(PollGapMax + (readTime < ReadTimeMax ? readTime : ReadTimeMax));
         return frames;
     }
 
@@ -96,7 +96,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         foreach (var frame in frames)
         {
             Interlocked.Add(ref _outgoingBytes, -frame.Length);
-            Passed(frame.Length, frame.Written);
+            ReleaseFrame(frame.Length, frame.Written);
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         var frame = new PolledFrame(start, rest, !isFull && TryPool(start.Length + rest.Length) ? null : NewSignal());
         try
         {
-            await _outbox.Writer.WriteAsync(frame, Gone);
+            await _outbox.Writer.WriteAsync(frame, Abandoned);
         }
         catch (ChannelClosedException)
         {
@@ -115,14 +115,14 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         }
 
         if (frame.Written is not null)
-            await Task.WhenAny(frame.Written.Task, _closed.Task).WaitAsync(Gone);
+            await Task.WhenAny(frame.Written.Task, _closed.Task).WaitAsync(Abandoned);
     }
 
     /// <summary>Closes the socket, and waits until the client has fetched the queued frames or stopped polling.</summary>
-    public Task TakenAsync()
+    public Task CloseAndDrainAsync()
     {
         Abort();
-        return Gone.IsCancellationRequested ? Task.CompletedTask : _outbox.Reader.Completion.WaitAsync(GapMax, time);
+        return Abandoned.IsCancellationRequested ? Task.CompletedTask : _outbox.Reader.Completion.WaitAsync(PollGapMax, time);
     }
 
     /// <returns>False if the connection has ended.</returns>
@@ -148,7 +148,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         finally
         {
             if (!isQueued)
-                Passed(frame.Length, posted.Read);
+                ReleaseFrame(frame.Length, posted.Read);
         }
     }
 
@@ -156,7 +156,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     {
         if (_reading.Frame.IsEmpty)
         {
-            using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Gone);
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Abandoned);
             if (!await _posted.Reader.WaitToReadAsync(end.Token))
             {
                 return new ValueWebSocketReceiveResult(0, WebSocketMessageType.Close, endOfMessage: true);
@@ -164,7 +164,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
             var posted = await _posted.Reader.ReadAsync(end.Token);
             _reading = (posted.Frame, posted.Type);
-            Passed(posted.Frame.Length, posted.Read);
+            ReleaseFrame(posted.Frame.Length, posted.Read);
         }
 
         var part = _reading.Frame[..Math.Min(_reading.Frame.Length, buffer.Length)];
@@ -206,7 +206,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
         // The timer is not disposed: it still ends a last response that the client does not read.
         Abort();
-        _idle.CancelAfter(GapMax);
+        _idle.CancelAfter(PollGapMax);
     }
 
     public override async Task<WebSocketReceiveResult> ReceiveAsync(ArraySegment<byte> buffer, CancellationToken cancellationToken)
@@ -227,7 +227,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     private bool TryPool(int bytes) => !pool.IsFull && AddToPool(bytes);
 
     /// <summary>Releases the pool bytes of a dequeued frame or, if the frame was not counted in the pool, wakes its sender.</summary>
-    private void Passed(int bytes, TaskCompletionSource? signal)
+    private void ReleaseFrame(int bytes, TaskCompletionSource? signal)
     {
         if (signal is null)
             AddToPool(-bytes);

@@ -11,7 +11,7 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
     public string? JoinRef { get; } = joinRef;
 
     /// <summary>Whether the client sent a join ref. If not, all its frames for the topic belong to this join.</summary>
-    public bool IsNamedByClient { get; init; } = true;
+    public bool HasClientJoinRef { get; init; } = true;
 
     /// <summary>
     /// The ref of the last rejoin that was rate limited. The client considers that join current, and uses its ref to leave.
@@ -26,7 +26,7 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
     public ChannelMessages Messages => field ??= new(connection, this);
 
     /// <summary>A random key for a Supabase client that specifies none. It is used only if the client has no user id.</summary>
-    public string? MadeKey { get; } = join is { IsRealtime: true, Key: null } ? Guid.NewGuid().ToString() : null;
+    public string? GeneratedKey { get; } = join is { IsRealtime: true, Key: null } ? Guid.NewGuid().ToString() : null;
 
     public string Room => Join.Room;
 
@@ -34,7 +34,7 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
     public bool IsRealtime => Join.IsRealtime;
 
     /// <summary>Whether a frame with this join ref belongs to this channel.</summary>
-    public bool IsCalled(string joinRef) => !IsNamedByClient || joinRef == JoinRef || joinRef == RefusedJoinRef;
+    public bool MatchesJoinRef(string joinRef) => !HasClientJoinRef || joinRef == JoinRef || joinRef == RefusedJoinRef;
 
     /// <summary>The encoded prefix of every frame that is pushed to this channel.</summary>
     public ReadOnlyMemory<byte> PushStart { get; } = SocketFrames.PushStart(connection.Version, joinRef, topic);

@@ -19,22 +19,22 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
     // An oversized frame up to this size is skipped and gets an error reply. If the connection were closed instead, the client would
     // reconnect and resend an oversized join forever.
-    private const int PassedBytesMax = 1024 * 1024;
+    private const int SkippedBytesMax = 1024 * 1024;
 
     // The part of an oversized frame that is kept: enough for its refs, topic and event.
-    private const int StartBytes = 4 * 1024;
+    private const int HeaderBytes = 4 * 1024;
 
     // A long frame is written in parts, each with its own timeout. A stalled client holds a pooled copy of one part and its header.
     private const int WriteBytesMax = (16 * 1024) - 16;
 
     // How many times a close checks whether all received frames have been handled. A slow authorizer can outlast this.
-    private const int LooksMax = 80;
+    private const int DrainChecksMax = 80;
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan DrainCheckInterval = TimeSpan.FromMilliseconds(25);
 
     private readonly SemaphoreSlim _writeLock = new(1, 1);
     private readonly CancellationTokenSource _end = new(Timeout.InfiniteTimeSpan, time);
@@ -42,7 +42,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     private volatile bool _isClosing;
 
     // Whether the reader has consumed all received data.
-    private volatile bool _isWaiting;
+    private volatile bool _isWaitingForData;
 
     public SocketVersion Version { get; } = version;
 
@@ -64,7 +64,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<SocketFrame?> ReceiveAsync()
     {
-        while (await ReceiveMessageAsync() is var (message, isBinary, isCut))
+        while (await ReceiveMessageAsync() is var (message, isBinary, isTruncated))
         {
             if (_isClosing)
             {
@@ -74,12 +74,12 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
             // Some clients send JSON in binary frames, so the frame type alone does not identify the format.
             if (isBinary && message.Span is not [(byte)'[' or (byte)'{', ..])
             {
-                return SocketFrame.FromBinary(message.Span, isCut);
+                return SocketFrame.FromBinary(message.Span, isTruncated);
             }
 
-            if (isCut)
+            if (isTruncated)
             {
-                return SocketFrame.FromStart(message.Span);
+                return SocketFrame.FromTruncated(message.Span);
             }
 
             if (SocketFrame.Parse(message.Span, Version) is { } frame)
@@ -121,30 +121,30 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
             {
                 var part = frame[..Math.Min(frame.Length, WriteBytesMax)];
                 frame = frame[part.Length..];
-                byte[]? joined = null;
+                byte[]? combined = null;
                 if (!start.IsEmpty)
                 {
-                    joined = ArrayPool<byte>.Shared.Rent(start.Length + part.Length);
-                    start.CopyTo(joined);
-                    part.CopyTo(joined.AsMemory(start.Length));
-                    part = joined.AsMemory(0, start.Length + part.Length);
+                    combined = ArrayPool<byte>.Shared.Rent(start.Length + part.Length);
+                    start.CopyTo(combined);
+                    part.CopyTo(combined.AsMemory(start.Length));
+                    part = combined.AsMemory(0, start.Length + part.Length);
                     start = default;
                 }
 
                 // Most writes complete synchronously, so only the others get a timer. A cancelable token would cost every write a
                 // registration.
                 var writing = socket.SendAsync(part, WebSocketMessageType.Text, frame.IsEmpty, CancellationToken.None);
-                using var overdue = writing.IsCompleted
+                using var timeoutTimer = writing.IsCompleted
                     ? null
                     : Time.CreateTimer(_ => Abort(), null, WriteTimeout, Timeout.InfiniteTimeSpan);
                 await WatchAsync(writing);
 
                 // Not in a finally block: after a failure, the WebSocket may still be reading the buffer.
-                if (joined is not null)
-                    ArrayPool<byte>.Shared.Return(joined);
+                if (combined is not null)
+                    ArrayPool<byte>.Shared.Return(combined);
             } while (!frame.IsEmpty);
         }
-        catch (Exception gone) when (IsGone(gone))
+        catch (Exception failure) when (IsDisconnect(failure))
         {
             Abort();
         }
@@ -172,7 +172,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 await socket.CloseOutputAsync(code, reason, timeout.Token);
             }
         }
-        catch (Exception gone) when (IsGone(gone))
+        catch (Exception failure) when (IsDisconnect(failure))
         {
             Abort();
         }
@@ -188,12 +188,12 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// <summary>
     /// Like <see cref="CloseAsync"/>, but first waits up to 2 s for the reader to handle the frames that have already arrived.
     /// </summary>
-    /// <param name="farewell">The writes that must precede the close. If they take more than 2 s, the connection is aborted.</param>
-    public async Task CloseAfterReadingAsync(Task farewell, WebSocketCloseStatus code, string reason)
+    /// <param name="finalWrites">The writes that must precede the close. If they take more than 2 s, the connection is aborted.</param>
+    public async Task CloseAfterReadingAsync(Task finalWrites, WebSocketCloseStatus code, string reason)
     {
         try
         {
-            await farewell.WaitAsync(CloseTimeout, Time);
+            await finalWrites.WaitAsync(CloseTimeout, Time);
         }
         catch (TimeoutException)
         {
@@ -201,9 +201,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
             return;
         }
 
-        for (var looks = 0; !_isWaiting && looks < LooksMax; looks++)
+        for (var checks = 0; !_isWaitingForData && checks < DrainChecksMax; checks++)
         {
-            await Task.Delay(LookInterval);
+            await Task.Delay(DrainCheckInterval);
         }
 
         await CloseAsync(code, reason);
@@ -232,13 +232,13 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// The message, truncated if it is oversized, and valid until the next call; null when the connection is closed or broken.
     /// </returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<(ReadOnlyMemory<byte> Message, bool IsBinary, bool IsCut)?> ReceiveMessageAsync()
+    private async ValueTask<(ReadOnlyMemory<byte> Message, bool IsBinary, bool IsTruncated)?> ReceiveMessageAsync()
     {
         var waitingSince = Time.GetTimestamp();
         try
         {
             var length = 0;
-            var passed = 0;
+            var skipped = 0;
             while (true)
             {
                 if (length == _buffer.Length)
@@ -257,9 +257,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 }
 
                 var receiving = socket.ReceiveAsync(_buffer.AsMemory(length), _end.Token);
-                _isWaiting = !receiving.IsCompleted;
+                _isWaitingForData = !receiving.IsCompleted;
                 var received = await receiving;
-                _isWaiting = false;
+                _isWaitingForData = false;
                 length += received.Count;
                 if (received.MessageType == WebSocketMessageType.Close)
                 {
@@ -269,29 +269,29 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
                 if (length > FrameBytesMax)
                 {
-                    passed += length - StartBytes;
-                    length = StartBytes;
+                    skipped += length - HeaderBytes;
+                    length = HeaderBytes;
                 }
 
-                if (passed + length > PassedBytesMax)
+                if (skipped + length > SkippedBytesMax)
                 {
                     await CloseAsync(WebSocketCloseStatus.MessageTooBig, $"The frame exceeds the limit of {FrameBytesMax} bytes.");
-                    (length, passed) = (0, 0);
+                    (length, skipped) = (0, 0);
                 }
                 else if (received.EndOfMessage)
                 {
                     // For an oversized message, only the header is valid. Later parts have overwritten the rest of the buffer.
                     return (
-                        _buffer.AsMemory(0, passed > 0 ? StartBytes : length),
+                        _buffer.AsMemory(0, skipped > 0 ? HeaderBytes : length),
                         received.MessageType == WebSocketMessageType.Binary,
-                        passed > 0
+                        skipped > 0
                     );
                 }
             }
         }
-        catch (Exception gone) when (IsGone(gone))
+        catch (Exception failure) when (IsDisconnect(failure))
         {
-            if (gone is OperationCanceledException)
+            if (failure is OperationCanceledException)
                 Silence = Time.GetElapsedTime(waitingSince);
             Abort();
             return null;
@@ -300,6 +300,6 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
     private ValueTask WatchAsync(ValueTask write, long bytes = 0) => Outbox?.WatchAsync(write, bytes) ?? write;
 
-    private static bool IsGone(Exception fault) =>
-        fault is WebSocketException or OperationCanceledException or IOException or ObjectDisposedException;
+    private static bool IsDisconnect(Exception failure) =>
+        failure is WebSocketException or OperationCanceledException or IOException or ObjectDisposedException;
 }

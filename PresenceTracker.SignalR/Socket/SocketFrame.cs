@@ -20,21 +20,21 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
 
     private static readonly SearchValues<byte> LiteralEnds = SearchValues.Create(" \t\r\n,:[]{}\""u8);
 
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private static Refusal TooLong =>
         new(PresenceErrorCode.TooLarge, $"The frame exceeds the limit of {SocketConnection.FrameBytesMax} bytes.");
 
-    private static Refusal Unreadable =>
+    private static Refusal InvalidPayload =>
         Refusal.Invalid("The payload has a duplicate JSON property, or a meta nested more than 32 levels deep.");
 
     /// <summary>Whether the frame could not be parsed. Such a frame is ignored without a reply.</summary>
-    public bool IsUnread { get; private init; }
+    public bool IsUnreadable { get; private init; }
 
     /// <summary>Why the payload was rejected; null if it was parsed.</summary>
-    public Refusal? Fault { get; private init; }
+    public Refusal? Error { get; private init; }
 
-    /// <summary>Whether <see cref="Fault"/> names a Supabase feature that this server does not support.</summary>
+    /// <summary>Whether <see cref="Error"/> names a Supabase feature that this server does not support.</summary>
     public bool IsUnsupported { get; private init; }
 
     /// <returns>Null if it is not a frame of this version.</returns>
@@ -65,7 +65,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         && AsksToPersist(Payload)
             ? this with
             {
-                Fault = Refusal.Invalid(PersistUnsupported),
+                Error = Refusal.Invalid(PersistUnsupported),
                 IsUnsupported = true,
             }
             : this;
@@ -74,10 +74,10 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     /// Reads the refs, topic and event from the beginning of an oversized frame, for the error reply. A version 1 frame has its ref after
     /// the payload, so it counts as unreadable.
     /// </summary>
-    public static SocketFrame FromStart(ReadOnlySpan<byte> utf8)
+    public static SocketFrame FromTruncated(ReadOnlySpan<byte> utf8)
     {
         if (HasInvalidLiteral(utf8))
-            return new SocketFrame { IsUnread = true };
+            return new SocketFrame { IsUnreadable = true };
 
         var json = new Utf8JsonReader(utf8, isFinalBlock: false, state: default);
         try
@@ -93,12 +93,12 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
                 && json.GetString() is { } topic
                 && json.Read()
                 && json.GetString() is { } name
-                ? new SocketFrame(joinRef, @ref, topic, name, Payload: default) { Fault = TooLong }
-                : new SocketFrame { IsUnread = true };
+                ? new SocketFrame(joinRef, @ref, topic, name, Payload: default) { Error = TooLong }
+                : new SocketFrame { IsUnreadable = true };
         }
         catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
         {
-            return new SocketFrame { IsUnread = true };
+            return new SocketFrame { IsUnreadable = true };
         }
     }
 
@@ -106,8 +106,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     /// Parses a binary frame: a Supabase broadcast (kind 3), or a Phoenix push with a binary payload (kind 0). Kind 0 is not supported, so
     /// its result has only the refs and topic that an error reply needs.
     /// </summary>
-    /// <param name="isCut">Whether this is only the beginning of an oversized frame.</param>
-    public static SocketFrame FromBinary(ReadOnlySpan<byte> frame, bool isCut)
+    /// <param name="isTruncated">Whether this is only the beginning of an oversized frame.</param>
+    public static SocketFrame FromBinary(ReadOnlySpan<byte> frame, bool isTruncated)
     {
         // Header bytes: the kind, then the lengths of join_ref, ref, topic and event. Supabase adds metadata length and payload encoding.
         var start = frame is [0 or 3, _, _, _, _, ..]
@@ -117,7 +117,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
             : int.MaxValue;
         if (start > frame.Length || frame.Length - start < frame[1] + frame[2] + frame[3])
         {
-            return new SocketFrame { IsUnread = true };
+            return new SocketFrame { IsUnreadable = true };
         }
 
         var names = frame[start..];
@@ -126,12 +126,12 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
             var read = new SocketFrame(
                 RefOf(names[..frame[1]]),
                 RefOf(names.Slice(frame[1], frame[2])),
-                Strict.GetString(names.Slice(frame[1] + frame[2], frame[3])),
+                StrictUtf8.GetString(names.Slice(frame[1] + frame[2], frame[3])),
                 Event: "",
                 Payload: default
             );
-            if (isCut)
-                return read with { Event = frame[0] == 0 ? "" : "broadcast", Fault = TooLong };
+            if (isTruncated)
+                return read with { Event = frame[0] == 0 ? "" : "broadcast", Error = TooLong };
 
             if (frame[0] == 0)
                 return read;
@@ -141,7 +141,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
                 ? read with
                 {
                     Event = "broadcast",
-                    Fault = Refusal.Invalid(unsupported),
+                    Error = Refusal.Invalid(unsupported),
                     IsUnsupported = true,
                 }
                 : read with
@@ -152,7 +152,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         }
         catch (Exception unreadable) when (unreadable is DecoderFallbackException or JsonException or InvalidOperationException)
         {
-            return new SocketFrame { IsUnread = true };
+            return new SocketFrame { IsUnreadable = true };
         }
     }
 
@@ -177,7 +177,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     /// <param name="rest">The event name, the metadata and the payload.</param>
     private static JsonElement BroadcastIn(ReadOnlySpan<byte> frame, ReadOnlySpan<byte> rest)
     {
-        var name = Strict.GetString(rest[..frame[4]]);
+        var name = StrictUtf8.GetString(rest[..frame[4]]);
         var payload = rest[(frame[4] + frame[5])..];
         if (!Utf8.IsValid(payload) || HasInvalidLiteral(payload))
             throw new JsonException("not JSON");
@@ -202,27 +202,27 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         while (!utf8.IsEmpty)
         {
             var length = utf8.IndexOfAny(LiteralEnds);
-            if (IsWrong(length < 0 ? utf8 : utf8[..length], isCut: length < 0))
+            if (IsInvalidLiteral(length < 0 ? utf8 : utf8[..length], isTruncated: length < 0))
                 return true;
             if (length < 0)
                 return false;
-            utf8 = utf8[length] == '"' ? AfterText(utf8[(length + 1)..]) : utf8[(length + 1)..];
+            utf8 = utf8[length] == '"' ? SkipString(utf8[(length + 1)..]) : utf8[(length + 1)..];
         }
 
         return false;
     }
 
-    /// <param name="isCut">Whether the input ends here, so that the literal may be incomplete.</param>
-    private static bool IsWrong(ReadOnlySpan<byte> literal, bool isCut)
+    /// <param name="isTruncated">Whether the input ends here, so that the literal may be incomplete.</param>
+    private static bool IsInvalidLiteral(ReadOnlySpan<byte> literal, bool isTruncated)
     {
         if (literal.IsEmpty || literal[0] is (byte)'-' or (>= (byte)'0' and <= (byte)'9'))
             return false;
-        return isCut
+        return isTruncated
             ? !"true"u8.StartsWith(literal) && !"false"u8.StartsWith(literal) && !"null"u8.StartsWith(literal)
             : !literal.SequenceEqual("true"u8) && !literal.SequenceEqual("false"u8) && !literal.SequenceEqual("null"u8);
     }
 
-    private static ReadOnlySpan<byte> AfterText(ReadOnlySpan<byte> utf8)
+    private static ReadOnlySpan<byte> SkipString(ReadOnlySpan<byte> utf8)
     {
         int end;
         while ((end = utf8.IndexOfAny((byte)'"', (byte)'\\')) >= 0 && utf8[end] == '\\')
@@ -241,11 +241,11 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     {
         try
         {
-            return From(JsonElement.Parse(utf8, AnyDepth), version) is { IsUnread: false } frame
+            return From(JsonElement.Parse(utf8, AnyDepth), version) is { IsUnreadable: false } frame
                 ? frame with
                 {
                     Payload = default,
-                    Fault = Unreadable,
+                    Error = InvalidPayload,
                 }
                 : null;
         }
@@ -264,7 +264,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         catch (InvalidOperationException)
         {
             // A topic that the client truncated in the middle of an emoji ends in an unpaired surrogate, which a reply cannot echo.
-            return new SocketFrame { IsUnread = true };
+            return new SocketFrame { IsUnreadable = true };
         }
     }
 
@@ -301,5 +301,6 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
             _ => null,
         };
 
-    private static string? RefOf(ReadOnlySpan<byte> utf8) => utf8.IsEmpty ? null : $"\"{JsonEncodedText.Encode(Strict.GetString(utf8))}\"";
+    private static string? RefOf(ReadOnlySpan<byte> utf8) =>
+        utf8.IsEmpty ? null : $"\"{JsonEncodedText.Encode(StrictUtf8.GetString(utf8))}\"";
 }

@@ -28,7 +28,7 @@ internal static class SocketFrames
         });
 
     /// <summary>Encodes <c>phx_error</c>, which ends the join and makes the client rejoin.</summary>
-    public static ReadOnlyMemory<byte> Crashed(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
+    public static ReadOnlyMemory<byte> ChannelError(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
         Encode(version, joinRef, joinRef, topic, "phx_error", json =>
         {
             json.WriteStartObject();

@@ -22,10 +22,10 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     public bool WantsPresence { get; private init; } = true;
 
     /// <summary>Supabase's <c>broadcast.self</c>: whether the client receives its own broadcasts.</summary>
-    public bool HearsItself { get; private init; }
+    public bool WantsOwnBroadcasts { get; private init; }
 
     /// <summary>Supabase's <c>broadcast.ack</c>: whether the server acknowledges the client's broadcasts.</summary>
-    public bool WantsAnswers { get; private init; }
+    public bool WantsAcks { get; private init; }
 
     /// <returns>The name that socket clients use for a tracker topic.</returns>
     public static string TopicOf(string room) =>
@@ -56,7 +56,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
 
     /// <returns>Null if the member is missing or is not a string.</returns>
     public static string? TextIn(JsonElement payload, string member) =>
-        Member(payload, member) is { ValueKind: JsonValueKind.String } text ? Readable(text) : null;
+        Member(payload, member) is { ValueKind: JsonValueKind.String } text ? ReadString(text) : null;
 
     /// <summary>The member of a payload as JSON; <c>{}</c> if there is none.</summary>
     public static ReadOnlyMemory<byte> JsonIn(JsonElement payload, string member) =>
@@ -105,7 +105,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         }
 
         return key.ValueKind == JsonValueKind.String
-            ? new SocketJoin(topic, Readable(key), MetaIn(payload, "meta"))
+            ? new SocketJoin(topic, ReadString(key), MetaIn(payload, "meta"))
             : throw Refusal.Invalid("The key must be a string.").ToException();
     }
 
@@ -133,7 +133,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
 
         var key = Member(presence, "key") switch
         {
-            { ValueKind: JsonValueKind.String } text => Readable(text),
+            { ValueKind: JsonValueKind.String } text => ReadString(text),
             { ValueKind: JsonValueKind.Number } number => number.GetRawText(),
             _ => null,
         };
@@ -142,8 +142,8 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         {
             IsRealtime = true,
             WantsPresence = IsSet(presence, "enabled", otherwise: true),
-            HearsItself = IsSet(broadcast, "self", otherwise: false),
-            WantsAnswers = IsSet(broadcast, "ack", otherwise: false),
+            WantsOwnBroadcasts = IsSet(broadcast, "self", otherwise: false),
+            WantsAcks = IsSet(broadcast, "ack", otherwise: false),
         };
     }
 
@@ -153,14 +153,14 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         {
             { ValueKind: JsonValueKind.True } => true,
             { ValueKind: JsonValueKind.False } => false,
-            { ValueKind: JsonValueKind.String } text when bool.TryParse(Readable(text), out var value) => value,
+            { ValueKind: JsonValueKind.String } text when bool.TryParse(ReadString(text), out var value) => value,
             _ => otherwise,
         };
 
     private static JsonElement? Member(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) ? value : null;
 
-    private static string Readable(JsonElement text)
+    private static string ReadString(JsonElement text)
     {
         try
         {

@@ -9,7 +9,7 @@ internal sealed partial class SocketSession
     {
         try
         {
-            await EnterAsync(frame, before);
+            await JoinCoreAsync(frame, before);
         }
         catch (Exception refused) when (before is not null && refused is not LimitExceededException { IsTemporary: true })
         {
@@ -25,11 +25,11 @@ internal sealed partial class SocketSession
         }
     }
 
-    private async Task EnterAsync(SocketFrame frame, SocketChannel? before)
+    private async Task JoinCoreAsync(SocketFrame frame, SocketChannel? before)
     {
-        if (frame.Fault is not null)
+        if (frame.Error is not null)
         {
-            throw frame.Fault.ToException();
+            throw frame.Error.ToException();
         }
 
         if (before is null && _channels.Count >= Session.Registry.Options.TopicsMax)
@@ -52,7 +52,7 @@ internal sealed partial class SocketSession
 
         var channel = new SocketChannel(_connection, frame.Topic, frame.JoinRef ?? frame.Ref, join)
         {
-            IsNamedByClient = frame.JoinRef is not null,
+            HasClientJoinRef = frame.JoinRef is not null,
         };
         _joining = channel;
         try

@@ -19,7 +19,7 @@ internal sealed partial class SocketSession
 
     public void Drop()
     {
-        if (!Volatile.Read(ref _isOver))
+        if (!Volatile.Read(ref _isEnded))
             _connection.Drop();
     }
 
@@ -60,7 +60,7 @@ internal sealed partial class SocketSession
 
         // A client that was removed from all its topics must not come back through a join that is in progress or waiting.
         if (joining is not null && !_mayRejoin)
-            await RefuseForGoodAsync(joining.JoinRef, joining.Topic, reason);
+            await RejectPermanentlyAsync(joining.JoinRef, joining.Topic, reason);
     }
 
     private async Task EndAsync(SocketChannel channel)
@@ -84,7 +84,7 @@ internal sealed partial class SocketSession
     }
 
     // phoenix.js keeps the timer of an unanswered join even after phx_close, and would then rejoin forever.
-    private async Task RefuseForGoodAsync(string? joinRef, string topic, Refusal reason)
+    private async Task RejectPermanentlyAsync(string? joinRef, string topic, Refusal reason)
     {
         await RefuseAsync(new SocketFrame(joinRef, joinRef, topic, Join, Payload: default), reason);
         await _connection.SendAsync(SocketFrames.Closed(_connection.Version, joinRef, topic, reason));
@@ -99,6 +99,6 @@ internal sealed partial class SocketSession
     private async Task SendFailedAsync(SocketChannel channel, Refusal reason)
     {
         await ConfirmJoinAsync(channel);
-        await _connection.SendAsync(SocketFrames.Crashed(_connection.Version, channel.JoinRef, channel.Topic, _user.Explain(reason)));
+        await _connection.SendAsync(SocketFrames.ChannelError(_connection.Version, channel.JoinRef, channel.Topic, _user.Explain(reason)));
     }
 }

@@ -17,7 +17,7 @@ internal sealed partial class SocketSession
 
     // A generated key is never reused after a reconnect, so it needs no leave grace.
     public TimeSpan? LeaveGraceOf(string topic, string key) =>
-        _channels.GetValueOrDefault(SocketJoin.TopicOf(topic))?.MadeKey == key ? TimeSpan.Zero : null;
+        _channels.GetValueOrDefault(SocketJoin.TopicOf(topic))?.GeneratedKey == key ? TimeSpan.Zero : null;
 
     /// <summary>
     /// As in Supabase, event names are case-insensitive, and unknown events get no reply, because an error makes clients leave the channel.
@@ -27,22 +27,22 @@ internal sealed partial class SocketSession
         frame = frame.CheckedForPersist();
         switch (frame.Event.ToLowerInvariant())
         {
-            case "presence" or "access_token" when frame.Fault is not null:
-            case "broadcast" when frame.Fault is not null && channel.Join.WantsAnswers:
-                throw frame.Fault.ToException();
-            case "broadcast" when frame is { IsUnsupported: true, Fault: { } unsupported }:
+            case "presence" or "access_token" when frame.Error is not null:
+            case "broadcast" when frame.Error is not null && channel.Join.WantsAcks:
+                throw frame.Error.ToException();
+            case "broadcast" when frame is { IsUnsupported: true, Error: { } unsupported }:
                 Session.Registry.Metrics.Refused(unsupported.Code);
                 await _connection.SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, unsupported));
                 break;
-            case "presence" when IsCalled(SocketJoin.TextIn(frame.Payload, "event"), "track"):
+            case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "track"):
                 await _presences.JoinOrUpdateAsync(channel.Room, KeyOf(channel), SocketJoin.MetaIn(frame.Payload, "payload"));
                 await ReplyAsync(frame);
                 break;
-            case "presence" when IsCalled(SocketJoin.TextIn(frame.Payload, "event"), "untrack"):
+            case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "untrack"):
                 await _presences.UntrackAsync(channel.Room);
                 await ReplyAsync(frame);
                 break;
-            case "broadcast" when frame.Fault is null && SocketJoin.TextIn(frame.Payload, "event") is { } name:
+            case "broadcast" when frame.Error is null && SocketJoin.TextIn(frame.Payload, "event") is { } name:
                 await BroadcastAsync(frame, channel, name);
                 break;
             case "access_token":
@@ -59,13 +59,13 @@ internal sealed partial class SocketSession
     {
         try
         {
-            var own = channel.Join.HearsItself ? null : channel.Messages.Listener;
+            var own = channel.Join.WantsOwnBroadcasts ? null : channel.Messages.Listener;
             await _presences.SendAsync(channel.Room, name, FlatBroadcast.ContentOf(frame.Payload), KeyOf(channel), except: own);
-            await (channel.Join.WantsAnswers ? ReplyAsync(frame) : Task.CompletedTask);
+            await (channel.Join.WantsAcks ? ReplyAsync(frame) : Task.CompletedTask);
         }
         catch (PresenceException refused) when (refused.Code == PresenceErrorCode.RateLimited)
         {
-            if (channel.Join.WantsAnswers)
+            if (channel.Join.WantsAcks)
                 throw;
 
             // Supabase reports its rate limits with a system event too.
@@ -115,7 +115,8 @@ internal sealed partial class SocketSession
     }
 
     // Resolved on each use, because the user's token can arrive after the join.
-    private string KeyOf(SocketChannel channel) => channel.Join.Key ?? Caller.UserId ?? channel.MadeKey!;
+    private string KeyOf(SocketChannel channel) => channel.Join.Key ?? Caller.UserId ?? channel.GeneratedKey!;
 
-    private static bool IsCalled(string? name, string expected) => string.Equals(name, expected, StringComparison.OrdinalIgnoreCase);
+    private static bool EqualsIgnoreCase(string? name, string expected) =>
+        string.Equals(name, expected, StringComparison.OrdinalIgnoreCase);
 }

@@ -32,7 +32,7 @@ internal sealed partial class SocketSession : IPresenceClient
 
     // Whether the client may rejoin its channels after the session was closed.
     private volatile bool _mayRejoin;
-    private bool _isOver;
+    private bool _isEnded;
 
     public SocketSession(
         SocketConnection connection,
@@ -83,7 +83,7 @@ internal sealed partial class SocketSession : IPresenceClient
                     await HandleAsync(frame);
                 if (_closedFor is { } reason && !_mayRejoin && frame.Event == Join)
                 {
-                    await RefuseForGoodAsync(frame.JoinRef ?? frame.Ref, frame.Topic, reason);
+                    await RejectPermanentlyAsync(frame.JoinRef ?? frame.Ref, frame.Topic, reason);
                 }
 
                 // The state machine would keep the parsed frame alive until the next one arrives.
@@ -94,7 +94,7 @@ internal sealed partial class SocketSession : IPresenceClient
         {
             lock (_gate)
             {
-                _isOver = true;
+                _isEnded = true;
             }
 
             await Task.WhenAll([.. _channels.Values.Select(channel => channel.Messages.EndAsync()), _presences.CloseAsync(), _closing]);
@@ -138,7 +138,7 @@ internal sealed partial class SocketSession : IPresenceClient
     {
         lock (_gate)
         {
-            if (!_isOver)
+            if (!_isEnded)
             {
                 _closing = Task.WhenAll(_closing, _connection.CloseAsync(SocketConnection.ServiceRestart, reason));
             }
@@ -147,7 +147,7 @@ internal sealed partial class SocketSession : IPresenceClient
 
     private async Task HandleAsync(SocketFrame frame)
     {
-        if (frame.IsUnread)
+        if (frame.IsUnreadable)
         {
             _metrics.Ignored();
             return;
@@ -180,10 +180,10 @@ internal sealed partial class SocketSession : IPresenceClient
         {
             // The client has disconnected.
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
             // For example, the application's authorizer has thrown.
-            LogFault(fault, LogText.Escape(frame.Event));
+            LogFault(failure, LogText.Escape(frame.Event));
             await RefuseAsync(frame, frame.Event == Join ? Refusal.Internal with { Message = "join crashed" } : Refusal.Internal);
         }
 
@@ -205,7 +205,7 @@ internal sealed partial class SocketSession : IPresenceClient
                 break;
             case var _ when channel is null:
                 throw new PresenceRefusedException("unmatched topic", PresenceErrorCode.NotJoined);
-            case var _ when frame.JoinRef is not null && !channel.IsCalled(frame.JoinRef):
+            case var _ when frame.JoinRef is not null && !channel.MatchesJoinRef(frame.JoinRef):
                 // The frame belongs to an earlier join, so ignore it.
                 break;
             case Leave:
@@ -214,8 +214,8 @@ internal sealed partial class SocketSession : IPresenceClient
             case var _ when channel.IsRealtime:
                 await HandleRealtimeAsync(frame, channel);
                 break;
-            case var _ when frame.Fault is not null:
-                throw frame.Fault.ToException();
+            case var _ when frame.Error is not null:
+                throw frame.Error.ToException();
             case "presence_update":
                 await ReplyAsync(frame, await _presences.UpdateAsync(channel.Room, SocketJoin.MetaIn(frame.Payload, "meta")));
                 break;
@@ -243,20 +243,20 @@ internal sealed partial class SocketSession : IPresenceClient
     }
 
     // Some clients join and leave without a ref, and still wait for a reply.
-    private static bool WantsNoAnswer(SocketFrame frame) => frame.Ref is null && frame.Event is not (Join or Leave);
+    private static bool WantsNoReply(SocketFrame frame) => frame.Ref is null && frame.Event is not (Join or Leave);
 
     private Task ReplyAsync(SocketFrame frame, string? @ref = null) =>
-        WantsNoAnswer(frame) ? Task.CompletedTask : _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
+        WantsNoReply(frame) ? Task.CompletedTask : _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
                 {
                     if (@ref is not null)
                         json.WriteString("ref", @ref);
                 }));
 
     private Task RefuseAsync(SocketFrame frame, Refusal reason) =>
-        WantsNoAnswer(frame)
+        WantsNoReply(frame)
             ? Task.CompletedTask
             : _connection.SendAsync(SocketFrames.Error(_connection.Version, frame, _user.Explain(reason)));
 
     [LoggerMessage(3202, LogLevel.Error, "Failed to handle the event {Event} of a socket client")]
-    private partial void LogFault(Exception fault, string @event);
+    private partial void LogFault(Exception failure, string @event);
 }

@@ -167,18 +167,18 @@ public sealed class CircuitPresenceTests : EdgeTest
         object list = new(),
             badge = new();
 
-        await page.Presence.EnterAsync(list, Room, "ann", Meta.Empty);
-        await page.Presence.EnterAsync(badge, Room, "ann", Meta.Empty);
+        await page.Presence.AddHolderAsync(list, Room, "ann", Meta.Empty);
+        await page.Presence.AddHolderAsync(badge, Room, "ann", Meta.Empty);
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => page.Presence.JoinAsync(Room, "bob"));
         Assert.Contains("as ann", refused.Message, StringComparison.Ordinal);
-        await page.Presence.ExitAsync(list, Room);
+        await page.Presence.RemoveHolderAsync(list, Room);
         await page.Presence.LeaveAsync(Room);
         Assert.Equal(["ann"], _node.Tracker.List(Room).Select(presence => presence.Key));
 
         // Alone, it may go under another name.
-        await page.Presence.EnterAsync(badge, Room, "bob", Meta.Empty);
+        await page.Presence.AddHolderAsync(badge, Room, "bob", Meta.Empty);
         Assert.Equal(["bob"], _node.Tracker.List(Room).Select(presence => presence.Key));
-        await page.Presence.ExitAsync(badge, Room);
+        await page.Presence.RemoveHolderAsync(badge, Room);
         Assert.Empty(_node.Tracker.List(Room));
     }
 

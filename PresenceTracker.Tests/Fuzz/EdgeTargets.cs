@@ -256,10 +256,10 @@ internal sealed class EdgeTargets
 
     private static void DecodeFrame(byte[] bytes, SocketVersion version)
     {
-        _ = SocketFrame.FromBinary(bytes, isCut: false);
-        _ = SocketFrame.FromBinary(bytes, isCut: true);
-        _ = SocketFrame.FromStart(bytes);
-        if (SocketFrame.Parse(bytes, version) is not { IsUnread: false } frame)
+        _ = SocketFrame.FromBinary(bytes, isTruncated: false);
+        _ = SocketFrame.FromBinary(bytes, isTruncated: true);
+        _ = SocketFrame.FromTruncated(bytes);
+        if (SocketFrame.Parse(bytes, version) is not { IsUnreadable: false } frame)
         {
             // The server would close the connection or ignore the frame.
             return;
@@ -306,7 +306,7 @@ internal sealed class EdgeTargets
 
     private static void DecodeLine(byte[] bytes)
     {
-        var item = new JsonItem(1, bytes, Fault: null);
+        var item = new JsonItem(1, bytes, Error: null);
         Assert.NotEqual(PresenceLine.TryParse(item, LeaseOf30s, Settings, out _, out var error), error is not null);
     }
 

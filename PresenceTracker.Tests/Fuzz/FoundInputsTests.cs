@@ -34,7 +34,7 @@ public sealed class FoundInputsTests
     {
         var parsed = SocketFrame.Parse(Encoding.UTF8.GetBytes(frame), version == 2 ? SocketVersion.V2 : SocketVersion.V1);
         Assert.Equal(("room:1", "\"2\""), (parsed?.Topic, parsed?.Ref));
-        Assert.NotNull(parsed?.Fault);
+        Assert.NotNull(parsed?.Error);
     }
 
     /// <summary>The JSON parser's exception would copy the invalid literal and all text after it several times.</summary>
@@ -47,7 +47,7 @@ public sealed class FoundInputsTests
         Assert.Null(SocketFrame.Parse(frame, SocketVersion.V2));
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.Null(SocketFrame.Parse(frame, SocketVersion.V2));
-        Assert.True(SocketFrame.FromStart(frame).IsUnread);
+        Assert.True(SocketFrame.FromTruncated(frame).IsUnreadable);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, frame.Length);
     }
 
@@ -63,7 +63,7 @@ public sealed class FoundInputsTests
     {
         Assert.False(
             PresenceLine.TryParse(
-                new JsonItem(1, Encoding.UTF8.GetBytes(line), Fault: null),
+                new JsonItem(1, Encoding.UTF8.GetBytes(line), Error: null),
                 Owner.Lease(TimeSpan.FromSeconds(30)),
                 new PresenceTrackerOptions().Read().Settings,
                 out _,

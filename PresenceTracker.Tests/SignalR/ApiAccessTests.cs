@@ -125,15 +125,15 @@ public sealed class ApiAccessTests
     public async Task A_topic_is_asked_for_once_and_topics_that_come_and_go_for_months_fill_no_memory()
     {
         var asked = 0;
-        var pool = new PresenceTracker.SignalR.Sending.BytePool(ListAnswers.NodeBytesMax);
-        using var answers = new ListAnswers(pool);
+        var pool = new PresenceTracker.SignalR.Sending.BytePool(ListAccessCache.NodeBytesMax);
+        using var answers = new ListAccessCache(pool);
 
         Assert.Equal((true, true, false), (await MayListAsync("room"), await MayListAsync("room"), await MayListAsync("secret")));
         Assert.Equal(2, asked);
         for (var n = 0; n < 100_000; n++)
             await MayListAsync($"match:{n}");
 
-        Assert.InRange(pool.Bytes, 1, ListAnswers.BytesMax);
+        Assert.InRange(pool.Bytes, 1, ListAccessCache.BytesMax);
         Assert.False(await MayListAsync("secret"));
 
         // Other streams fill the node's limit.

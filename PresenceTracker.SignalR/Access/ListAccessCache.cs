@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Access;
 /// a full cache is cleared.
 /// </summary>
 /// <param name="pool">Counts the memory of all streams' caches. While it is full, each cache is cleared at a much smaller size.</param>
-internal sealed class ListAnswers(BytePool pool) : IDisposable
+internal sealed class ListAccessCache(BytePool pool) : IDisposable
 {
     public const int BytesMax = 1024 * 1024;
     public const int NodeBytesMax = 16 * BytesMax;
@@ -21,19 +21,19 @@ internal sealed class ListAnswers(BytePool pool) : IDisposable
     /// <summary>Can be read from any thread.</summary>
     public IEnumerable<string> Allowed => _topics.Where(entry => entry.Value).Select(entry => entry.Key);
 
-    /// <param name="ask">Called if the answer is not cached.</param>
-    public async ValueTask<bool> MayListAsync(string topic, Func<string, ValueTask<bool>> ask)
+    /// <param name="authorize">Called if the answer is not cached.</param>
+    public async ValueTask<bool> MayListAsync(string topic, Func<string, ValueTask<bool>> authorize)
     {
-        if (_topics.TryGetValue(topic, out var may))
-            return may;
+        if (_topics.TryGetValue(topic, out var isAllowed))
+            return isAllowed;
 
-        may = await ask(topic);
+        isAllowed = await authorize(topic);
         var bytes = EntryBytes + (sizeof(char) * topic.Length);
         if (_bytes + bytes > (pool.IsFull ? SmallBytesMax : BytesMax))
             Clear();
         _bytes += bytes;
         pool.Add(bytes);
-        return _topics[topic] = may;
+        return _topics[topic] = isAllowed;
     }
 
     public void Dispose() => Clear();

@@ -7,20 +7,21 @@ namespace PresenceTracker.SignalR.Http;
 /// Lets an application's own route take precedence over an API route that was added after the first release. Otherwise, upgrading this
 /// package could make requests fail with an ambiguous match.
 /// </summary>
-internal sealed class LaterRoutes : MatcherPolicy, IEndpointSelectorPolicy
+internal sealed class OverridableRoutes : MatcherPolicy, IEndpointSelectorPolicy
 {
     /// <summary>The endpoint metadata that marks a route as overridable.</summary>
-    public static object Mark { get; } = new LaterRoutes();
+    public static object Metadata { get; } = new OverridableRoutes();
 
     public override int Order => 0;
 
-    public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => ContainsDynamicEndpoints(endpoints) || endpoints.Any(IsLater);
+    public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) =>
+        ContainsDynamicEndpoints(endpoints) || endpoints.Any(IsOverridable);
 
     public Task ApplyAsync(HttpContext httpContext, CandidateSet candidates)
     {
         for (var ours = 0; ours < candidates.Count; ours++)
         {
-            if (!candidates.IsValidCandidate(ours) || !IsLater(candidates[ours].Endpoint))
+            if (!candidates.IsValidCandidate(ours) || !IsOverridable(candidates[ours].Endpoint))
                 continue;
 
             if (
@@ -43,7 +44,7 @@ internal sealed class LaterRoutes : MatcherPolicy, IEndpointSelectorPolicy
     private static bool IsAsSpecific(Endpoint other, Endpoint ours)
     {
         if (
-            IsLater(other)
+            IsOverridable(other)
             || other is not RouteEndpoint { RoutePattern: var theirs }
             || ours is not RouteEndpoint { RoutePattern: var own }
         )
@@ -54,5 +55,5 @@ internal sealed class LaterRoutes : MatcherPolicy, IEndpointSelectorPolicy
         return Math.Truncate(theirs.InboundPrecedence * scale) <= own.InboundPrecedence * scale;
     }
 
-    private static bool IsLater(Endpoint endpoint) => endpoint.Metadata.GetMetadata<LaterRoutes>() is not null;
+    private static bool IsOverridable(Endpoint endpoint) => endpoint.Metadata.GetMetadata<OverridableRoutes>() is not null;
 }

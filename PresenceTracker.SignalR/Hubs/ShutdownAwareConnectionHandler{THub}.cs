@@ -8,7 +8,7 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Rejects hub connections during shutdown, and attaches a <see cref="ClientActivity"/> to all others.</summary>
-internal class LateHubConnectionHandler<THub>(
+internal class ShutdownAwareConnectionHandler<THub>(
     HubLifetimeManager<THub> lifetimeManager,
     IServiceProvider services,
     IHubProtocolResolver protocolResolver,
