@@ -11,7 +11,7 @@ internal static class Bans
         : null;
 
     /// <summary>Whether the key is banned from all topics.</summary>
-    public static bool KeepOutOfAll(Tracker tracker, string key) => tracker.FindBan("", key) is not null;
+    public static bool IsBannedEverywhere(Tracker tracker, string key) => tracker.FindBan("", key) is not null;
 
     /// <exception cref="PresenceRefusedException">The key is banned from the topic, or the topic is reserved.</exception>
     public static void Check(Tracker tracker, string topic, string? key)

@@ -10,7 +10,7 @@ internal sealed class FeedMessage : SharedPayload
     private const string StateName = "presence_state";
 
     private readonly Func<MetaExtras, bool, PresencePayload>? _encode;
-    private readonly bool _hasMarks;
+    private readonly bool _needsEscaping;
     private readonly EncodingCache _encodings = new((int)FeedFormat.Count, isWeak: false);
     private bool _isReserved;
 
@@ -21,9 +21,9 @@ internal sealed class FeedMessage : SharedPayload
     /// <param name="encode">
     /// Encodes the presences with the given extras. Its flag enables the key escaping of <see cref="PrototypeNames"/>.
     /// </param>
-    /// <param name="hasMarks">Whether any key must be escaped for Phoenix clients.</param>
-    private FeedMessage(string name, string topic, Func<MetaExtras, bool, PresencePayload> encode, bool hasMarks)
-        : this(name, topic, encode(MetaExtras.None, false)) => (_encode, _hasMarks) = (encode, hasMarks);
+    /// <param name="needsEscaping">Whether any key must be escaped for Phoenix clients.</param>
+    private FeedMessage(string name, string topic, Func<MetaExtras, bool, PresencePayload> encode, bool needsEscaping)
+        : this(name, topic, encode(MetaExtras.None, false)) => (_encode, _needsEscaping) = (encode, needsEscaping);
 
     public string Name { get; }
 
@@ -42,7 +42,7 @@ internal sealed class FeedMessage : SharedPayload
     public Func<MetaExtras, IEnumerable<ReadOnlyMemory<byte>>>? Chunks { get; private init; }
 
     /// <summary>The payload with its keys escaped for Phoenix clients.</summary>
-    public PresencePayload MarkedPayload => _hasMarks ? _encode!(MetaExtras.None, true) : Payload;
+    public PresencePayload EscapedPayload => _needsEscaping ? _encode!(MetaExtras.None, true) : Payload;
 
     /// <summary>Whether it is a state or a diff, to which <see cref="MetaExtras"/> apply.</summary>
     public bool HasPresences => _encode is not null;
@@ -56,8 +56,8 @@ internal sealed class FeedMessage : SharedPayload
         new(
             StateName,
             view.Topic,
-            (extras, withMarks) => PresencePayload.State(view, fields, extras, withMarks),
-            view.Keys.Any(PrototypeNames.Has)
+            (extras, escapeKeys) => PresencePayload.State(view, fields, extras, escapeKeys),
+            view.Keys.Any(PrototypeNames.NeedsEscaping)
         )
         {
             View = view,
@@ -83,8 +83,8 @@ internal sealed class FeedMessage : SharedPayload
             : new FeedMessage(
                 "presence_diff",
                 after.Topic,
-                (extras, withMarks) => PresencePayload.Diff(diff, fields, extras, withMarks),
-                diff.HasKey(PrototypeNames.Has)
+                (extras, escapeKeys) => PresencePayload.Diff(diff, fields, extras, escapeKeys),
+                diff.HasKey(PrototypeNames.NeedsEscaping)
             )
             {
                 Version = after.Version,

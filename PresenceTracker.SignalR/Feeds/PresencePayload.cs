@@ -23,21 +23,21 @@ internal sealed class PresencePayload
     public ReadOnlySpan<byte> Utf8 => _deferred is null ? _utf8 : _deferred.Value.Utf8;
 
     /// <param name="fields">The enricher's fields, by key.</param>
-    /// <param name="withMarks">Whether to escape keys for Phoenix clients.</param>
+    /// <param name="escapeKeys">Whether to escape keys for Phoenix clients.</param>
     public static PresencePayload State(
         TopicView view,
         IReadOnlyDictionary<string, Meta> fields,
         MetaExtras extras = MetaExtras.None,
-        bool withMarks = false
-    ) => new(json => PhoenixJson.WriteState(json, view, extras, fields, withMarks));
+        bool escapeKeys = false
+    ) => new(json => PhoenixJson.WriteState(json, view, extras, fields, escapeKeys));
 
     /// <inheritdoc cref="State"/>
     public static PresencePayload Diff(
         PhoenixDiff diff,
         IReadOnlyDictionary<string, Meta> fields,
         MetaExtras extras = MetaExtras.None,
-        bool withMarks = false
-    ) => new(json => PhoenixJson.WriteDiff(json, diff, extras, fields, withMarks));
+        bool escapeKeys = false
+    ) => new(json => PhoenixJson.WriteDiff(json, diff, extras, fields, escapeKeys));
 
     /// <summary><c>{"keys": number, "metas": number}</c>.</summary>
     public static PresencePayload Count(TopicCount count) =>

@@ -178,22 +178,22 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink
         _isClosing = true;
 
         // A SignalR client reconnects automatically only if the server allows it.
-        var mayReturn = _first.UserId is null || !Bans.KeepOutOfAll(_tracker, _first.UserId);
-        if (!mayReturn)
+        var mayReconnect = _first.UserId is null || !Bans.IsBannedEverywhere(_tracker, _first.UserId);
+        if (!mayReconnect)
             reason = reason with { Code = PresenceErrorCode.Banned };
 
         // Does not wait for a client that has stopped reading.
-        await SayWhyAsync().WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (mayReturn)
+        await SendReasonAsync().WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (mayReconnect)
             Abort();
         else
             _connection.Abort();
 
-        async Task SayWhyAsync()
+        async Task SendReasonAsync()
         {
             if (WantsNotices)
                 await NotifyAsync("presence_closing", PresencePayload.Notice(reason));
-            await _connection.WriteAsync(new CloseMessage(reason.Message.Length == 0 ? "removed" : reason.Message, mayReturn));
+            await _connection.WriteAsync(new CloseMessage(reason.Message.Length == 0 ? "removed" : reason.Message, mayReconnect));
         }
     }
 

@@ -12,7 +12,7 @@ internal static class HubCredentials
 
     /// <summary>Call it for each request to <c>MapPresenceHub</c>. An application's own hub has SignalR's option instead.</summary>
     /// <returns>False if the token has expired.</returns>
-    public static bool TryKeep(HttpContext context)
+    public static bool TryStore(HttpContext context)
     {
         if (!Credentials.TryRead(context, out var credentials))
             return false;

@@ -20,7 +20,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <param name="meta">A JSON object; null for an empty one.</param>
     /// <returns>The ref of the presence.</returns>
     public virtual Task<string> Join(string topic, string? key, JsonElement? meta) =>
-        presence.JoinAsClientAsync(Context, topic, key, Accepted(meta));
+        presence.JoinAsClientAsync(Context, topic, key, ParseMeta(meta));
 
     /// <inheritdoc cref="HubPresence.WatchAsync"/>
     public virtual Task Watch(string topic) => presence.WatchAsClientAsync(Context, topic);
@@ -29,7 +29,7 @@ public class PresenceHub(HubPresence presence) : Hub
     public virtual Task WatchCount(string topic) => presence.WatchCountAsync(Context, topic);
 
     /// <inheritdoc cref="HubPresence.UpdateAsync(HubCallerContext, string, Meta)"/>
-    public virtual Task<string> Update(string topic, JsonElement? meta) => presence.UpdateAsClientAsync(Context, topic, Accepted(meta));
+    public virtual Task<string> Update(string topic, JsonElement? meta) => presence.UpdateAsClientAsync(Context, topic, ParseMeta(meta));
 
     /// <inheritdoc cref="HubPresence.LeaveAsync"/>
     public virtual Task Leave(string topic) => presence.LeaveAsClientAsync(Context, topic);
@@ -81,7 +81,7 @@ public class PresenceHub(HubPresence presence) : Hub
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;
 
     // SignalR hides the message of any other exception from the client.
-    private static Meta Accepted(JsonElement? meta)
+    private static Meta ParseMeta(JsonElement? meta)
     {
         try
         {

@@ -46,7 +46,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         if (canRenewTokens)
             hub.WithMetadata(HubTokenValidator.RenewableEndpoint);
         hub.Add(ExpiryGuard.AddTo);
-        return DirectUpgrade.OfferTo(hub);
+        return DirectUpgrade.EnableFor(hub);
     }
 
     /// <summary>
@@ -62,7 +62,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     }
 
     private static Task CheckExpiryAsync(HttpContext context, RequestDelegate next) =>
-        HubCredentials.TryKeep(context) ? next(context) : Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
+        HubCredentials.TryStore(context) ? next(context) : Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
 
     private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)
     {
@@ -80,7 +80,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         // phoenix.js sends its authToken with polls but not with POST requests, so the token of an open session is accepted instead.
         if (context.GetEndpoint()?.Metadata.GetMetadata<LongPollEndpoint>() is { } polling)
         {
-            return polling.IsOfOpen(context.Request) ? next(context) : LongPollEndpoint.ForbidAsync(context.Response, refusal);
+            return polling.BelongsToOpenSession(context.Request) ? next(context) : LongPollEndpoint.ForbidAsync(context.Response, refusal);
         }
 
         return refusal.ToProblem(context.Response).ExecuteAsync(context);

@@ -44,7 +44,7 @@ internal sealed class UserTrackingFilter<THub>(
         var client = connections.OfAnyProtocol(context.Context);
         if (
             client.Caller.UserId is { } userId
-            && Bans.KeepOutOfAll(tracker, userId)
+            && Bans.IsBannedEverywhere(tracker, userId)
             && Bans.RefusalOf(tracker, _options.Topic, userId) is { } ban
         )
         {

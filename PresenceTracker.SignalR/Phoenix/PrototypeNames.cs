@@ -29,11 +29,11 @@ internal static class PrototypeNames
         .GetAlternateLookup<ReadOnlySpan<char>>();
 
     /// <summary>Whether the key is sent to Phoenix clients under a different name.</summary>
-    public static bool Has(string key) => Names.Contains(key.AsSpan().TrimEnd(EscapeSuffix));
+    public static bool NeedsEscaping(string key) => Names.Contains(key.AsSpan().TrimEnd(EscapeSuffix));
 
     /// <summary>
     /// The key as sent to Phoenix clients. An affected key gets a zero-width space appended, even if it already ends in one, so no two keys
     /// collide.
     /// </summary>
-    public static string Escape(string key) => Has(key) ? key + EscapeSuffix : key;
+    public static string Escape(string key) => NeedsEscaping(key) ? key + EscapeSuffix : key;
 }

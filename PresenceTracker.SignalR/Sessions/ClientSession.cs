@@ -37,8 +37,8 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     private readonly Lock _gate = new();
     private volatile string[] _userIds = [];
     private HashSet<string>? _keys;
-    private ITimer? _expiry;
-    private ITimer? _anonymous;
+    private ITimer? _expiryTimer;
+    private ITimer? _authenticationTimer;
     private Refusal? _closedFor;
     private int _epoch;
     private bool _isDisposed;
@@ -94,7 +94,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         FollowIdentity();
         if (!_options.AllowAnonymous && Kind is (ClientKind.Socket or ClientKind.LongPoll) && IsStillAnonymous)
         {
-            _anonymous = _registry.Time.CreateTimer(
+            _authenticationTimer = _registry.Time.CreateTimer(
                 static session => ((ClientSession)session!).CloseIfStillAnonymous(),
                 this,
                 AuthenticateWithin,
@@ -120,7 +120,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     public Task IdentityChangedAsync()
     {
         FollowIdentity();
-        if (_anonymous is not null && !IsStillAnonymous)
+        if (_authenticationTimer is not null && !IsStillAnonymous)
             _registry.Unauthenticated.Remove(this);
         return ReauthorizeAsync();
     }
@@ -234,12 +234,12 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
                 return;
 
             _isDisposed = true;
-            _expiry?.Dispose();
-            _anonymous?.Dispose();
+            _expiryTimer?.Dispose();
+            _authenticationTimer?.Dispose();
             _registry.Remove(this, _userIds.Union(_keys ?? []));
         }
 
-        if (_anonymous is not null)
+        if (_authenticationTimer is not null)
             _registry.Unauthenticated.Remove(this);
         Interlocked.CompareExchange(ref _closedFor, Refusal.ConnectionClosed, null);
         Outbox.Close();
@@ -266,10 +266,10 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
                 _registry.AddUser(userId, this);
             }
 
-            if (expiresAt is not null && _expiry is null)
+            if (expiresAt is not null && _expiryTimer is null)
             {
                 using var unlinked = ExecutionContext.SuppressFlow();
-                _expiry = _registry.Time.CreateTimer(
+                _expiryTimer = _registry.Time.CreateTimer(
                     static session => ((ClientSession)session!).CheckExpiry(),
                     this,
                     Timeout.InfiniteTimeSpan,
@@ -310,7 +310,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
             {
                 var due = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min(left.TotalMilliseconds, TimerMax.TotalMilliseconds)));
                 if (!_isDisposed)
-                    _expiry?.Change(due, Timeout.InfiniteTimeSpan);
+                    _expiryTimer?.Change(due, Timeout.InfiniteTimeSpan);
             }
         }
         else if (_options.CloseOnAuthenticationExpiration)

@@ -116,7 +116,7 @@ internal sealed partial class ConnectionPresences
         var updated = await _tracker.UpdateAsync(topic, joined.Key!, _owner, meta);
         if (updated.Status == TrackStatus.NotTracked)
         {
-            throw NotIn(topic);
+            throw NotJoined(topic);
         }
 
         joined.OnUpdatePublished(updated.Ref!, meta, _time);

@@ -106,7 +106,7 @@ internal sealed partial class ConnectionPresences
     public void SocketLost()
     {
         _hasLostSocket = true;
-        Hold();
+        StartLeaveGrace();
     }
 
     /// <summary>The connection has resumed. Lists its presences again, even after the leave grace, unless they were removed.</summary>
@@ -139,7 +139,7 @@ internal sealed partial class ConnectionPresences
         });
     }
 
-    private static PresenceRefusedException NotIn(string topic) =>
+    private static PresenceRefusedException NotJoined(string topic) =>
         new($"This connection {LegacyFragments.NotJoined} {topic}.", PresenceErrorCode.NotJoined);
 
     internal static PresenceRefusedException NotPresent() =>
@@ -161,7 +161,7 @@ internal sealed partial class ConnectionPresences
     private JoinedTopic TopicOf(string topic)
     {
         ArgumentNullException.ThrowIfNull(topic);
-        return _topics.GetValueOrDefault(topic) ?? throw NotIn(topic);
+        return _topics.GetValueOrDefault(topic) ?? throw NotJoined(topic);
     }
 
     private void OnPresenceRemoved(string topic)
@@ -221,13 +221,13 @@ internal sealed partial class ConnectionPresences
                 if (_hasLostSocket)
                 {
                     // The socket broke during the call, and anything that it tracked has marked the connection as alive again.
-                    Hold();
+                    StartLeaveGrace();
                 }
             }
         });
 
     // The user may return on a new connection, so this one must not count toward their limits.
-    private void Hold()
+    private void StartLeaveGrace()
     {
         Session.HasLostSocket = true;
         _tracker.ConnectionTimedOut(_client.Caller.ConnectionId, _client.Silence);

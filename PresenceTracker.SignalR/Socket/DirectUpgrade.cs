@@ -25,7 +25,7 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
     public bool IsUpgradableRequest => upgrade.IsUpgradableRequest;
 
     /// <summary>Applies to the WebSockets of these endpoints.</summary>
-    public static TBuilder OfferTo<TBuilder>(TBuilder endpoints)
+    public static TBuilder EnableFor<TBuilder>(TBuilder endpoints)
         where TBuilder : IEndpointConventionBuilder
     {
         endpoints.Add(endpoint =>

@@ -45,7 +45,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         RespondAsync(response, StatusCodes.Status403Forbidden, refusal: refusal);
 
     /// <summary>Whether the request has the token of an open session. Only a client that was allowed to connect knows one.</summary>
-    public bool IsOfOpen(HttpRequest request) => _sockets.ContainsKey(TokenOf(request));
+    public bool BelongsToOpenSession(HttpRequest request) => _sockets.ContainsKey(TokenOf(request));
 
     public async Task HandleAsync(HttpContext context)
     {

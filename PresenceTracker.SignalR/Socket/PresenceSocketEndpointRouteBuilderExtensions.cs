@@ -43,7 +43,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         pipeline.Run(AcceptAsync);
 
         // Map all HTTP methods: over HTTP/2, which browsers use with TLS, a WebSocket starts with CONNECT instead of GET.
-        DirectUpgrade.OfferTo(group.Map(pattern, pipeline.Build())).WithDisplayName("Presence socket").ExcludeFromDescription();
+        DirectUpgrade.EnableFor(group.Map(pattern, pipeline.Build())).WithDisplayName("Presence socket").ExcludeFromDescription();
         if (pattern.EndsWith(WebSocketPath, StringComparison.Ordinal))
         {
             var polling = new LongPollEndpoint(endpoints.ServiceProvider);

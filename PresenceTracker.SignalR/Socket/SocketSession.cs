@@ -125,7 +125,7 @@ internal sealed partial class SocketSession : IPresenceClient
         SocketFrames.PushRest(
             format == FeedFormat.SocketV1 ? SocketVersion.V1 : SocketVersion.V2,
             message.Name,
-            message.MarkedPayload.Utf8
+            message.EscapedPayload.Utf8
         );
 
     // A Supabase channel that changes between public and private keeps its name, and the feed of its former room ends a little later.
