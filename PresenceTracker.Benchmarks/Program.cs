@@ -32,9 +32,9 @@ if (args is [ClientsProgram.Name, .. var clients])
     return 0;
 }
 
-if (args is [EdgeProgram.Name])
+if (args is [BaselineSocketProgram.Name])
 {
-    await EdgeProgram.RunAsync();
+    await BaselineSocketProgram.RunAsync();
     return 0;
 }
 

@@ -31,7 +31,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
         // Our handler records each circuit's last sign of life. The last registration wins, so replace only SignalR's default.
         var handler = typeof(HubConnectionHandler<>);
         if (builder.Services.LastOrDefault(service => service.ServiceType == handler)?.ImplementationType == handler)
-            builder.Services.AddSingleton(handler, typeof(LateHubConnectionHandler<>));
+            builder.Services.AddSingleton(handler, typeof(ShutdownAwareConnectionHandler<>));
 
         SessionRegistry.AddTo(builder.Services);
         builder.Services.TryAddSingleton(services =>

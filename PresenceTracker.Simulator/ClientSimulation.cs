@@ -73,7 +73,7 @@ internal sealed class ClientSimulation
             _convergedAfter,
             _cluster.Events.Elapsed * Nodes,
             _cluster.Events.HandledCount,
-            _cluster.Marks,
+            _cluster.Coverage,
             _cluster.Trace.Hash
         )
         {
@@ -103,7 +103,7 @@ internal sealed class ClientSimulation
             }
 
             AdvanceUntil("the faults are over", () => !_player.IsBusy);
-            Advance(_schedule.NextCalm());
+            Advance(_schedule.NextQuietPeriod());
         } while (_cluster.Events.Now < end);
         _clients.Stop();
     }
@@ -130,7 +130,7 @@ internal sealed class ClientSimulation
 
     private RunFailure? CheckHistory()
     {
-        var result = Judgement.Of(_history, _cluster.Events.Elapsed);
+        var result = HistoryResult.Of(_history, _cluster.Events.Elapsed);
         Record("writes", _history.Writes.Count);
         Record("writes acknowledged", _history.Writes.Count(write => write.IsAcknowledged));
         Record("joins shown", _history.Sessions.Sum(session => session.Shown.Count));
@@ -139,14 +139,17 @@ internal sealed class ClientSimulation
         Record("seconds for which a node had to list a key, judged", result.Lost.Checked.TotalSeconds);
         Record("seconds for which a node must not list an ended presence", result.Ghosts.Required.TotalSeconds);
         Record("seconds for which a node must not list an ended presence, judged", result.Ghosts.Checked.TotalSeconds);
-        return result.Breaches is [var first, ..]
-            ? new RunFailure($"{result.Breaches.Count} breaches:\n{string.Join('\n', result.Breaches.Take(ViolationsShown))}", first.Rule)
+        return result.Violations is [var first, ..]
+            ? new RunFailure(
+                $"{result.Violations.Count} breaches:\n{string.Join('\n', result.Violations.Take(ViolationsShown))}",
+                first.Rule
+            )
             : null;
 
-        void Record(string what, double count) => _cluster.Marks.Add(what, (long)count);
+        void Record(string what, double count) => _cluster.Coverage.Add(what, (long)count);
     }
 
-    private void Advance(TimeSpan span) => _cluster.Events.Pass(span);
+    private void Advance(TimeSpan span) => _cluster.Events.Advance(span);
 
     private void AdvanceUntil(string what, Func<bool> condition)
     {

@@ -39,7 +39,7 @@ internal sealed class SimulatedCluster
         SeedAddresses = [.. Enumerable.Range(0, options.SeedNodes).Select(AddressOf)];
         Network = new SimulatedNetwork(this, prng.Fork());
         BanModerator = new BanModerator(this);
-        Silences = new LinkDisruptions(options.Nodes);
+        Disruptions = new LinkDisruptions(options.Nodes);
         Workload = new Workload(this, prng.Fork());
         Faults = new FaultSchedule(this, prng.Fork());
         Receiver = new SimulatedReceiver(this);
@@ -64,11 +64,11 @@ internal sealed class SimulatedCluster
     /// <summary>The true time in Unix milliseconds.</summary>
     public long UnixMilliseconds => (long)(WallClockStart + Events.Elapsed).TotalMilliseconds;
 
-    public LinkDisruptions Silences { get; }
+    public LinkDisruptions Disruptions { get; }
 
     public Truth Truth { get; } = new();
 
-    public CoverageCounters Marks { get; } = new();
+    public CoverageCounters Coverage { get; } = new();
 
     public TraceWriter Trace { get; }
 
@@ -92,14 +92,14 @@ internal sealed class SimulatedCluster
         {
             // Count the clock jump now, when it first affects an incarnation counter.
             _haveSteppedClocks[slot] = false;
-            Marks.Add(FaultKind.ClockStep);
+            Coverage.Add(FaultKind.ClockStep);
         }
 
         var self = new NodeId(AddressOf(slot), new Incarnation(counter, _processes.NextUInt64()));
         var drift = _driftMax == 0 ? 0 : _processes.Between(-_driftMax, _driftMax);
         if (drift != 0)
         {
-            Marks.Add(FaultKind.ClockDrift);
+            Coverage.Add(FaultKind.ClockDrift);
         }
 
         var clock = new SimulatedClock(Events, ClockBeginningMax * _processes.NextDouble(), drift);
@@ -147,8 +147,8 @@ internal sealed class SimulatedCluster
         }
 
         var lateness = node.Slowness * _localDelays.NextDouble();
-        Marks.Add(FaultKind.SlowNode);
-        Silences.Record(node.Slot, Events.Now + lateness);
+        Coverage.Add(FaultKind.SlowNode);
+        Disruptions.Record(node.Slot, Events.Now + lateness);
         return lateness;
     }
 

@@ -104,7 +104,7 @@ internal sealed class Simulation
             _convergedAfter,
             _nodeTime,
             _cluster.Events.HandledCount,
-            _cluster.Marks,
+            _cluster.Coverage,
             _cluster.Trace.Hash
         );
     }
@@ -180,9 +180,9 @@ internal sealed class Simulation
             Advance(Second, Second);
         }
 
-        _cluster.Check(checker => checker.RestBegan(_cluster));
+        _cluster.Check(checker => checker.IdleBegan(_cluster));
         Advance(IdleDuration, Second);
-        _cluster.Check(checker => checker.AtRest(_cluster));
+        _cluster.Check(checker => checker.IdleEnded(_cluster));
         CheckBroadcastTree();
         if (Convergence.Missing(_cluster) is { } missing)
         {
@@ -251,7 +251,7 @@ internal sealed class Simulation
             return;
 
         if (_cluster.Running.DistinctBy(node => node.Overlay!.IsActive).Count() > 1)
-            _cluster.Marks.Add("pushed while only some nodes use the overlay");
+            _cluster.Coverage.Add("pushed while only some nodes use the overlay");
         foreach (var origin in _cluster.Running.DistinctBy(node => node.Overlay!.IsActive).OrderBy(node => node.Overlay!.IsActive).ToList())
         {
             _cluster.Workload.Join(origin);
@@ -281,7 +281,7 @@ internal sealed class Simulation
                 )
             )
             {
-                _cluster.Marks.Add("message awaited");
+                _cluster.Coverage.Add("message awaited");
                 if (node.Delivery.LastFrom(sender) == sender.Delivery.LastSent)
                     continue;
 

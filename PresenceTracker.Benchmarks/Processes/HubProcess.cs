@@ -46,11 +46,11 @@ internal sealed class HubProcess : IAsyncDisposable
             start.Environment["DOTNET_TieredPGO"] = "0";
         });
 
-    /// <summary>Bare WebSockets: <see cref="EdgeProgram"/>.</summary>
-    public static Task<HubProcess> StartBaselineAsync() => StartAsync([EdgeProgram.Name], WarmUpQuickly);
+    /// <summary>Bare WebSockets: <see cref="BaselineSocketProgram"/>.</summary>
+    public static Task<HubProcess> StartBaselineAsync() => StartAsync([BaselineSocketProgram.Name], WarmUpQuickly);
 
     /// <summary>Bare WebSockets on one CPU core, with .NET's default JIT settings.</summary>
-    public static Task<HubProcess> StartUntunedBaselineAsync(int core) => StartAsync([EdgeProgram.Name], DisableSpinning, core);
+    public static Task<HubProcess> StartUntunedBaselineAsync(int core) => StartAsync([BaselineSocketProgram.Name], DisableSpinning, core);
 
     /// <summary>The Host with its defaults.</summary>
     public static Task<HubProcess> StartHostAsync() => StartHostAsync([], core: null);
@@ -77,7 +77,7 @@ internal sealed class HubProcess : IAsyncDisposable
             {
                 // A full pipe would block the Host's logger.
                 _ = process.StandardOutput.BaseStream.CopyToAsync(Stream.Null);
-                return new HubProcess(process, url + EdgeProgram.Path, node);
+                return new HubProcess(process, url + BaselineSocketProgram.Path, node);
             }
         }
 

@@ -13,7 +13,7 @@ internal static class LineText
         return $"{line.What}: {string.Join("; ", values)}{(line.Targets.IsEmpty ? "" : " | ")}{string.Join("; ", line.Targets.Select(Of))}";
     }
 
-    public static string Of(Bar target) =>
+    public static string Of(Target target) =>
         $"{Number(target.Measured)} {target.What} (target {(target.IsMinimum ? "≥" : "≤")} {Number(target.Limit)}): {(target.IsMet ? "met" : "missed")}";
 
     public static string Number(double value) =>

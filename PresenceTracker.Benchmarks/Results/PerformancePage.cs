@@ -83,7 +83,7 @@ internal static class PerformancePage
         return $"{line.What} | {LineText.Number(line.Ours)}{line.Unit} | {string.Join("<br>", peers)}";
     }
 
-    private static string TextOf(Bar target) =>
+    private static string TextOf(Target target) =>
         $"{LineText.Number(target.Measured)} {target.What} ({(target.IsMinimum ? '≥' : '≤')} {LineText.Number(target.Limit)})";
 
     private static string FileOf(DirectoryInfo figures, Scenario scenario) => Path.Combine(figures.FullName, $"{scenario.Name}.json");

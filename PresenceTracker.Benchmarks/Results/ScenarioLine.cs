@@ -11,6 +11,6 @@ internal sealed record ScenarioLine(
     string Unit,
     double Ours,
     ImmutableArray<PeerValue> Peers,
-    [property: JsonPropertyName("Bars")] ImmutableArray<Bar> Targets,
+    [property: JsonPropertyName("Bars")] ImmutableArray<Target> Targets,
     PlotPoint? Point = null
 );

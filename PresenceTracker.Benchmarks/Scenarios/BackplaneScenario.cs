@@ -63,7 +63,7 @@ internal sealed class BackplaneScenario : Scenario
     private static IReadOnlyList<ScenarioLine> Lines(Figures ours, Figures? redis)
     {
         PeerValue[] RedisValue(Func<Figures, double> value) => redis is null ? [] : [new PeerValue("Redis", value(redis))];
-        Bar[] target = redis is null ? [] : [Bar.AtMost("of Redis", ours.CpuMicroseconds / redis.CpuMicroseconds, 1)];
+        Target[] target = redis is null ? [] : [Target.AtMost("of Redis", ours.CpuMicroseconds / redis.CpuMicroseconds, 1)];
         return
         [
             new("CPU time per message", " µs", ours.CpuMicroseconds, [.. RedisValue(figures => figures.CpuMicroseconds)], [.. target]),

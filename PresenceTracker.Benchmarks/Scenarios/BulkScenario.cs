@@ -33,7 +33,7 @@ internal sealed class BulkScenario : Scenario
             times.Add(await PostAsync(http, post));
         }
 
-        return [new("until all are accepted", " s", times[0], [new("last request", times[^1])], [Bar.AtMost("s", times[0], 5)])];
+        return [new("until all are accepted", " s", times[0], [new("last request", times[^1])], [Target.AtMost("s", times[0], 5)])];
     }
 
     private static async Task ReadyAsync(HttpClient http, int nodes)

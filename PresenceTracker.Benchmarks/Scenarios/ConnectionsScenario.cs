@@ -48,11 +48,11 @@ internal sealed class ConnectionsScenario(int perHost, int seconds) : Scenario
                 " KB",
                 ours.Kilobytes,
                 [new("baseline", baseline.Kilobytes)],
-                [Bar.AtMost("of the baseline", ours.Kilobytes / baseline.Kilobytes, 1.2)]
+                [Target.AtMost("of the baseline", ours.Kilobytes / baseline.Kilobytes, 1.2)]
             ),
             new("until all have joined", " s", ours.Joins.TotalSeconds, [], []),
-            new("updates delivered to all members", "/s", ours.PerSecond, [], [Bar.AtLeast("per second", ours.PerSecond, 990)]),
-            new("users missing from a list", "", ours.Gone, [], [Bar.AtMost("times", ours.Gone, 0)]),
+            new("updates delivered to all members", "/s", ours.PerSecond, [], [Target.AtLeast("per second", ours.PerSecond, 990)]),
+            new("users missing from a list", "", ours.Gone, [], [Target.AtMost("times", ours.Gone, 0)]),
             new("latency to all members, median", " ms", ours.Times.Median, [], []),
             new("latency to all members, p99", " ms", ours.Times.Percentile99, [], []),
             new("longest latency", " ms", ours.Times.Longest, [], []),

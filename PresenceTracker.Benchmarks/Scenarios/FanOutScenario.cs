@@ -26,7 +26,7 @@ internal sealed class FanOutScenario : Scenario
                 roomSize: 10,
                 perSecond: 500,
                 progress,
-                (ours, baseline) => [Bar.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1.2)],
+                (ours, baseline) => [Target.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1.2)],
                 _ => []
             ),
             .. await CompareAsync(
@@ -35,8 +35,8 @@ internal sealed class FanOutScenario : Scenario
                 roomSize: 500,
                 perSecond: 100,
                 progress,
-                (ours, baseline) => [Bar.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1)],
-                ours => [Bar.AtMost("ms", ours.Times.Median, 30)]
+                (ours, baseline) => [Target.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1)],
+                ours => [Target.AtMost("ms", ours.Times.Median, 30)]
             ),
         ];
 
@@ -46,8 +46,8 @@ internal sealed class FanOutScenario : Scenario
         int roomSize,
         int perSecond,
         Action<string> progress,
-        Func<Figures, Figures, Bar[]> cpuTargets,
-        Func<Figures, Bar[]> latencyTargets
+        Func<Figures, Figures, Target[]> cpuTargets,
+        Func<Figures, Target[]> latencyTargets
     )
     {
         async Task<Figures> MeasureAsync(string name, Func<Task<HubProcess>> startAsync)

@@ -43,15 +43,15 @@ internal sealed class FloodScenario : Scenario
         [
             new("messages published", "/s", published, [new("read by a subscriber", await reading / Duration.TotalSeconds)], []),
             new("presence latency, median", " ms", times.Median, [], []),
-            new("presence latency, p99", " ms", times.Percentile99, [], [Bar.AtMost("ms", times.Percentile99, 50)]),
-            new("checks that found a suspect node", "", suspicions, [], [Bar.AtMost("checks", suspicions, 0)]),
+            new("presence latency, p99", " ms", times.Percentile99, [], [Target.AtMost("ms", times.Percentile99, 50)]),
+            new("checks that found a suspect node", "", suspicions, [], [Target.AtMost("checks", suspicions, 0)]),
             new("peak memory", " MB", peak / Megabyte, [new("before", before / Megabyte)], []),
             new(
                 "heap 5 s after the flood",
                 " MB",
                 heap / Megabyte,
                 [new("before", heapBefore / Megabyte)],
-                [Bar.AtMost("MB more", (heap - heapBefore) / Megabyte, 5)]
+                [Target.AtMost("MB more", (heap - heapBefore) / Megabyte, 5)]
             ),
         ];
     }

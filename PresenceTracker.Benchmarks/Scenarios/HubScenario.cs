@@ -67,14 +67,14 @@ internal sealed class HubScenario : Scenario
             // Quiet rooms must not be batched. Even the shortest batch window would add more than this.
             quiet.Median with
             {
-                Targets = [.. quiet.Median.Peers.Select(peer => Bar.AtMost("ms above Redis", quiet.Median.Ours - peer.Value, 1))],
+                Targets = [.. quiet.Median.Peers.Select(peer => Target.AtMost("ms above Redis", quiet.Median.Ours - peer.Value, 1))],
             },
             quiet.Percentile99,
             WithRatioTarget(cursors.Cpu, 0.7),
             cursors.Median,
             cursors.Percentile99 with
             {
-                Targets = [Bar.AtMost("ms", cursors.Percentile99.Ours, 60)],
+                Targets = [Target.AtMost("ms", cursors.Percentile99.Ours, 60)],
             },
             busy.Cpu,
             busy.Median,
@@ -105,7 +105,7 @@ internal sealed class HubScenario : Scenario
         return
         [
             new($"{MassLogin.Name}, until every client lists all users", " s", (await connecting).TotalSeconds, [], []),
-            new($"{MassLogin.Name}, dropped clients", "", dropped, [], [Bar.AtMost("clients", dropped, 0)]),
+            new($"{MassLogin.Name}, dropped clients", "", dropped, [], [Target.AtMost("clients", dropped, 0)]),
             new($"{MassLogin.Name}, median latency in other topics", " ms", otherTopics.Median, [], []),
             new($"{MassLogin.Name}, p99 latency in other topics", " ms", otherTopics.Percentile99, [], []),
         ];
@@ -169,7 +169,7 @@ internal sealed class HubScenario : Scenario
     private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit) =>
         line with
         {
-            Targets = [.. line.Peers.Select(peer => Bar.AtMost($"of {peer.Name}", line.Ours / peer.Value, limit))],
+            Targets = [.. line.Peers.Select(peer => Target.AtMost($"of {peer.Name}", line.Ours / peer.Value, limit))],
         };
 
     private sealed record Comparison(ScenarioLine Cpu, ScenarioLine Median, ScenarioLine Percentile99);

@@ -40,9 +40,9 @@ internal sealed class JoinScenario : Scenario
         var bytes = joining.Tracker.Nodes.Sum(node => node.Received.Bytes) / (double)Count;
         return
         [
-            new ScenarioLine("until all are listed", " s", complete, [], [Bar.AtMost("s", complete, 4)]),
+            new ScenarioLine("until all are listed", " s", complete, [], [Target.AtMost("s", complete, 4)]),
             new ScenarioLine("until the node is ready", " s", ready, [], []),
-            new ScenarioLine("bytes received per presence", " B", bytes, [], [Bar.AtMost("B", bytes, 190)]),
+            new ScenarioLine("bytes received per presence", " B", bytes, [], [Target.AtMost("B", bytes, 190)]),
             new ScenarioLine("longest shard stall on the new node", " ms", joiningStall, [], []),
             new ScenarioLine("longest shard stall on the source node", " ms", sourceStall, [], []),
         ];

@@ -36,7 +36,7 @@ internal sealed class KillScenario(int kills) : Scenario
         var all = new Times(times);
         return
         [
-            new ScenarioLine($"longest of {kills} kills", " s", all.Longest, [], [Bar.AtMost("s", all.Longest, 8)]),
+            new ScenarioLine($"longest of {kills} kills", " s", all.Longest, [], [Target.AtMost("s", all.Longest, 8)]),
             new ScenarioLine("median", " s", all.Median, [], []),
         ];
     }

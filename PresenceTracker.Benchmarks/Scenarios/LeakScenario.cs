@@ -36,7 +36,7 @@ internal sealed class LeakScenario : Scenario
                 " MB",
                 after / 1e6,
                 [new PeerValue("before", before / 1e6)],
-                [Bar.AtMost("of the heap before", after / before, 1.01)]
+                [Target.AtMost("of the heap before", after / before, 1.01)]
             ),
         ];
 

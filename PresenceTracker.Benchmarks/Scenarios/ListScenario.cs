@@ -55,7 +55,7 @@ internal sealed class ListScenario : Scenario
                     "/s",
                     oursWithWrites.Rate,
                     [new PeerValue("baseline", theirsWithWrites.Rate)],
-                    [Bar.AtLeast("of the requested write rate", written / WritesPerSecond, 0.99)]
+                    [Target.AtLeast("of the requested write rate", written / WritesPerSecond, 0.99)]
                 )
             );
             var withoutWrites = await ReadAsync(2, () => Enumerate(tracker.Tracker.List(topic)));
@@ -65,7 +65,7 @@ internal sealed class ListScenario : Scenario
                     " µs",
                     oursWithWrites.Percentile99,
                     [new PeerValue("without writes", withoutWrites.Percentile99)],
-                    [Bar.AtMost("times the p99 without writes", oursWithWrites.Percentile99 / withoutWrites.Percentile99, 2)]
+                    [Target.AtMost("times the p99 without writes", oursWithWrites.Percentile99 / withoutWrites.Percentile99, 2)]
                 )
             );
         }

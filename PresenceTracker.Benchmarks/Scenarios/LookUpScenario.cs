@@ -37,10 +37,10 @@ internal sealed class LookUpScenario : Scenario
                 }
             )
             {
-                List<Bar> targets = [];
+                List<Target> targets = [];
                 if (before.TryGetValue(what, out var small))
                 {
-                    targets.Add(Bar.AtLeast($"of the rate with {Sizes[0]}", rate / small, 0.5));
+                    targets.Add(Target.AtLeast($"of the rate with {Sizes[0]}", rate / small, 0.5));
                 }
 
                 before[what] = rate;

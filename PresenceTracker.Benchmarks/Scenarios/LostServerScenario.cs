@@ -50,20 +50,20 @@ internal sealed class LostServerScenario : Scenario
         var (read, outOfOrder, longest) = await reading;
         return
         [
-            new("messages read", "", read, [new("sent", count)], [Bar.AtLeast("of those sent", read / (double)count, 1)]),
+            new("messages read", "", read, [new("sent", count)], [Target.AtLeast("of those sent", read / (double)count, 1)]),
             new(
                 "duplicate or reordered messages",
                 "",
                 outOfOrder,
                 [new("on the paused node", outOfOrderThere)],
-                [Bar.AtMost("messages", outOfOrder + outOfOrderThere, 0)]
+                [Target.AtMost("messages", outOfOrder + outOfOrderThere, 0)]
             ),
             new(
                 "longest gap between messages",
                 " ms",
                 longest.TotalMilliseconds,
                 [],
-                [Bar.AtMost("ms", longest.TotalMilliseconds, SuspicionMsMax)]
+                [Target.AtMost("ms", longest.TotalMilliseconds, SuspicionMsMax)]
             ),
         ];
     }

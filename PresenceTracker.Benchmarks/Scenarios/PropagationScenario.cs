@@ -35,7 +35,13 @@ internal sealed class PropagationScenario : Scenario
             new ScenarioLine("idle, median", " ms", idle.Median, [new PeerValue("raw Akka.Remote", raw.Median)], []),
             new ScenarioLine("idle, p99", " ms", idle.Percentile99, [new PeerValue("raw Akka.Remote", raw.Percentile99)], []),
             new ScenarioLine($"with {reached:n0} changes/s, median", " ms", busy.Median, [], []),
-            new ScenarioLine($"with {reached:n0} changes/s, p99", " ms", busy.Percentile99, [], [Bar.AtMost("ms", busy.Percentile99, 20)]),
+            new ScenarioLine(
+                $"with {reached:n0} changes/s, p99",
+                " ms",
+                busy.Percentile99,
+                [],
+                [Target.AtMost("ms", busy.Percentile99, 20)]
+            ),
         ];
     }
 }

@@ -28,9 +28,9 @@ internal sealed class ReconnectScenario : Scenario
                 " s",
                 ours.ReconnectTime.TotalSeconds,
                 [new("baseline", baseline.ReconnectTime.TotalSeconds)],
-                [Bar.AtMost("s", ours.ReconnectTime.TotalSeconds, 5)]
+                [Target.AtMost("s", ours.ReconnectTime.TotalSeconds, 5)]
             ),
-            new("users missing from a list in the meantime", "", ours.Gone, [], [Bar.AtMost("times", ours.Gone, 0)]),
+            new("users missing from a list in the meantime", "", ours.Gone, [], [Target.AtMost("times", ours.Gone, 0)]),
         ];
     }
 

@@ -39,7 +39,7 @@ internal sealed class RestartScenario(int presences) : Scenario
             Line("suspicions during the initial load", "", run => run.LoadSuspicions),
             Line("suspicions of a running node after the kill", "", run => run.RestartSuspicions) with
             {
-                Targets = [Bar.AtMost("in both runs", small.RestartSuspicions + large.RestartSuspicions, 0)],
+                Targets = [Target.AtMost("in both runs", small.RestartSuspicions + large.RestartSuspicions, 0)],
             },
         ];
 
@@ -49,7 +49,7 @@ internal sealed class RestartScenario(int presences) : Scenario
                 unit,
                 value(large),
                 [new PeerValue($"with {presences / 10:n0}", value(small))],
-                growthMax is { } limit ? [Bar.AtMost("times as much per presence", value(large) / value(small) / 10, limit)] : []
+                growthMax is { } limit ? [Target.AtMost("times as much per presence", value(large) / value(small) / 10, limit)] : []
             );
     }
 

@@ -78,7 +78,7 @@ internal sealed class StartScenario : Scenario
             unit,
             ours,
             [new("baseline", baseline)],
-            limit is null ? [] : [Bar.AtMost("of the baseline", ours / baseline, limit.Value)]
+            limit is null ? [] : [Target.AtMost("of the baseline", ours / baseline, limit.Value)]
         );
 
     private sealed record Start(TimeSpan Joins, UpdateCost Cost);

@@ -36,7 +36,7 @@ internal sealed class SustainedScenario : Scenario
                     "/s",
                     reached,
                     [],
-                    isLast ? [Bar.AtLeast("of the requested rate", reached / rate, 0.99)] : []
+                    isLast ? [Target.AtLeast("of the requested rate", reached / rate, 0.99)] : []
                 )
             );
             lines.Add(
@@ -45,7 +45,7 @@ internal sealed class SustainedScenario : Scenario
                     " ms",
                     lag.Percentile99,
                     [],
-                    isLast ? [Bar.AtMost("ms", lag.Percentile99, 50)] : []
+                    isLast ? [Target.AtMost("ms", lag.Percentile99, 50)] : []
                 )
             );
         }

@@ -46,8 +46,8 @@ internal sealed class TrafficScenario : Scenario
         var change = (changed - quiet) / (double)Changes;
         return
         [
-            new ScenarioLine("one change to one peer", " B", change, [], [Bar.AtMost("B", change, 350)]),
-            new ScenarioLine("idle, per node", " B/s", idle, [], [Bar.AtMost("B/s", idle, 500)]),
+            new ScenarioLine("one change to one peer", " B", change, [], [Target.AtMost("B", change, 350)]),
+            new ScenarioLine("idle, per node", " B/s", idle, [], [Target.AtMost("B/s", idle, 500)]),
         ];
 
         async Task<long> CountAsync(Func<Task> what)

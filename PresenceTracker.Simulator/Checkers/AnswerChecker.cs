@@ -17,7 +17,7 @@ internal sealed class AnswerChecker : Checker
     {
         if (!_leaving.Contains(node.ProcessId) && node.Directory.Nodes.Any(known => known.State == MemberState.Up))
         {
-            throw Breach($"{node} stopped before it notified any node of its leave");
+            throw Violation($"{node} stopped before it notified any node of its leave");
         }
     }
 
@@ -25,7 +25,7 @@ internal sealed class AnswerChecker : Checker
     {
         if (fault is RequestFault.StaysDown || (fault is RequestFault.Crashed(var shard, _) && !node.Shards[shard].HasCrashed))
         {
-            throw Breach($"{node} wrongly returned {fault} to a caller");
+            throw Violation($"{node} wrongly returned {fault} to a caller");
         }
     }
 
@@ -36,13 +36,13 @@ internal sealed class AnswerChecker : Checker
             .Where(id => id.Owner == owner && StableHash.ShardOf(id.Topic, node.Options.Shards) == shard)
             .ToList();
         if (left.Count > 0)
-            throw Breach($"{node} reported that it removed all presences of {owner}, but still holds {left[0]}");
+            throw Violation($"{node} reported that it removed all presences of {owner}, but still holds {left[0]}");
     }
 
     public override void OwnersDisconnected(SimulatedNode node, ImmutableArray<PresenceId> ids)
     {
         // The presences must end first. Otherwise the connection would be notified of its own leave.
         if (ids.Any(id => node.Cluster.Truth.RefOf(node, id) is not null))
-            throw Breach($"{node} disconnects the owner of {ids[0]}, which has not ended");
+            throw Violation($"{node} disconnects the owner of {ids[0]}, which has not ended");
     }
 }

@@ -18,7 +18,7 @@ internal sealed class BacklogChecker : Checker
             // A backlog that is not full yet accepts one diff, one correction, or one reporter's standby copies. Each is within the limit.
             if (node.Reporter!.Core is { } core && (core.BacklogBytes > (2 * limit) + ExtraBytesMax || core.RememberedBytes > 2 * limit))
             {
-                throw Breach($"{node} queues {core.BacklogBytes} B and remembers {core.RememberedBytes} B, with a limit of {limit} B");
+                throw Violation($"{node} queues {core.BacklogBytes} B and remembers {core.RememberedBytes} B, with a limit of {limit} B");
             }
         }
     }

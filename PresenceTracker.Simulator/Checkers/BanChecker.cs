@@ -11,13 +11,13 @@ internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
 
     public override string Rule => "every node has the moderator's latest decision";
 
-    public override void RestBegan(SimulatedCluster cluster) => _sentBeforeIdle = cluster.Running.Sum(node => node.Bans.SentCount);
+    public override void IdleBegan(SimulatedCluster cluster) => _sentBeforeIdle = cluster.Running.Sum(node => node.Bans.SentCount);
 
-    public override void AtRest(SimulatedCluster cluster)
+    public override void IdleEnded(SimulatedCluster cluster)
     {
         var nodes = cluster.Running.ToList();
         if (nodes.Sum(node => node.Bans.SentCount) != _sentBeforeIdle)
-            throw Breach("nodes exchange bans although nothing changes");
+            throw Violation("nodes exchange bans although nothing changes");
 
         RequireLatestDecisions(cluster);
         foreach (var key in cluster.BanModerator.Decisions.Select(decision => decision.Key).Distinct())
@@ -41,14 +41,14 @@ internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
             {
                 var (value, first) = (node.Bans[register.Key], nodes[0].Bans[register.Key]);
                 if (value != first)
-                    throw Breach($"for {register.Key}, {node} has {value} and {nodes[0]} has {first}");
+                    throw Violation($"for {register.Key}, {node} has {value} and {nodes[0]} has {first}");
 
                 var held = decisions.Find(decision => decision.Reason == value.Reason && decision.Until == value.Until);
                 var later = surviving.FindLast(decision =>
                     held is null || decision.Follows(held) || (cluster.Options.HasTrueWallClocks && decision.MadeAt > held.MadeAt)
                 );
                 if (later is not null)
-                    throw Breach($"for {register.Key}, {node} has {held?.ToString() ?? "nothing"} instead of {later}");
+                    throw Violation($"for {register.Key}, {node} has {held?.ToString() ?? "nothing"} instead of {later}");
             }
         }
     }
@@ -59,7 +59,7 @@ internal sealed class BanChecker(RecoveryDeadline deadline) : Checker
         var isPermanent = value.Until > SimulatedTable.UtcNowOf(node) + (BanModerator.Forever.Ticks / 4);
         if (leases.Exists(lease => !lease.Matches(value)) || (isPermanent && leases.Count != 1))
         {
-            throw Breach($"{node} has {value} for {key}, but lists [{string.Join("; ", leases.Select(lease => lease.Presence.Meta))}]");
+            throw Violation($"{node} has {value} for {key}, but lists [{string.Join("; ", leases.Select(lease => lease.Presence.Meta))}]");
         }
     }
 }

@@ -96,10 +96,10 @@ internal abstract class Checker
     public virtual void Reported(SimulatedNode node, KeyEvent report) { }
 
     /// <summary>The idle phase begins: faults have ended, the nodes have converged, and clients make no changes.</summary>
-    public virtual void RestBegan(SimulatedCluster cluster) { }
+    public virtual void IdleBegan(SimulatedCluster cluster) { }
 
     /// <summary>The idle phase ends. By now, the state of dead nodes must have been purged.</summary>
-    public virtual void AtRest(SimulatedCluster cluster) { }
+    public virtual void IdleEnded(SimulatedCluster cluster) { }
 
     /// <summary>After the idle phase, a node is about to send an empty broadcast to test the broadcast tree.</summary>
     public virtual void TestBroadcastBegan(SimulatedNode origin) { }
@@ -109,7 +109,7 @@ internal abstract class Checker
 
     public virtual void AllTestBroadcastsEnded() { }
 
-    protected CheckFailedException Breach(string details) => new(GetType().Name, Rule, details);
+    protected CheckFailedException Violation(string details) => new(GetType().Name, Rule, details);
 }
 
 /// <summary>An invariant was violated. This ends the run.</summary>

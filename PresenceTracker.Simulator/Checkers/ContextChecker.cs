@@ -67,7 +67,7 @@ internal sealed class ContextChecker : Checker
         }
         else if (context > _versions.GetValueOrDefault(replica))
         {
-            throw Breach(
+            throw Violation(
                 $"{node} has {replica} at {context}, but that replica has written only {_versions.GetValueOrDefault(replica)} operations"
             );
         }
@@ -75,7 +75,7 @@ internal sealed class ContextChecker : Checker
         var contexts = _contexts[(node.ProcessId, shard)];
         if (contexts.TryGetValue(replica, out var known) && context < known)
         {
-            throw Breach($"{node} had {replica} at {known}, but now has it at {context}");
+            throw Violation($"{node} had {replica} at {known}, but now has it at {context}");
         }
 
         contexts[replica] = context;

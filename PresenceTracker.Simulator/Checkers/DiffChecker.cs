@@ -11,7 +11,7 @@ internal sealed class DiffChecker : Checker
     {
         if (batch.Version < before.State.Version)
         {
-            throw Breach($"{node} published version {batch.Version} of shard {shard} after {before.State.Version}");
+            throw Violation($"{node} published version {batch.Version} of shard {shard} after {before.State.Version}");
         }
 
         foreach (var diff in batch.Diffs)
@@ -19,12 +19,12 @@ internal sealed class DiffChecker : Checker
             var present = before.Topic(diff.Topic);
             if (!ReferenceEquals(diff.Before, present) && !diff.Before.SequenceEqual(present))
             {
-                throw Breach($"on {node} a diff of {diff.Topic} begins at {Text(diff.Before)}, but the list is {Text(present)}");
+                throw Violation($"on {node} a diff of {diff.Topic} begins at {Text(diff.Before)}, but the list is {Text(present)}");
             }
 
             if (diff.After.Count() != diff.After.MetaCount || diff.After.Keys.Count() != diff.After.KeyCount)
             {
-                throw Breach(
+                throw Violation(
                     $"{node} counts {diff.After.KeyCount} keys and {diff.After.MetaCount} metas in {diff.Topic}: {Text(diff.After)}"
                 );
             }
@@ -40,7 +40,7 @@ internal sealed class DiffChecker : Checker
         }
 
         if (!matchesList)
-            throw Breach(
+            throw Violation(
                 $"a subscriber on {node} has {string.Join(", ", subscriber.Presences)}, but the list of {diff.Topic} is {Text(diff.After)}"
             );
     }

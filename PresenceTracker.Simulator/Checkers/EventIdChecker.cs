@@ -16,13 +16,13 @@ internal sealed class EventIdChecker : Checker
         var (id, presence) = (report.Change.Id, report.Change.Presence);
         var change = $"{report.Change.Kind} {presence.Topic}/{presence.Key} {presence.Ref}";
         if (!_changeById.TryAdd(id, change) && _changeById[id] != change)
-            throw Breach($"{id} names {_changeById[id]} and {change}");
+            throw Violation($"{id} names {_changeById[id]} and {change}");
 
         // A node sees each change once. If it saw the same change at two times, the presence left and returned in between.
         var sent = $"{node} {id}";
         if (!_timeBySenderAndId.TryAdd(sent, report.At) && _timeBySenderAndId[sent] != report.At)
         {
-            throw Breach($"{node} has used {id} ({report.Change}) at {_timeBySenderAndId[sent]} and at {report.At}");
+            throw Violation($"{node} has used {id} ({report.Change}) at {_timeBySenderAndId[sent]} and at {report.At}");
         }
     }
 }

@@ -24,7 +24,7 @@ internal sealed class GhostChecker : Checker
             var presence = change.Presence;
             if (node.Cluster.Truth.Find(presence.Ref) is not { } entry)
             {
-                throw Breach($"{node} shows {presence}, which was never tracked");
+                throw Violation($"{node} shows {presence}, which was never tracked");
             }
 
             if (
@@ -35,7 +35,7 @@ internal sealed class GhostChecker : Checker
                 || entry.Node.ProcessId != presence.Node.Incarnation.ProcessId
             )
             {
-                throw Breach($"{node} shows {presence} {presence.Meta}, which was tracked as {entry.Presence} {entry.Presence.Meta}");
+                throw Violation($"{node} shows {presence} {presence.Meta}, which was tracked as {entry.Presence} {entry.Presence.Meta}");
             }
 
             // The first batch after a shard restart may include presences that are in their leave grace, or are about to be hidden.
@@ -46,7 +46,7 @@ internal sealed class GhostChecker : Checker
                 && !_visibility.IsVisible(node, shard, presence.Node)
             )
             {
-                throw Breach($"{presence} joined on {node}, where its node is not marked up");
+                throw Violation($"{presence} joined on {node}, where its node is not marked up");
             }
         }
     }

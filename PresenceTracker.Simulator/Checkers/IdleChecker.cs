@@ -46,18 +46,18 @@ internal sealed class IdleChecker : Checker
             _probes++;
     }
 
-    public override void RestBegan(SimulatedCluster cluster) => _idleSince = cluster.Events.Now;
+    public override void IdleBegan(SimulatedCluster cluster) => _idleSince = cluster.Events.Now;
 
-    public override void AtRest(SimulatedCluster cluster)
+    public override void IdleEnded(SimulatedCluster cluster)
     {
         var nodes = cluster.Running.ToList();
         if (_changes > 0)
         {
-            throw Breach($"{_changes} messages were sent, though nothing changed; the last was {_lastMessage}");
+            throw Violation($"{_changes} messages were sent, though nothing changed; the last was {_lastMessage}");
         }
 
         if (_welcomes > 0)
-            throw Breach($"{_welcomes} handshakes were answered, although all nodes are connected");
+            throw Violation($"{_welcomes} handshakes were answered, although all nodes are connected");
 
         // In an overlay, each node probes all its neighbours, and sometimes one more node.
         var topology = cluster.Options.Topology;
@@ -67,7 +67,7 @@ internal sealed class IdleChecker : Checker
         var periods = nodes.Count * ((cluster.Events.Now - _idleSince!.Value) / cluster.Options.Membership.Swim.ProtocolPeriod + 1);
         if (_probes > periods * probesMax)
         {
-            throw Breach($"{nodes.Count} nodes sent {_probes} messages of the failure detector in {cluster.Events.Now - _idleSince}");
+            throw Violation($"{nodes.Count} nodes sent {_probes} messages of the failure detector in {cluster.Events.Now - _idleSince}");
         }
 
         var living = new SortedSet<ReplicaId>(nodes.SelectMany(node => node.Shards).Select(shard => shard.Core.Self));
@@ -103,7 +103,7 @@ internal sealed class IdleChecker : Checker
         var found = new SortedSet<ReplicaId>(held);
         if (!found.SetEquals(living))
         {
-            throw Breach(
+            throw Violation(
                 $"{what} of {node}: {string.Join(", ", found.Except(living))} unexpected, {string.Join(", ", living.Except(found))} missing"
             );
         }

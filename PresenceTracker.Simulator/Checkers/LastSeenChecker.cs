@@ -32,7 +32,7 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
 
         if (known[0].Find(key => known.TrueForAll(keys => keys.Contains(key)) && node.LastSeen.Find(key) is null) is { } missing)
         {
-            throw Breach($"{node} is ready and does not know when {missing} was last seen, which all its peers knew at its start");
+            throw Violation($"{node} is ready and does not know when {missing} was last seen, which all its peers knew at its start");
         }
     }
 
@@ -72,11 +72,11 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
         foreach (var key in _leftAt.Keys.Where(key => cluster.Events.Now - _leftAt[key] > MergedWithin))
         {
             if (nodes.Find(node => node.LastSeen.Find(key) != nodes[0].LastSeen.Find(key)) is { } other)
-                throw Breach($"{nodes[0]} and {other} still disagree after {deadline.At} on when {key} was last seen");
+                throw Violation($"{nodes[0]} and {other} still disagree after {deadline.At} on when {key} was last seen");
         }
     }
 
-    public override void AtRest(SimulatedCluster cluster)
+    public override void IdleEnded(SimulatedCluster cluster)
     {
         var nodes = cluster.Running.ToList();
         foreach (var key in _leftAt.Keys)
@@ -84,16 +84,16 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
             var at = nodes[0].LastSeen.Find(key);
             if (nodes.Find(node => node.LastSeen.Find(key) != at) is { } other)
             {
-                throw Breach($"{key} was last seen at {at} on {nodes[0]}, and at {other.LastSeen.Find(key)} on {other}");
+                throw Violation($"{key} was last seen at {at} on {nodes[0]}, and at {other.LastSeen.Find(key)} on {other}");
             }
 
             if (!cluster.Options.HasTrueWallClocks || !_reported.TryGetValue(key, out var report) || !report.Node.IsAlive)
                 continue;
 
-            cluster.Marks.Add(report.IsFinal ? "last seen as reported" : "last seen as inferred");
+            cluster.Coverage.Add(report.IsFinal ? "last seen as reported" : "last seen as inferred");
             if (!(at >= report.AliveAt) || (report.IsFinal && at > report.At))
             {
-                throw Breach(
+                throw Violation(
                     $"{key} was last seen at {at} on all nodes, but it was alive at {report.AliveAt} and left {report.Node} at {report.At}"
                 );
             }

@@ -18,7 +18,7 @@ internal sealed class LeaseChecker : Checker
             {
                 if (!diff.Before.Concat(diff.After).Any(other => other.Id == yielded.Presence.Id && other.IsNewerThan(yielded.Presence)))
                 {
-                    throw Breach($"{node} gave up {yielded.Presence} of term {yielded.Presence.Term}, but lists no newer one");
+                    throw Violation($"{node} gave up {yielded.Presence} of term {yielded.Presence.Term}, but lists no newer one");
                 }
             }
 
@@ -38,7 +38,7 @@ internal sealed class LeaseChecker : Checker
         {
             if (other.Node != own.Node && other.HasSameId(own) && other.IsNewerThan(own))
             {
-                throw Breach($"{node} lists {own} of term {own.Term}, though it lists {other} of term {other.Term}");
+                throw Violation($"{node} lists {own} of term {own.Term}, though it lists {other} of term {other.Term}");
             }
         }
     }

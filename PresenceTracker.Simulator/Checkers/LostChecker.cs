@@ -23,7 +23,7 @@ internal sealed class LostChecker : Checker
     public override void Yielded(SimulatedNode node, PresenceId id)
     {
         if (!node.Cluster.Truth.MayEnd(node, id))
-            throw Breach($"{node} removed {id}, although its owner is alive and no other node has taken it over");
+            throw Violation($"{node} removed {id}, although its owner is alive and no other node has taken it over");
     }
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
@@ -60,7 +60,7 @@ internal sealed class LostChecker : Checker
         var within = isSlow ? ShowSlowlyWithin : ShowWithin;
         if (entry.Node == node || !_visibility.WasHiddenWithin(node, shard, presence.Node, within + presence.LeaveGrace))
         {
-            throw Breach($"{presence} {what}, but its owner has not ended it, and its node was not reported as down");
+            throw Violation($"{presence} {what}, but its owner has not ended it, and its node was not reported as down");
         }
     }
 }

@@ -19,7 +19,7 @@ internal sealed class MembershipChecker : Checker
 
     public override string Rule => "no healthy node is removed";
 
-    public override void RestBegan(SimulatedCluster cluster) => _isIdle = true;
+    public override void IdleBegan(SimulatedCluster cluster) => _isIdle = true;
 
     public override void MembershipSent(SimulatedNode node, string address, MembershipMessage message)
     {
@@ -45,7 +45,7 @@ internal sealed class MembershipChecker : Checker
         switch (effect)
         {
             case MembershipEffect.NodeSuspected(var other) when _isIdle && IsRunning(node, other.Incarnation.ProcessId):
-                throw Breach($"{node} suspects the running node {other} after all faults have ended");
+                throw Violation($"{node} suspects the running node {other} after all faults have ended");
             case MembershipEffect.NodeSuspected(var other):
                 _suspected[(node.ProcessId, other.Incarnation.ProcessId)] = node.Clock.Now;
                 break;
@@ -62,7 +62,7 @@ internal sealed class MembershipChecker : Checker
                 RequireCause(node, other.Address, other.Incarnation.ProcessId, reason);
                 break;
             case MembershipEffect.StopNode(var cause) when !node.Options.Faults.Contains(FaultKind.SharedAddress):
-                throw Breach($"{node} stops, though it is alone at its address: {cause}");
+                throw Violation($"{node} stops, though it is alone at its address: {cause}");
         }
     }
 
@@ -91,14 +91,14 @@ internal sealed class MembershipChecker : Checker
     {
         var within = node.Options.Membership.Swim.SuspicionMax(node.Options.Nodes) + NoticedWithin;
         var since = new MonotonicTime(Math.Max(0, node.Cluster.Events.Now.Ticks - within.Ticks));
-        return node.Cluster.Silences.HasBeenSince(node.Slot, slot, since);
+        return node.Cluster.Disruptions.WasDisruptedSince(node.Slot, slot, since);
     }
 
     private void RequireCauseToHide(SimulatedNode node, NodeId other)
     {
         if (!WasLinkDisrupted(node, SimulatedCluster.SlotOf(other.Address)))
         {
-            throw Breach($"{node} marks {other} down, although it runs and the two could always reach each other");
+            throw Violation($"{node} marks {other} down, although it runs and the two could always reach each other");
         }
 
         var process = other.Incarnation.ProcessId;
@@ -112,7 +112,7 @@ internal sealed class MembershipChecker : Checker
         var shortest = node.Options.Membership.Swim.SuspicionMin(nodes: 1);
         if (suspected < shortest)
         {
-            throw Breach($"{node} hides the running node {other} after a suspicion of {suspected}; the minimum is {shortest}");
+            throw Violation($"{node} hides the running node {other} after a suspicion of {suspected}; the minimum is {shortest}");
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class MembershipChecker : Checker
 
         if (reason == LeaveReason.NodeLeft)
         {
-            throw Breach($"{node} wrongly reports that {address} has left");
+            throw Violation($"{node} wrongly reports that {address} has left");
         }
 
         var isSuperseded = node.Monitor.Members.Any(member =>
@@ -136,7 +136,7 @@ internal sealed class MembershipChecker : Checker
             : TimeSpan.MaxValue;
         if (!isSuperseded && silence < node.Options.Membership.RemovedAfter)
         {
-            throw Breach($"{node} removes {address}, although it received evidence that the node was alive {silence} ago");
+            throw Violation($"{node} removes {address}, although it received evidence that the node was alive {silence} ago");
         }
     }
 }

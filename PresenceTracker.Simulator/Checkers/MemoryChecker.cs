@@ -12,7 +12,7 @@ internal sealed class MemoryChecker : Checker
         {
             foreach (var shard in node.Shards.Where(shard => shard.Core.LogBytes > max))
             {
-                throw Breach($"the logs of {shard.Name} of {node} take {shard.Core.LogBytes} bytes; the limit is {max}");
+                throw Violation($"the logs of {shard.Name} of {node} take {shard.Core.LogBytes} bytes; the limit is {max}");
             }
         }
     }

@@ -69,7 +69,7 @@ internal sealed class MessageChecker : Checker
     public override void Delivered(SimulatedNode node, NodeId from, int number, int before)
     {
         if (number <= before)
-            throw Breach($"message {number} of {from} reached {node} after {before}");
+            throw Violation($"message {number} of {from} reached {node} after {before}");
     }
 
     public override void OverlaySent(SimulatedNode node, NodeId to, OverlayMessage message) =>
@@ -113,7 +113,7 @@ internal sealed class MessageChecker : Checker
         var bytes = sent.Sum(unacknowledged => unacknowledged.Bytes);
         if (sent.Count > 1 && bytes > node.Options.Gossip.PushBytesMax)
         {
-            throw Breach($"{node} has {bytes} bytes of pushes to {to} unacknowledged; the limit is {node.Options.Gossip.PushBytesMax}");
+            throw Violation($"{node} has {bytes} bytes of pushes to {to} unacknowledged; the limit is {node.Options.Gossip.PushBytesMax}");
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class MessageChecker : Checker
     {
         if (bytes > limit)
         {
-            throw Breach($"a message of {bytes} bytes; the limit is {limit}: {message}");
+            throw Violation($"a message of {bytes} bytes; the limit is {limit}: {message}");
         }
     }
 }

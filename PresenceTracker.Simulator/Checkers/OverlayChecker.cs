@@ -43,7 +43,7 @@ internal sealed class OverlayChecker : Checker
                 _lastRequests[(node.ProcessId, to)] = request.Token;
                 break;
             case OverlayMessage.Disconnect when _processWithStaleTimer == node.ProcessId:
-                throw Breach($"{node} gives up its request to {to} when the timer of an earlier one is due");
+                throw Violation($"{node} gives up its request to {to} when the timer of an earlier one is due");
         }
     }
 
@@ -54,7 +54,7 @@ internal sealed class OverlayChecker : Checker
         var options = node.Options.Topology.Overlay;
         if (overlay.ActiveView.Count > options.ActiveMax || overlay.PassiveView.Count > options.PassiveMax)
         {
-            throw Breach($"{node} has {overlay.ActiveView.Count} neighbours and remembers {overlay.PassiveView.Count}");
+            throw Violation($"{node} has {overlay.ActiveView.Count} neighbours and remembers {overlay.PassiveView.Count}");
         }
 
         RequireDistinctPeers(node, overlay.ActiveView);
@@ -62,7 +62,7 @@ internal sealed class OverlayChecker : Checker
 
         // Compare ids instead of addresses, because a neighbour's next incarnation may already be in the passive view.
         if (overlay.ActiveView.Intersect(overlay.PassiveView).FirstOrDefault() is { } both)
-            throw Breach($"{node} has its neighbour {both} in its passive view");
+            throw Violation($"{node} has its neighbour {both} in its passive view");
     }
 
     public override void BroadcastSent(SimulatedNode node, BroadcastMessage message) =>
@@ -74,7 +74,7 @@ internal sealed class OverlayChecker : Checker
             _reached.Add(node.ProcessId);
     }
 
-    public override void RestBegan(SimulatedCluster cluster) => _isIdle = true;
+    public override void IdleBegan(SimulatedCluster cluster) => _isIdle = true;
 
     public override void TimePassed(SimulatedCluster cluster)
     {
@@ -105,7 +105,7 @@ internal sealed class OverlayChecker : Checker
             }
             else if (cluster.Events.Now - since > OneWayMax)
             {
-                throw Breach($"{link.From:x} has had a one-way link to {link.To} since {since}");
+                throw Violation($"{link.From:x} has had a one-way link to {link.To} since {since}");
             }
         }
     }
@@ -122,9 +122,9 @@ internal sealed class OverlayChecker : Checker
     {
         var linked = LinkedTo(origin);
         if (linked.Count < origin.Cluster.Running.Count())
-            origin.Cluster.Marks.Add("overlay partitioned");
+            origin.Cluster.Coverage.Add("overlay partitioned");
         if (!linked.IsSubsetOf(_reached))
-            throw Breach($"a broadcast of {origin} reached {_reached.Count} of the {linked.Count} connected nodes");
+            throw Violation($"a broadcast of {origin} reached {_reached.Count} of the {linked.Count} connected nodes");
 
         if (!_repairsByOrigin.TryGetValue(origin.ProcessId, out var repaired))
             _repairsByOrigin[origin.ProcessId] = repaired = [];
@@ -158,7 +158,7 @@ internal sealed class OverlayChecker : Checker
         {
             if (repaired.Skip(1).All(isRepaired => isRepaired))
             {
-                throw Breach(
+                throw Violation(
                     $"each of the last {repaired.Count - 1} broadcasts of {origin:x} needed a repair, although no link had changed"
                 );
             }
@@ -171,7 +171,7 @@ internal sealed class OverlayChecker : Checker
         foreach (var known in view)
         {
             if (!addresses.Add(known.Address))
-                throw Breach($"{node} has {known} in a view twice, or has itself in a view");
+                throw Violation($"{node} has {known} in a view twice, or has itself in a view");
         }
     }
 

@@ -111,10 +111,12 @@ internal sealed class ReadyChecker : Checker
             if (entry.Latest is not { HasEnded: false, IsDisconnected: false } || entry.Presence.Term > 0)
                 continue;
 
-            node.Cluster.Marks.Add("listed when ready");
+            node.Cluster.Coverage.Add("listed when ready");
             if (!node.Shards.SelectMany(shard => shard.View.Topic(id.Topic)).Any(presence => presence.Id == id))
             {
-                throw Breach($"{node} is ready, but does not list {entry.Latest.Presence} of {entry.Node}, which existed before it joined");
+                throw Violation(
+                    $"{node} is ready, but does not list {entry.Latest.Presence} of {entry.Node}, which existed before it joined"
+                );
             }
         }
     }

@@ -25,7 +25,7 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports
         {
             wrong.Intersect(_wereWrong).ToList().ForEach(name => RequireOutsider(cluster, name));
             if (owing.Intersect(_wereOwing).FirstOrDefault() is { } busy)
-                throw Breach($"{busy} is still reporting after {deadline.At}");
+                throw Violation($"{busy} is still reporting after {deadline.At}");
         }
 
         (_wereWrong, _wereOwing) = (wrong, owing);
@@ -33,10 +33,10 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports
         // The receiver does not notice the rounds of the reporters, but they must end too. Without pushes, each takes several digests.
         var idleWithin = options.SettleTime * (cluster.Options.Gossip.PushEnabled ? 3 : 12);
         if (cluster.Events.Now > deadline.At + idleWithin && cluster.Running.FirstOrDefault(node => !node.Reporter!.IsIdle) is { } waiting)
-            throw Breach($"{waiting} is still waiting for the other reporters {idleWithin} after {deadline.At}");
+            throw Violation($"{waiting} is still waiting for the other reporters {idleWithin} after {deadline.At}");
     }
 
-    public override void RestBegan(SimulatedCluster cluster)
+    public override void IdleBegan(SimulatedCluster cluster)
     {
         if (cluster.Options.Reporting is null)
             return;
@@ -44,12 +44,12 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports
         foreach (var name in WrongKeys(cluster))
         {
             RequireOutsider(cluster, name);
-            cluster.Marks.Add("receiver wrong: report from outside the cluster, stored after its last reset");
+            cluster.Coverage.Add("receiver wrong: report from outside the cluster, stored after its last reset");
         }
 
         if (!cluster.Options.ClockSkews.IsEmpty)
-            cluster.Marks.Add("receiver compared with skewed clocks");
-        cluster.Marks.Add(
+            cluster.Coverage.Add("receiver compared with skewed clocks");
+        cluster.Coverage.Add(
             !deadline.IsExtended ? "receiver compared from 30 s after the last fault" : "receiver compared from 10 s after the last verdict"
         );
     }
@@ -81,6 +81,6 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports
 
         var state = cluster.Receiver.Fold.Online.Contains(name) ? "online" : "offline";
         var source = last is null ? "nobody" : $"{last.From} by {last.Event?.Change.Id ?? "a reset"} at {last.At}";
-        throw Breach($"{name} is {state} at the receiver, as reported by {source}");
+        throw Violation($"{name} is {state} at the receiver, as reported by {source}");
     }
 }

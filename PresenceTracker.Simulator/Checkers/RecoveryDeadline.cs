@@ -33,7 +33,7 @@ internal sealed class RecoveryDeadline : Checker
             _lastVerdictAt = cluster.Events.Now;
     }
 
-    public override void RestBegan(SimulatedCluster cluster) => _isIdle = true;
+    public override void IdleBegan(SimulatedCluster cluster) => _isIdle = true;
 
     /// <summary>
     /// Whether a node is not ready, or is wrong about which nodes run. A node that is down and whose port stays silent may still be running

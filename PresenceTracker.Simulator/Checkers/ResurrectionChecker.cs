@@ -32,7 +32,7 @@ internal sealed class ResurrectionChecker : Checker
 
         foreach (var node in _dead.Where(node => node.InFlight == 0 && !IsKnown(cluster, node)).ToList())
         {
-            cluster.Marks.Add("dead process removed by all nodes");
+            cluster.Coverage.Add("dead process removed by all nodes");
             _forgotten.Add(node.ProcessId);
             _dead.Remove(node);
         }
@@ -49,7 +49,7 @@ internal sealed class ResurrectionChecker : Checker
         };
         if (shown is not null && _forgotten.Contains(shown.Node.Incarnation.ProcessId))
         {
-            throw Breach($"{node} holds {shown.Node} as up, although it is dead, silent and was removed by all nodes");
+            throw Violation($"{node} holds {shown.Node} as up, although it is dead, silent and was removed by all nodes");
         }
 
         if (effect is MembershipEffect.NodeRemoved(var removed, _))
@@ -65,7 +65,7 @@ internal sealed class ResurrectionChecker : Checker
             && node.Clock.Now - last.At < node.Options.Membership.RemovalRecordLifetime
         )
         {
-            throw Breach($"{node} holds {shown.Node} as up at refutation {shown.Refutation}, which it has removed at {last.Refutation}");
+            throw Violation($"{node} holds {shown.Node} as up at refutation {shown.Refutation}, which it has removed at {last.Refutation}");
         }
     }
 
@@ -100,11 +100,11 @@ internal sealed class ResurrectionChecker : Checker
             {
                 if (process != Forgotten)
                 {
-                    throw Breach($"{change.Presence} is shown again on {node}, which has already reported its leave");
+                    throw Violation($"{change.Presence} is shown again on {node}, which has already reported its leave");
                 }
 
                 // This is allowed temporarily. The final convergence check fails if the presence stays.
-                node.Cluster.Marks.Add("ended presence shown again after a purge");
+                node.Cluster.Coverage.Add("ended presence shown again after a purge");
             }
 
             if (!isRelease && EndedBy(change, node, shard) is { } gone)

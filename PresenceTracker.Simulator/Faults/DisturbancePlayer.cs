@@ -20,7 +20,7 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
         {
             case DisturbanceKind.KillAndRestart or DisturbanceKind.KillAndRestartLate:
                 node.End("killed");
-                After(fault.Lasts, Restart);
+                After(fault.Duration, Restart);
                 break;
             case DisturbanceKind.TerminateAndRestart:
                 node.Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
@@ -28,7 +28,7 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
                 break;
             case DisturbanceKind.Suspend:
                 node.Pause();
-                After(fault.Lasts, () =>
+                After(fault.Duration, () =>
                 {
                     node.Resume();
                     End();
@@ -38,8 +38,8 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
                 int[] others = fault.Other is { } other
                     ? [other]
                     : [.. Enumerable.Range(0, cluster.Options.Nodes).Where(slot => slot != fault.Node)];
-                Array.ForEach(others, end => Partition(fault.Node, end, isReset: fault.Kind == DisturbanceKind.CutByReset));
-                After(fault.Lasts, () =>
+                Array.ForEach(others, end => Partition(fault.Node, end, isReset: fault.Kind == DisturbanceKind.ResetLink));
+                After(fault.Duration, () =>
                 {
                     Array.ForEach(others, end => Heal(fault.Node, end));
                     End();
@@ -56,21 +56,21 @@ internal sealed class DisturbancePlayer(SimulatedCluster cluster, History histor
         void End()
         {
             _inFlight--;
-            cluster.Marks.Add($"{fault.Kind}");
+            cluster.Coverage.Add($"{fault.Kind}");
             history.Add(new Disturbance(fault.Kind, fault.Node, fault.Other, new Span(began, cluster.Events.Elapsed)));
         }
     }
 
     private void Partition(int one, int other, bool isReset)
     {
-        cluster.Network.Cut(one, other, FaultKind.Partition, isReset);
-        cluster.Network.Cut(other, one, FaultKind.Partition, isReset);
+        cluster.Network.Block(one, other, FaultKind.Partition, isReset);
+        cluster.Network.Block(other, one, FaultKind.Partition, isReset);
     }
 
     private void Heal(int one, int other)
     {
-        cluster.Network.Mend(one, other, FaultKind.Partition);
-        cluster.Network.Mend(other, one, FaultKind.Partition);
+        cluster.Network.Unblock(one, other, FaultKind.Partition);
+        cluster.Network.Unblock(other, one, FaultKind.Partition);
     }
 
     private void After(TimeSpan span, Action action) => cluster.Events.After(span, action);

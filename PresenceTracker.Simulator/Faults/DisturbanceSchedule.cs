@@ -24,7 +24,7 @@ internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest
     /// <summary>
     /// Returns the length of the next quiet period. It exceeds the time for which affected nodes are exempt from the checks.
     /// </summary>
-    public TimeSpan NextCalm() => Disturbance.RecoveryTime + prng.Between(longest / 2, longest);
+    public TimeSpan NextQuietPeriod() => Disturbance.RecoveryTime + prng.Between(longest / 2, longest);
 
     private PlannedDisturbance Draw(Queue<int> free)
     {
@@ -34,17 +34,17 @@ internal sealed class DisturbanceSchedule(Prng prng, int nodes, TimeSpan longest
         }
 
         var kind = _kinds.Dequeue();
-        var lasts = prng.Between(Shortest, longest);
+        var duration = prng.Between(Shortest, longest);
         return new PlannedDisturbance(
             kind,
             free.Dequeue(),
-            kind is DisturbanceKind.CutByReset or DisturbanceKind.BlackholeLink ? free.Dequeue() : null,
-            kind is DisturbanceKind.KillAndRestart or DisturbanceKind.TerminateAndRestart ? TimeSpan.Zero : lasts
+            kind is DisturbanceKind.ResetLink or DisturbanceKind.BlackholeLink ? free.Dequeue() : null,
+            kind is DisturbanceKind.KillAndRestart or DisturbanceKind.TerminateAndRestart ? TimeSpan.Zero : duration
         );
     }
 }
 
 /// <summary>One scheduled fault.</summary>
 /// <param name="Other">For a link fault, the node at the other end.</param>
-/// <param name="Lasts">The time until the restart, or until the pause or partition ends.</param>
-internal sealed record PlannedDisturbance(DisturbanceKind Kind, int Node, int? Other, TimeSpan Lasts);
+/// <param name="Duration">The time until the restart, or until the pause or partition ends.</param>
+internal sealed record PlannedDisturbance(DisturbanceKind Kind, int Node, int? Other, TimeSpan Duration);

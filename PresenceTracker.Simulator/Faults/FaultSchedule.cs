@@ -30,7 +30,7 @@ internal sealed class FaultSchedule
     {
         _isStopped = true;
         _cluster.Trace.Write("all faults have ended");
-        _cluster.Network.Calm();
+        _cluster.Network.StopFaults();
         _processes.StopFaults();
     }
 

@@ -19,5 +19,5 @@ internal sealed class LinkDisruptions(int machines)
             _until[one, other] = _until[other, one] = until;
     }
 
-    public bool HasBeenSince(int one, int other, MonotonicTime time) => _until[one, other] > time;
+    public bool WasDisruptedSince(int one, int other, MonotonicTime time) => _until[one, other] > time;
 }

@@ -62,13 +62,13 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
 
         // A long partition is counted as such only if it lasts its full length.
         var countedAs = kind == FaultKind.LongPartition ? FaultKind.Partition : kind;
-        links.ForEach(link => cluster.Network.Cut(link.left, link.right, countedAs));
+        links.ForEach(link => cluster.Network.Block(link.left, link.right, countedAs));
         cluster.Events.After(length, () =>
         {
-            var hasLasted = links.Count(link => cluster.Network.Mend(link.left, link.right, countedAs)) > 0;
+            var hasLasted = links.Count(link => cluster.Network.Unblock(link.left, link.right, countedAs)) > 0;
             if (hasLasted && kind == FaultKind.LongPartition)
             {
-                cluster.Marks.Add(kind);
+                cluster.Coverage.Add(kind);
             }
         });
     }

@@ -38,15 +38,15 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
                 EndAll(running);
                 return true;
             case FaultKind.ClockSetBack:
-                cluster.SetWallClock(node.Slot, -SomeStep());
+                cluster.SetWallClock(node.Slot, -RandomClockJump());
                 Restart(node, kind);
                 return true;
             case FaultKind.ClockSetForward:
-                cluster.SetWallClock(node.Slot, SomeStep());
+                cluster.SetWallClock(node.Slot, RandomClockJump());
                 Restart(node, kind);
                 return true;
             case FaultKind.ClockStep:
-                cluster.StepWallClock(node.Slot, prng.Chance(0.5) ? SomeStep() : -SomeStep());
+                cluster.StepWallClock(node.Slot, prng.Chance(0.5) ? RandomClockJump() : -RandomClockJump());
                 return true;
             case FaultKind.ShardCrash:
                 return TryCrashShard(node);
@@ -81,7 +81,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         {
             foreach (var surplus in cluster.At(slot).SkipLast(1))
             {
-                cluster.Marks.Add("two processes at one address until the end");
+                cluster.Coverage.Add("two processes at one address until the end");
                 surplus.End("only one process may be here");
             }
         }
@@ -125,7 +125,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
     /// <summary>Starts the replacement process, and counts the fault as having occurred.</summary>
     private void Start(int slot, FaultKind kind)
     {
-        cluster.Marks.Add(kind);
+        cluster.Coverage.Add(kind);
         cluster.StartNode(slot);
     }
 
@@ -138,7 +138,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         }
 
         _permanentlyCrashed.Add(node.Slot);
-        cluster.Marks.Add(FaultKind.CrashForGood);
+        cluster.Coverage.Add(FaultKind.CrashForGood);
         foreach (var process in cluster.At(node.Slot))
         {
             process.End("permanent crash");
@@ -198,5 +198,5 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
             ReportQuarantine(node, rival);
         });
 
-    private TimeSpan SomeStep() => prng.Chance(0.5) ? TimeSpan.FromHours(1) : TimeSpan.FromDays(365 * prng.NextDouble());
+    private TimeSpan RandomClockJump() => prng.Chance(0.5) ? TimeSpan.FromHours(1) : TimeSpan.FromDays(365 * prng.NextDouble());
 }

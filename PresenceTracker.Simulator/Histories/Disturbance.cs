@@ -49,7 +49,7 @@ public enum DisturbanceKind
     Suspend,
 
     /// <summary>Connections between two nodes are reset, and new ones are refused.</summary>
-    CutByReset,
+    ResetLink,
 
     /// <summary>Traffic between two nodes is silently dropped.</summary>
     BlackholeLink,

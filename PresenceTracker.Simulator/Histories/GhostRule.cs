@@ -20,11 +20,11 @@ internal static class GhostRule
         var ended = ListedAfterEnd(history, shown, end);
         return ended with
         {
-            Breaches =
+            Violations =
             [
                 .. NeverTracked(history, shown),
                 .. InconsistentRefs(shown),
-                .. ended.Breaches,
+                .. ended.Violations,
                 .. ListedAfterNodeStopped(history, shown, end),
             ],
         };

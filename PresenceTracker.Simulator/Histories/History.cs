@@ -47,7 +47,7 @@ internal sealed class History
 
     public void Add(Refusal refusal) => Record(_refusals, refusal);
 
-    public void AddFault(string error) => Record(_errors, error);
+    public void AddError(string error) => Record(_errors, error);
 
     /// <summary>Returns the faults of these nodes and of the links between them.</summary>
     public IEnumerable<Disturbance> DisturbancesAmong(params IEnumerable<int> nodes)

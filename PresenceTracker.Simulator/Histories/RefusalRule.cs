@@ -10,12 +10,12 @@ internal static class RefusalRule
         history
             .Refusals.Where(refusal => !history.Disturbances.Any(one => Explains(one, refusal)))
             .Select(refusal =>
-                $"node {refusal.Node} {(refusal.IsOfStream ? "has ended or refused an event stream" : "has refused a write again")} "
+                $"node {refusal.Node} {(refusal.IsStream ? "has ended or refused an event stream" : "has refused a write again")} "
                 + $"at {refusal.Span}, although no injected fault explains it: {refusal.Text}"
             );
 
     private static bool Explains(Disturbance disturbance, Refusal refusal) =>
-        refusal.IsOfStream
+        refusal.IsStream
             ? disturbance.Node == refusal.Node && HasStopped(disturbance) && disturbance.EffectSpan.Overlaps(refusal.Span)
             : disturbance.StalePresenceSpan.Overlaps(refusal.Span);
 
@@ -25,6 +25,6 @@ internal static class RefusalRule
 }
 
 /// <summary>A node rejected a request or ended an event stream.</summary>
-/// <param name="IsOfStream">True for an event stream. False for a write that got 503 at least twice in a row.</param>
+/// <param name="IsStream">True for an event stream. False for a write that got 503 at least twice in a row.</param>
 /// <param name="Text">The node's response, or the client's error.</param>
-internal sealed record Refusal(int Node, bool IsOfStream, Span Span, string Text);
+internal sealed record Refusal(int Node, bool IsStream, Span Span, string Text);

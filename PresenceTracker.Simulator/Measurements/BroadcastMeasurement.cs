@@ -112,7 +112,7 @@ internal sealed class BroadcastMeasurement()
                 ? new ReplicationOptions { FlushWindow = window, DeltasPerSecondMax = null }
                 : new ReplicationOptions()
         );
-        cluster.Pass(Recovery);
+        cluster.Advance(Recovery);
         cluster.Sent.Clear();
         var prng = new Prng(3);
         var latencies = new List<double>();
@@ -136,11 +136,11 @@ internal sealed class BroadcastMeasurement()
             }
 
             var gap = prng.Exponential(TimeSpan.FromSeconds(1 / OperationsPerSecond));
-            cluster.Pass(gap);
+            cluster.Advance(gap);
             passed += gap;
         }
 
-        cluster.Pass(Recovery);
+        cluster.Advance(Recovery);
         if (latencies.Count != broadcasts)
         {
             throw new InvalidOperationException($"{latencies.Count} of {broadcasts} broadcasts have reached every node");

@@ -64,7 +64,7 @@ internal sealed class BusyCluster : Checker
         while (_cluster.Events.Now < end)
         {
             WriteOn(_prng.Pick(_nodes));
-            _cluster.Events.Pass(_prng.Exponential(TimeSpan.FromSeconds(1.0 / changesPerSecond)));
+            _cluster.Events.Advance(_prng.Exponential(TimeSpan.FromSeconds(1.0 / changesPerSecond)));
         }
 
         _load = new Load(_nodes.Length);
@@ -77,7 +77,7 @@ internal sealed class BusyCluster : Checker
         var waited = TimeSpan.Zero;
         for (; _inFlight > 0 && waited < Timeout; waited += Step)
         {
-            _cluster.Events.Pass(Step);
+            _cluster.Events.Advance(Step);
         }
 
         return _inFlight == 0 ? waited : null;

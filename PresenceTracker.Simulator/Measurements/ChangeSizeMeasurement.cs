@@ -109,7 +109,7 @@ internal sealed class ChangeSizeMeasurement()
             cluster.Track(cluster.Nodes[0], count: Math.Min(state, PresencesPerBatch));
         }
 
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         joined = cluster.Sent.Bytes;
         return cluster;
     }
@@ -118,7 +118,7 @@ internal sealed class ChangeSizeMeasurement()
     {
         cluster.Sent.Clear();
         cluster.Track(cluster.Nodes[0], count: change);
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
 
         // With push enabled, digests repair nothing. EqualStatesMeasurement measures their cost.
         return cluster.Nodes[0].Options.Gossip.PushEnabled

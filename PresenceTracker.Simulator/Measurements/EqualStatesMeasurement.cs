@@ -57,14 +57,14 @@ internal sealed class EqualStatesMeasurement()
             }
         }
 
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         cluster.Sent.Clear();
         foreach (var (slot, node) in cluster.Nodes.Index())
         {
             node.Tell(Part.Coordinator, new MembershipEffect.RootDiffers(cluster.Nodes[(slot + 1) % nodes].StartedAs));
         }
 
-        cluster.Pass(Duration);
+        cluster.Advance(Duration);
         return cluster;
     }
 }

@@ -98,7 +98,7 @@ internal sealed class GossipMesh
         Events.After(_delay, () => _nodes[SimulatedCluster.SlotOf(to.Address)].Receive(from.Id, message));
     }
 
-    public void Advance(TimeSpan span) => Events.Pass(span);
+    public void Advance(TimeSpan span) => Events.Advance(span);
 
     private GossipMeshNode CreateNode(int slot) =>
         new(

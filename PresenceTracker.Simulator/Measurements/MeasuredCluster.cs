@@ -92,7 +92,7 @@ internal sealed class MeasuredCluster : Checker
 
     private bool AreAllUp => _visiblePeerCount == _cluster.Options.Nodes * (_cluster.Options.Nodes - 1);
 
-    public void Advance(TimeSpan span) => _cluster.Events.Pass(span);
+    public void Advance(TimeSpan span) => _cluster.Events.Advance(span);
 
     /// <returns>The time until every node saw all others as up.</returns>
     public TimeSpan AdvanceUntilAllUp(TimeSpan? atMost = null) =>

@@ -56,7 +56,7 @@ internal sealed class MeasuredGossip : Checker
 
     public SimulatedNetwork Network => _cluster.Network;
 
-    public CoverageCounters Marks => _cluster.Marks;
+    public CoverageCounters Coverage => _cluster.Coverage;
 
     public MessageTally Sent { get; } = new();
 
@@ -72,7 +72,7 @@ internal sealed class MeasuredGossip : Checker
     /// <summary>Called when a node lists a new presence.</summary>
     public Action<Presence> Joined { get; set; } = _ => { };
 
-    public void Pass(TimeSpan span) => Events.Pass(span);
+    public void Advance(TimeSpan span) => Events.Advance(span);
 
     /// <summary>Replaces the process with a new one, and notifies the other nodes immediately.</summary>
     public void Restart(SimulatedNode node)
@@ -161,7 +161,7 @@ internal sealed class MeasuredGossip : Checker
 
         started.ForEach(node => node.Tell(Part.Coordinator, new MembershipEffect.SeedsContacted([])));
         Nodes = [.. _cluster.Running];
-        Pass(StartsWithin);
+        Advance(StartsWithin);
     }
 
     private WriteOperation.Track NewTrack(SimulatedNode node)

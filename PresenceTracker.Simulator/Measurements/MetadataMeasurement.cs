@@ -64,14 +64,14 @@ internal sealed class MetadataMeasurement()
         var cluster = Create();
         var writer = cluster.Nodes[0];
         cluster.Track(writer, count: Live);
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         for (var done = 0; done < Operations; done += OperationsPerBatch)
         {
             cluster.TrackAndUntrack(writer, OperationsPerBatch / 2);
-            cluster.Pass(BatchInterval);
+            cluster.Advance(BatchInterval);
         }
 
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         return (cluster, new ReplicaId(writer.StartedAs, 0, 0));
     }
 
@@ -79,9 +79,9 @@ internal sealed class MetadataMeasurement()
     {
         var cluster = Create();
         cluster.Track(cluster.Nodes[0], count: LiveDuringRestarts);
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         RestartPeer(cluster);
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         return cluster;
     }
 
@@ -92,7 +92,7 @@ internal sealed class MetadataMeasurement()
         {
             cluster.Restart(cluster.Nodes[1]);
             cluster.Track(cluster.Nodes[1], count: 10);
-            cluster.Pass(BatchInterval);
+            cluster.Advance(BatchInterval);
         }
     }
 

@@ -189,7 +189,7 @@ internal sealed class OverlayMeasurement()
         {
             foreach (var lost in node.DeadNeighbors)
             {
-                mesh.After(mesh.Delay, () => node.Give(new OverlayInput.PeerLost(lost)));
+                mesh.After(mesh.Delay, () => node.Handle(new OverlayInput.PeerLost(lost)));
             }
         }
     }
@@ -199,7 +199,7 @@ internal sealed class OverlayMeasurement()
         for (var message = 0; message < WarmUp; message++)
         {
             mesh.Prng.Pick(mesh.Nodes).Publish(Payload);
-            mesh.Pass(MessageInterval);
+            mesh.Advance(MessageInterval);
         }
 
         mesh.HoldsCycles = true;
@@ -215,10 +215,10 @@ internal sealed class OverlayMeasurement()
         for (var message = 0; message < Messages; message++)
         {
             messages[mesh.Prng.Pick(survivors).Publish(Payload)] = message;
-            mesh.Pass(MessageInterval);
+            mesh.Advance(MessageInterval);
         }
 
-        mesh.Pass(RepairTime);
+        mesh.Advance(RepairTime);
         var reliabilities = reached.Select(others => (others + 1.0) / survivors.Count).ToArray();
         return new Failure(percent, reliabilities.Average(), reliabilities[..10].Average(), reliabilities[^100..].Average());
     }
@@ -238,7 +238,7 @@ internal sealed class OverlayMeasurement()
                 reachesAll &= reached.Count == survivors.Count;
 
                 // Forwarding the message also reveals which of a node's neighbours are dead.
-                reached.ForEach(node => node.DeadNeighbors.ForEach(lost => node.Give(new OverlayInput.PeerLost(lost))));
+                reached.ForEach(node => node.DeadNeighbors.ForEach(lost => node.Handle(new OverlayInput.PeerLost(lost))));
             }
 
             if (reachesAll)

@@ -40,7 +40,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
     public double Loss { get; set; }
 
     /// <summary>Whether a dead node refuses connections; otherwise it is just silent.</summary>
-    public bool AreDeadRefusing { get; set; } = true;
+    public bool DeadNodesRefuseConnections { get; set; } = true;
 
     /// <summary>Whether timers that begin a cycle are held back.</summary>
     public bool HoldsCycles { get; set; }
@@ -49,7 +49,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
     public Action<NodeId, BroadcastMessage> Sent { get; set; } = (_, _) => { };
 
     /// <summary>Called for each effect of a node's overlay core.</summary>
-    public Action<OverlayMeshNode, OverlayEffect> Asked { get; set; } = (_, _) => { };
+    public Action<OverlayMeshNode, OverlayEffect> EffectProduced { get; set; } = (_, _) => { };
 
     /// <summary>Called when a node delivers a broadcast.</summary>
     public Action<OverlayMeshNode, BroadcastEffect.Deliver> Delivered { get; set; } = (_, _) => { };
@@ -63,7 +63,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         for (var slot = 0; slot < nodes; slot++)
         {
             Start();
-            Pass(Delay * JoinDelays);
+            Advance(Delay * JoinDelays);
         }
 
         HoldsCycles = false;
@@ -71,14 +71,14 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         AdvanceCycles(cycles);
     }
 
-    public void AdvanceCycles(int cycles) => Pass(overlay.ShufflePeriod * cycles);
+    public void AdvanceCycles(int cycles) => Advance(overlay.ShufflePeriod * cycles);
 
     /// <summary>Starts a node at a new slot.</summary>
     public OverlayMeshNode Start()
     {
         var node = Create(_nodes.Count);
         _nodes.Add(node);
-        node.Give(new OverlayInput.Started());
+        node.Handle(new OverlayInput.Started());
         return node;
     }
 
@@ -87,7 +87,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
     {
         _nodes[slot].IsAlive = false;
         _nodes[slot] = Create(slot);
-        _nodes[slot].Give(new OverlayInput.Started());
+        _nodes[slot].Handle(new OverlayInput.Started());
         return _nodes[slot];
     }
 
@@ -100,7 +100,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         Events.After(new TimeSpan(ticks), action);
     }
 
-    public void Pass(TimeSpan span) => Events.Pass(span);
+    public void Advance(TimeSpan span) => Events.Advance(span);
 
     public OverlayMeshNode? Find(NodeId id)
     {
@@ -109,12 +109,12 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
     }
 
     public void Send(OverlayMeshNode from, NodeId to, OverlayMessage message) =>
-        Transmit(from, to, () => Find(to)?.Give(new OverlayInput.MessageReceived(from.Id, message)));
+        Transmit(from, to, () => Find(to)?.Handle(new OverlayInput.MessageReceived(from.Id, message)));
 
     public void Send(OverlayMeshNode from, NodeId to, BroadcastMessage message)
     {
         Sent(from.Id, message);
-        Transmit(from, to, () => Find(to)?.Give(new BroadcastInput.MessageReceived(from.Id, message)));
+        Transmit(from, to, () => Find(to)?.Handle(new BroadcastInput.MessageReceived(from.Id, message)));
     }
 
     /// <summary>
@@ -128,7 +128,7 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
             var contact = Prng.Pick(_nodes);
             if (contact.Slot != node.Slot && !node.Overlay.ActiveView.Contains(contact.Id))
             {
-                node.Give(new OverlayInput.JoinVia(contact.Id));
+                node.Handle(new OverlayInput.JoinVia(contact.Id));
                 return;
             }
         }
@@ -167,9 +167,9 @@ internal sealed class OverlayMesh(ulong seed, OverlayOptions overlay, BroadcastO
         {
             arrive();
         }
-        else if (AreDeadRefusing)
+        else if (DeadNodesRefuseConnections)
         {
-            After(Delay, () => from.Give(new OverlayInput.PeerUnreachable(to.Address)));
+            After(Delay, () => from.Handle(new OverlayInput.PeerUnreachable(to.Address)));
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
 
     public List<NodeId> DeadNeighbors => [.. Overlay.ActiveView.Where(peer => mesh.Find(peer) is not { IsAlive: true })];
 
-    public void Give(OverlayInput input)
+    public void Handle(OverlayInput input)
     {
         if (!IsAlive)
             return;
@@ -28,7 +28,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
         effects.ForEach(Execute);
     }
 
-    public void Give(BroadcastInput input)
+    public void Handle(BroadcastInput input)
     {
         if (!IsAlive || Broadcast is null)
             return;
@@ -40,7 +40,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
 
     public BroadcastId Publish(ImmutableArray<byte> payload)
     {
-        Give(new BroadcastInput.Publish(payload));
+        Handle(new BroadcastInput.Publish(payload));
         return new BroadcastId(Id, ++_published);
     }
 
@@ -59,7 +59,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
 
     private void Execute(OverlayEffect effect)
     {
-        mesh.Asked(this, effect);
+        mesh.EffectProduced(this, effect);
         switch (effect)
         {
             case OverlayEffect.SendMessage send:
@@ -69,10 +69,10 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
                 mesh.After(schedule.After, () => Fire(schedule.Timer));
                 break;
             case OverlayEffect.NeighborUp up:
-                Give(new BroadcastInput.NeighborUp(up.Peer));
+                Handle(new BroadcastInput.NeighborUp(up.Peer));
                 break;
             case OverlayEffect.NeighborDown down:
-                Give(new BroadcastInput.NeighborDown(down.Peer));
+                Handle(new BroadcastInput.NeighborDown(down.Peer));
                 break;
             case OverlayEffect.ContactWanted:
                 mesh.GiveContact(this);
@@ -88,7 +88,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
                 mesh.Send(this, send.To, send.Message);
                 break;
             case BroadcastEffect.ScheduleTimer schedule:
-                mesh.After(schedule.After, () => Give(new BroadcastInput.TimerFired(schedule.Timer)));
+                mesh.After(schedule.After, () => Handle(new BroadcastInput.TimerFired(schedule.Timer)));
                 break;
             case BroadcastEffect.Deliver deliver:
                 mesh.Delivered(this, deliver);
@@ -104,7 +104,7 @@ internal sealed class OverlayMeshNode(OverlayMesh mesh, int slot, NodeId id, Ove
         }
         else
         {
-            Give(new OverlayInput.TimerFired(timer));
+            Handle(new OverlayInput.TimerFired(timer));
         }
     }
 }

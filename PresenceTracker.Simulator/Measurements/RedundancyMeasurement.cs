@@ -105,7 +105,7 @@ internal sealed class RedundancyMeasurement()
             Loss = setting.Loss,
             Jitter = 0.5,
         };
-        cluster.Pass(Settling);
+        cluster.Advance(Settling);
         cluster.DotsReceived = 0;
         cluster.Sent.Clear();
         foreach (var node in cluster.Nodes)
@@ -116,7 +116,7 @@ internal sealed class RedundancyMeasurement()
             }
         }
 
-        cluster.Pass((EventInterval * EventsPerNode) + Settling);
+        cluster.Advance((EventInterval * EventsPerNode) + Settling);
         return cluster.Nodes.All(node => node.Shards[0].View.Topics.Sum(topic => topic.MetaCount) == Nodes * EventsPerNode)
             ? ((double)cluster.DotsReceived / DotsWanted, cluster)
             : throw new InvalidOperationException($"{setting.Describe()}: some node lacks a dot {Settling} after the last event");

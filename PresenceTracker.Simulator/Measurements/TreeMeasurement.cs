@@ -172,7 +172,7 @@ internal sealed class TreeMeasurement()
         void Change()
         {
             sender().Publish([.. new byte[PayloadBytes]]);
-            mesh.Pass(ChangeInterval);
+            mesh.Advance(ChangeInterval);
         }
     }
 

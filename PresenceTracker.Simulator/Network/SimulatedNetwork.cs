@@ -53,7 +53,7 @@ internal sealed class SimulatedNetwork
 
         if (_blockedBy[from.Slot, to] is { Count: > 0 } faults)
         {
-            faults.ForEach(_cluster.Marks.Add);
+            faults.ForEach(_cluster.Coverage.Add);
             RecordDisruption(from.Slot, to, _cluster.Events.Now);
             if (_resets[from.Slot, to])
                 Refuse(from, to);
@@ -62,7 +62,7 @@ internal sealed class SimulatedNetwork
 
         if (!_faultsStopped && _prng.Chance(_cluster.Options.Loss))
         {
-            _cluster.Marks.Add(FaultKind.Loss);
+            _cluster.Coverage.Add(FaultKind.Loss);
             RecordDisruption(from.Slot, to, _cluster.Events.Now);
             return;
         }
@@ -70,21 +70,21 @@ internal sealed class SimulatedNetwork
         Dispatch(from, to, envelope, extra);
         if (!_faultsStopped && _prng.Chance(_cluster.Options.Duplication))
         {
-            _cluster.Marks.Add(FaultKind.Duplication);
+            _cluster.Coverage.Add(FaultKind.Duplication);
             Dispatch(from, to, envelope, extra);
         }
     }
 
     /// <summary>Drops all messages in one direction. If several faults block a link, it stays blocked until all have ended.</summary>
     /// <param name="isReset">Whether the sender is notified, as with a connection reset.</param>
-    public void Cut(int from, int to, FaultKind fault, bool isReset = false)
+    public void Block(int from, int to, FaultKind fault, bool isReset = false)
     {
         _blockedBy[from, to].Add(fault);
         _resets[from, to] = isReset;
     }
 
     /// <returns>False if the end of the fault phase has already healed the link.</returns>
-    public bool Mend(int from, int to, FaultKind fault) => _blockedBy[from, to].Remove(fault);
+    public bool Unblock(int from, int to, FaultKind fault) => _blockedBy[from, to].Remove(fault);
 
     /// <summary>Delays the link's messages until the given time. Has no effect after the fault phase.</summary>
     public void Hold(int from, int to, MonotonicTime until, FaultKind fault)
@@ -94,7 +94,7 @@ internal sealed class SimulatedNetwork
     }
 
     /// <summary>Heals all links. Messages in flight still arrive.</summary>
-    public void Calm()
+    public void StopFaults()
     {
         _faultsStopped = true;
         Array.Clear(_holds);
@@ -115,14 +115,14 @@ internal sealed class SimulatedNetwork
         var arrival = now + extra + ((options.DelayMin + _prng.Exponential(options.DelayMean)) * _skew[from.Slot, to]);
         if (_skew[from.Slot, to] > 1)
         {
-            _cluster.Marks.Add(FaultKind.SkewedDelay);
+            _cluster.Coverage.Add(FaultKind.SkewedDelay);
             RecordDisruption(from.Slot, to, arrival);
         }
 
         if (_holds[from.Slot, to] is var (until, fault) && until > arrival)
         {
             arrival = until;
-            _cluster.Marks.Add(fault);
+            _cluster.Coverage.Add(fault);
             RecordDisruption(from.Slot, to, until);
         }
 
@@ -130,7 +130,7 @@ internal sealed class SimulatedNetwork
         {
             if (!_faultsStopped && Has(FaultKind.Reordering))
             {
-                _cluster.Marks.Add(FaultKind.Reordering);
+                _cluster.Coverage.Add(FaultKind.Reordering);
             }
             else
             {
@@ -154,8 +154,8 @@ internal sealed class SimulatedNetwork
 
         if (receivers.Count > 1)
         {
-            _cluster.Marks.Add(FaultKind.SharedAddress);
-            _cluster.Silences.Record(slot, _cluster.Events.Now);
+            _cluster.Coverage.Add(FaultKind.SharedAddress);
+            _cluster.Disruptions.Record(slot, _cluster.Events.Now);
         }
 
         foreach (var node in receivers)
@@ -181,12 +181,12 @@ internal sealed class SimulatedNetwork
 
     private void Refuse(SimulatedNode from, int slot)
     {
-        _cluster.Marks.Add("connection refused");
+        _cluster.Coverage.Add("connection refused");
         from.Tell(Part.Monitor, new MembershipInput.PeerUnreachable(SimulatedCluster.AddressOf(slot)));
         from.Tell(Part.Overlay, new TopologyInput.PeerUnreachable(SimulatedCluster.AddressOf(slot)));
     }
 
-    private void RecordDisruption(int from, int to, MonotonicTime until) => _cluster.Silences.Record(from, to, until);
+    private void RecordDisruption(int from, int to, MonotonicTime until) => _cluster.Disruptions.Record(from, to, until);
 
     private bool Has(FaultKind kind) => _cluster.Options.Faults.Contains(kind);
 }

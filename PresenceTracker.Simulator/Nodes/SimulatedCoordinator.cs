@@ -37,11 +37,11 @@ internal sealed class SimulatedCoordinator(SimulatedNode node) : SimulatedPart(n
                 Node.Stop("it left");
                 break;
             case MembershipEffect.StopNode(var cause):
-                Node.Cluster.Marks.Add("replaced by another process");
+                Node.Cluster.Coverage.Add("replaced by another process");
                 Node.Stop($"{cause}");
                 break;
             case MembershipEffect.IncarnationRaised:
-                Node.Cluster.Marks.Add("raised its counter while running");
+                Node.Cluster.Coverage.Add("raised its counter while running");
                 break;
             case MembershipEffect:
                 break;

@@ -96,20 +96,20 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
                 // A stalled reader is skipped, but the node keeps waiting for one that is only slow.
                 if (_slowBytes == 0)
                     Read(_unreadBytes);
-                Node.Cluster.Marks.Add(_slowBytes == 0 ? "reader skipped" : "slow reader waited for");
+                Node.Cluster.Coverage.Add(_slowBytes == 0 ? "reader skipped" : "slow reader waited for");
                 break;
             case DeliveryEffect.Accepted(var request):
                 if (_joining.Remove(request, out var group))
                     _groups.Add(group);
                 break;
             case DeliveryEffect.ReportViolation(var violation, _):
-                Node.Cluster.Marks.Add($"violation {violation}");
+                Node.Cluster.Coverage.Add($"violation {violation}");
                 break;
             case DeliveryEffect.ReportDropped(_, var count):
-                Node.Cluster.Marks.Add("messages dropped", count);
+                Node.Cluster.Coverage.Add("messages dropped", count);
                 break;
             case DeliveryEffect.Rejected or DeliveryEffect.Interrupted or DeliveryEffect.LinkChanged or ReachabilityChanged:
-                Node.Cluster.Marks.Add($"delivery: {effect.GetType().Name}");
+                Node.Cluster.Coverage.Add($"delivery: {effect.GetType().Name}");
                 break;
             default:
                 base.Execute(effect);

@@ -21,7 +21,7 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
                 Node.Cluster.Network.Send(Node, to.Address, new GossipEnvelope(Node, _part.Self, message));
                 break;
             case GossipEffect.ReportViolation(var violation, _):
-                Node.Cluster.Marks.Add($"violation {violation}");
+                Node.Cluster.Coverage.Add($"violation {violation}");
                 break;
             default:
                 base.Execute(effect);

@@ -40,7 +40,7 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
     {
         if (effect is LastSeenLoaded(var isComplete))
         {
-            Node.Cluster.Marks.Add(isComplete ? "last seen loaded" : "last seen not loaded in time");
+            Node.Cluster.Coverage.Add(isComplete ? "last seen loaded" : "last seen not loaded in time");
             if (isComplete)
                 Node.Cluster.Check(checker => checker.LastSeenLoaded(Node));
         }

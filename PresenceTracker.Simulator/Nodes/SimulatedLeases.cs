@@ -13,22 +13,22 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
                 Node.Cluster.Network.Send(Node, to.Address, new LeaseEnvelope(Node, Node.Directory.Self, message));
                 break;
             case LeaseEffect.ServeHolder(_, _, var call):
-                Node.Cluster.Marks.Add($"requested by another node: {call.Action}");
+                Node.Cluster.Coverage.Add($"requested by another node: {call.Action}");
                 break;
             case OwnersDisconnected(var call):
                 Node.Cluster.Check(checker => checker.OwnersDisconnected(Node, call.Ids));
                 break;
             case LeaseEffect.Settle(_, var outcome, _):
-                Node.Cluster.Marks.Add($"lease request: {outcome}");
+                Node.Cluster.Coverage.Add($"lease request: {outcome}");
                 break;
             case LeaseEffect.ReportEndsForgotten:
-                Node.Cluster.Marks.Add("ends of leases forgotten");
+                Node.Cluster.Coverage.Add("ends of leases forgotten");
                 break;
             case LeaseEffect.ReportViolation(var violation, _):
-                Node.Cluster.Marks.Add($"violation {violation}");
+                Node.Cluster.Coverage.Add($"violation {violation}");
                 break;
             case CallsUnserved:
-                Node.Cluster.Marks.Add("lease request lost in a crash");
+                Node.Cluster.Coverage.Add("lease request lost in a crash");
                 break;
             default:
                 base.Execute(effect);

@@ -16,7 +16,7 @@ internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions opt
         if (message is MembershipEffect decided)
         {
             Node.Cluster.Trace.Write(Node, decided);
-            Node.Cluster.Marks.Add($"membership: {decided.GetType().Name}");
+            Node.Cluster.Coverage.Add($"membership: {decided.GetType().Name}");
             Node.Cluster.Check(checker => checker.MembershipDecided(Node, decided));
         }
 
@@ -33,7 +33,7 @@ internal sealed class SimulatedMonitor(SimulatedNode node, MembershipOptions opt
                 Node.Cluster.Network.Send(Node, address, new MembershipEnvelope(Node, message));
                 break;
             case MembershipEffect.ReportViolation(var violation):
-                Node.Cluster.Marks.Add($"violation {violation.Kind}");
+                Node.Cluster.Coverage.Add($"violation {violation.Kind}");
                 break;
             default:
                 base.Execute(effect);

@@ -249,8 +249,8 @@ internal sealed class SimulatedNode
 
         if (IsPaused)
         {
-            Cluster.Marks.Add(FaultKind.Pause);
-            Cluster.Silences.Record(Slot, Cluster.Events.Now);
+            Cluster.Coverage.Add(FaultKind.Pause);
+            Cluster.Disruptions.Record(Slot, Cluster.Events.Now);
             _stalled.Enqueue((action, envelope));
             envelope?.From.Sent(envelope);
             return;

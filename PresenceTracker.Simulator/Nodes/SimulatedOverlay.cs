@@ -48,14 +48,14 @@ internal sealed class SimulatedOverlay : SimulatedPart
                 break;
             case TopologyEffect.NeighborsChanged(var neighbors):
                 IsActive = neighbors is not null;
-                Node.Cluster.Marks.Add(IsActive ? "switched to the overlay" : "switched back to a full mesh");
+                Node.Cluster.Coverage.Add(IsActive ? "switched to the overlay" : "switched back to a full mesh");
                 Node.Cluster.Trace.Write(Node, $"sends to {(neighbors is { } some ? string.Join(", ", some) : "all")}");
                 break;
             case TopologyEffect.ReportOverlay(var violation, _):
-                Node.Cluster.Marks.Add($"violation {violation}");
+                Node.Cluster.Coverage.Add($"violation {violation}");
                 break;
             case TopologyEffect.ReportBroadcast(var violation, _):
-                Node.Cluster.Marks.Add($"violation {violation}");
+                Node.Cluster.Coverage.Add($"violation {violation}");
                 break;
             default:
                 base.Execute(effect);
@@ -68,7 +68,7 @@ internal sealed class SimulatedOverlay : SimulatedPart
         Envelope envelope = message is Dots dots
             ? new GossipEnvelope(Node, Self, new GossipMessage.Push(0, dots))
             : new MembershipEnvelope(Node, (MembershipMessage.Announcement)message);
-        Node.Cluster.Marks.Add($"broadcast to {envelope.To}");
+        Node.Cluster.Coverage.Add($"broadcast to {envelope.To}");
         return Node.Cluster.Payloads.Put(envelope);
     }
 

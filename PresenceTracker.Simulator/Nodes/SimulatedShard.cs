@@ -62,7 +62,7 @@ internal sealed class SimulatedShard : SimulatedPart
         if (message is GossipInput input)
             Node.Cluster.Check(checker => checker.ShardReported(Node, _shard, input));
         if (message is LeaseInput.RepeatEnds)
-            Node.Cluster.Marks.Add("ends of leases repeated");
+            Node.Cluster.Coverage.Add("ends of leases repeated");
         base.Tell(part, message);
     }
 
@@ -80,10 +80,10 @@ internal sealed class SimulatedShard : SimulatedPart
                 View.ForgetContext(replica);
                 break;
             case ReplicationEffect.ReportEndsForgotten:
-                Node.Cluster.Marks.Add("ends of leases forgotten");
+                Node.Cluster.Coverage.Add("ends of leases forgotten");
                 break;
             case ReplicationEffect.ReportDots(var verdict, _):
-                Node.Cluster.Marks.Add($"dots {verdict}");
+                Node.Cluster.Coverage.Add($"dots {verdict}");
                 break;
             case SubscribeRequest { Subscriber: var subscriber }:
                 Tell(Part.Publisher, new SimulatedPublisher.Subscribed(subscriber, View.Topic(subscriber.Topic)));
@@ -105,8 +105,8 @@ internal sealed class SimulatedShard : SimulatedPart
         catch (Exception crash)
             when (crash is PlantedCrashException || (crash is NullReferenceException && _plannedCrash == CrashPoint.Request))
         {
-            Node.Cluster.Marks.Add($"crash of a shard: {_plannedCrash}");
-            Node.Cluster.Marks.Add(FaultKind.ShardCrash);
+            Node.Cluster.Coverage.Add($"crash of a shard: {_plannedCrash}");
+            Node.Cluster.Coverage.Add(FaultKind.ShardCrash);
             _plannedCrash = null;
             _crashedAt = Node.Cluster.Events.Now;
             Node.Cluster.Trace.Write(Node, $"{Name} crashes at {message}");
@@ -134,7 +134,7 @@ internal sealed class SimulatedShard : SimulatedPart
 
     private void Record(object message)
     {
-        var coverage = Node.Cluster.Marks;
+        var coverage = Node.Cluster.Coverage;
         switch (message)
         {
             case GossipEffect.DeliverDots { Dots: var dots }:
@@ -206,7 +206,7 @@ internal sealed class SimulatedShard : SimulatedPart
                     {
                         Node.Cluster.Truth.Written(Node, operations[i], written.Results[i]);
                         if (written.Results[i] is { Result.Status: TrackStatus.Tracked, Presence.Term: > 1 })
-                            Node.Cluster.Marks.Add("lease taken over");
+                            Node.Cluster.Coverage.Add("lease taken over");
                     }
 
                     break;
@@ -214,7 +214,7 @@ internal sealed class SimulatedShard : SimulatedPart
         }
 
         if (effects.Count(effect => effect is ReplicationEffect.Written) > 1)
-            Node.Cluster.Marks.Add("several writes in one batch");
+            Node.Cluster.Coverage.Add("several writes in one batch");
     }
 
     private void Publish(ChangeBatch batch)
@@ -224,12 +224,12 @@ internal sealed class SimulatedShard : SimulatedPart
         _hasReleased = true;
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))
         {
-            Node.Cluster.Marks.Add(change.Kind == PresenceEventKind.Left ? $"left: {change.Reason}" : $"event: {change.Kind}");
+            Node.Cluster.Coverage.Add(change.Kind == PresenceEventKind.Left ? $"left: {change.Reason}" : $"event: {change.Kind}");
         }
 
         if (isRelease)
         {
-            Node.Cluster.Marks.Add("epoch rebuilt");
+            Node.Cluster.Coverage.Add("epoch rebuilt");
         }
 
         Node.Cluster.Check(checker => checker.Published(Node, _shard, View, batch, isRelease));

@@ -68,7 +68,7 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
     private void Attempt(SimulatedNode from, Action<bool> completed, Action store)
     {
         var health = Health;
-        cluster.Marks.Add($"receiver: {health}");
+        cluster.Coverage.Add($"receiver: {health}");
         cluster.Events.After((health == ReceiverHealth.Slow ? SlowLatency : Latency) * _prng.NextDouble(), () =>
         {
             if (health is ReceiverHealth.Healthy or ReceiverHealth.Slow or ReceiverHealth.StoresAndFails)

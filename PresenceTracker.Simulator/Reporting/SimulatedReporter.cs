@@ -75,7 +75,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
 
         _drainsUntil = node.Cluster.Events.Now + ReportingOptions.DrainTime;
         if (!Core.IsDrained)
-            node.Cluster.Marks.Add("backlog drained after a graceful leave");
+            node.Cluster.Coverage.Add("backlog drained after a graceful leave");
         Handle(new ReportingInput.ReadingEnded());
     }
 
@@ -135,13 +135,13 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
         {
             case ReportingEffect.Send(var shard, var events, var isRetry):
                 if (isRetry)
-                    cluster.Marks.Add("dropped keys reported again");
+                    cluster.Coverage.Add("dropped keys reported again");
                 foreach (var report in events)
                     cluster.Check(checker => checker.Reported(node, report));
                 cluster.Receiver.Send(node, events, isDelivered => Handle(new ReportingInput.BatchCompleted(shard, isDelivered)));
                 break;
             case ReportingEffect.SendReset(var before, var cause, _):
-                cluster.Marks.Add($"reset: {cause}");
+                cluster.Coverage.Add($"reset: {cause}");
                 ResetAt = cluster.UnixMilliseconds;
                 cluster.Receiver.SendReset(node, before, isDelivered => Handle(new ReportingInput.ResetCompleted(isDelivered)));
                 break;
@@ -155,7 +155,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
                 node.Call(() => Handle(new ReportingInput.PortClosed(address)));
                 break;
             case ReportingEffect.Coalesced:
-                cluster.Marks.Add("reports coalesced");
+                cluster.Coverage.Add("reports coalesced");
                 break;
         }
     }

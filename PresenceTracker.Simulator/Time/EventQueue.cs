@@ -31,7 +31,7 @@ internal sealed class EventQueue
         Now = end;
     }
 
-    public void Pass(TimeSpan span) => RunUntil(Now + span);
+    public void Advance(TimeSpan span) => RunUntil(Now + span);
 
     /// <summary>Runs until the condition is true.</summary>
     /// <returns>The elapsed virtual time.</returns>
@@ -46,7 +46,7 @@ internal sealed class EventQueue
         while (!condition())
         {
             if (step is { } span)
-                Pass(span);
+                Advance(span);
             if ((step is null && !RunNext()) || Now - start > atMost)
             {
                 throw new InvalidOperationException($"Timed out after {atMost} waiting until {description()}.");

@@ -40,7 +40,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
         ];
 
     /// <summary>Returns the expected list of a topic: one line per key, with its meta's number. No step may be in progress.</summary>
-    public static SortedSet<string> KeptIn(string topic, IEnumerable<Backend> backends) =>
+    public static SortedSet<string> ExpectedIn(string topic, IEnumerable<Backend> backends) =>
         new(
             backends
                 .Where(backend => backend.Topic == topic)
@@ -49,14 +49,14 @@ internal sealed class Backend(History history, string topic, string name, int ke
         );
 
     /// <summary>Returns a random delay before the next step.</summary>
-    public TimeSpan NextRest() => prng.Between(PauseMin, PauseMax);
+    public TimeSpan NextPause() => prng.Between(PauseMin, PauseMax);
 
     /// <summary>Picks the node for the next request.</summary>
     public int NextNode() => prng.Next(nodes);
 
     /// <summary>
     /// Returns the requests of one random step: one that tracks all keys, or one per key to end them. Retry each request until
-    /// <see cref="Take"/> returns true before you move to the next.
+    /// <see cref="RecordResult"/> returns true before you move to the next.
     /// </summary>
     public IEnumerable<ImmutableArray<LeaseChange>> Step()
     {
@@ -90,7 +90,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
     }
 
     /// <summary>Returns the final requests, which end the keys whose state is unknown and renew the current keys.</summary>
-    public IEnumerable<ImmutableArray<LeaseChange>> Settle()
+    public IEnumerable<ImmutableArray<LeaseChange>> Reconcile()
     {
         foreach (var key in _unknownOutcomes)
         {
@@ -107,7 +107,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
     /// <param name="text">The node's response.</param>
     /// <returns>True if the request is complete, or false if it must be retried.</returns>
     /// <exception cref="TimeoutException">The retry limit is reached.</exception>
-    public bool Take(ImmutableArray<LeaseChange> changes, int node, Span span, WriteAnswer answer, string text)
+    public bool RecordResult(ImmutableArray<LeaseChange> changes, int node, Span span, WriteAnswer answer, string text)
     {
         foreach (var (key, number) in changes)
         {
@@ -132,7 +132,7 @@ internal sealed class Backend(History history, string topic, string name, int ke
     {
         if (answer == WriteAnswer.Refused && _refusedSince is { } since)
         {
-            history.Add(new Refusal(node, IsOfStream: false, new Span(since, span.To), text));
+            history.Add(new Refusal(node, IsStream: false, new Span(since, span.To), text));
         }
         else
         {

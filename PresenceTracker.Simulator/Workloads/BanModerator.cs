@@ -34,7 +34,7 @@ internal sealed class BanModerator(SimulatedCluster cluster)
         decision.Earlier = [.. known.Union(known.SelectMany(earlier => earlier.Earlier))];
         decision.MadeAt = cluster.Events.Now;
         _made.Add(decision);
-        cluster.Marks.Add(decision.Until == 0 ? "unban" : "ban");
+        cluster.Coverage.Add(decision.Until == 0 ? "unban" : "ban");
     }
 
     private void Decide()

@@ -72,7 +72,7 @@ internal sealed class LongLease(SimulatedCluster cluster, MovingLease lease, Prn
                 }
 
                 _acknowledged = mayBeRenewed ? null : new Acknowledgement(node, replica);
-                cluster.Marks.Add(mayBeRenewed ? "end of a lease acknowledged, but may be renewed" : "end of a lease acknowledged");
+                cluster.Coverage.Add(mayBeRenewed ? "end of a lease acknowledged, but may be renewed" : "end of a lease acknowledged");
             });
         }
 
@@ -87,7 +87,7 @@ internal sealed class LongLease(SimulatedCluster cluster, MovingLease lease, Prn
         var unaware = cluster.Running.Where(node => node.Shards.Count > 0 && !lease.IsListedOn(node)).ToList();
         if (unaware.Count > 0)
         {
-            cluster.Marks.Add("lease ended where it is not listed");
+            cluster.Coverage.Add("lease ended where it is not listed");
             return prng.Pick(unaware);
         }
 

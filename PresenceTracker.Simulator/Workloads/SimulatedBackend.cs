@@ -24,7 +24,7 @@ internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend
     public void Stop() => _isStopped = true;
 
     /// <summary>Sends the final requests. The backend must be stopped and not busy.</summary>
-    public void Reconcile() => Begin(backend.Settle());
+    public void Reconcile() => Begin(backend.Reconcile());
 
     /// <summary>Aborts the pending request if it was sent to this node.</summary>
     public void Ended(SimulatedNode node)
@@ -50,7 +50,7 @@ internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend
         }
 
         IsBusy = false;
-        cluster.Events.After(backend.NextRest(), () =>
+        cluster.Events.After(backend.NextPause(), () =>
         {
             if (!_isStopped)
             {
@@ -79,7 +79,7 @@ internal sealed class SimulatedBackend(SimulatedCluster cluster, Backend backend
             }
 
             isCompleted = true;
-            if (backend.Take(changes, slot, new Span(began, cluster.Events.Elapsed), answer, $"{answer}"))
+            if (backend.RecordResult(changes, slot, new Span(began, cluster.Events.Elapsed), answer, $"{answer}"))
             {
                 Next(requests);
             }

@@ -67,7 +67,7 @@ internal sealed class SimulatedClients(History history, Prng prng) : Checker
     {
         foreach (var topic in Backend.Topics)
         {
-            var expected = Backend.KeptIn(topic, _models);
+            var expected = Backend.ExpectedIn(topic, _models);
             foreach (var node in cluster.Running)
             {
                 List<string> listed =

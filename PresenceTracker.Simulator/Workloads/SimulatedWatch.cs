@@ -18,7 +18,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
         _node = cluster.At(slot).Find(node => node.Shards.Count > 0);
         if (_node is null)
         {
-            history.Add(new Refusal(slot, IsOfStream: true, new Span(now, now), $"{topic}: no process accepts connections"));
+            history.Add(new Refusal(slot, IsStream: true, new Span(now, now), $"{topic}: no process accepts connections"));
         }
 
         if (_node is not { IsReady: true })
@@ -64,7 +64,7 @@ internal sealed class SimulatedWatch(SimulatedCluster cluster, History history, 
         {
             var now = cluster.Events.Elapsed;
             _session?.End(now);
-            history.Add(new Refusal(slot, IsOfStream: true, new Span(now, now), $"{topic}: the process is gone"));
+            history.Add(new Refusal(slot, IsStream: true, new Span(now, now), $"{topic}: the process is gone"));
             (_subscriber, _session) = (null, null);
             cluster.Events.After(ReconnectDelay, Start);
         }

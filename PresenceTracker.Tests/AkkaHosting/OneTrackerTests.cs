@@ -12,7 +12,7 @@ public sealed class OneTrackerTests
     private static readonly Action<AkkaConfigurationBuilder> WithIntegration = akka => akka.WithPresenceTracker();
 
     private const string Warnings =
-        "akka.loglevel = WARNING, akka.stdout-loglevel = OFF, akka.loggers = [\"PresenceTracker.Tests.Surface.SilentLogger, "
+        "akka.loglevel = WARNING, akka.stdout-loglevel = OFF, akka.loggers = [\"PresenceTracker.Tests.Library.Api.SilentLogger, "
         + "PresenceTracker.Tests\"]";
 
     // Starts the tracker without our Akka.Hosting integration.

@@ -33,7 +33,7 @@ public sealed class TwoProcessesTests
         await using var process = program.Start();
 
         await process.PrintsAsync("^alice$");
-        await process.EndsWellAsync();
+        await process.AssertCleanExitAsync();
     }
 
     private static async Task AssertBothNodesListBothUsersAsync(params (string Old, string New)[] replaced)
@@ -55,7 +55,7 @@ public sealed class TwoProcessesTests
         await b.PrintsAsync($"^In the lobby: {string.Join(", ", both)}$");
         await a.PrintsAsync($"^Now: {string.Join(", ", both)}$");
         b.Terminate();
-        await b.EndsWellAsync();
+        await b.AssertCleanExitAsync();
         await a.PrintsAsync($"^Now: user-{first}$");
     }
 

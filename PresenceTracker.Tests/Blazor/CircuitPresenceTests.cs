@@ -4,17 +4,17 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Blazor;
 
-/// <summary>Who is listed while a circuit is connected, lost, back and closed.</summary>
+/// <summary>Presence while a Blazor circuit connects, disconnects, reconnects and closes.</summary>
 public sealed class CircuitPresenceTests : EdgeTest
 {
-    // No test waits for so long: who leaves meanwhile has left at once.
+    // Never expires during a test, so any observed leave has bypassed the grace period.
     private static readonly TimeSpan LongGrace = TimeSpan.FromHours(1);
 
     private PresenceNode _node = null!;
     private ServiceProvider _application = null!;
 
     [Fact]
-    public async Task Who_is_lost_leaves_after_the_grace_and_is_listed_again_when_it_is_back()
+    public async Task A_disconnected_page_leaves_after_the_grace_period_and_rejoins_on_reconnect()
     {
         Start(leaveGrace: TimeSpan.Zero);
         await using var room = await _node.Tracker.SubscribeAsync(Room);
@@ -37,7 +37,7 @@ public sealed class CircuitPresenceTests : EdgeTest
     }
 
     [Fact]
-    public async Task Who_is_put_out_is_told_why_and_comes_back_only_by_asking_for_it()
+    public async Task A_kicked_page_receives_the_reason_and_rejoins_only_on_request()
     {
         Start(LongGrace);
         await using var page = new BlazorPage(_application, "ann");
@@ -50,7 +50,7 @@ public sealed class CircuitPresenceTests : EdgeTest
         await moderator.DisconnectAsync("ann", "please read the rules");
         Assert.Equal((Room, "please read the rules"), await removals.Reader.ReadAsync().AsTask().InTime());
 
-        // Nor when its connection has broken and is back.
+        // A reconnect does not restore the kicked presence.
         await page.LoseAsync();
         await page.ConnectAsync();
         await page.Presence.JoinAsync("room:2");
@@ -85,7 +85,7 @@ public sealed class CircuitPresenceTests : EdgeTest
     }
 
     [Fact]
-    public async Task Who_is_banned_is_not_listed_by_another_click()
+    public async Task A_banned_user_cannot_rejoin_by_changing_the_meta()
     {
         Start(leaveGrace: TimeSpan.Zero);
         await using var page = new BlazorPage(_application, "ann");
@@ -102,7 +102,7 @@ public sealed class CircuitPresenceTests : EdgeTest
     }
 
     [Fact]
-    public async Task Who_is_back_within_the_grace_has_not_left_and_who_closes_the_page_leaves_at_once()
+    public async Task A_page_stays_listed_across_quick_reconnects_and_leaves_immediately_when_closed()
     {
         Start(LongGrace);
         await using var room = await _node.Tracker.SubscribeAsync(Room);
@@ -111,12 +111,12 @@ public sealed class CircuitPresenceTests : EdgeTest
         await page.Presence.JoinAsync(Room);
         for (var i = 0; i < 20; i++)
         {
-            // Without a pause: the word that the connection is lost is still under way when it is back.
+            // Reconnect immediately, while the disconnect is still being processed.
             await page.LoseAsync();
             await page.ConnectAsync();
         }
 
-        // In its turn, after all that.
+        // Calls run in order, so this one waits for all the reconnects.
         await page.Presence.JoinAsync(Room, "ann", new { status = "back" });
         await page.CloseAsync();
 
@@ -126,7 +126,7 @@ public sealed class CircuitPresenceTests : EdgeTest
     }
 
     [Fact]
-    public async Task Who_reloads_the_page_does_not_leave()
+    public async Task A_page_reload_causes_no_leave()
     {
         Start(LongGrace);
         await using var room = await _node.Tracker.SubscribeAsync(Room);
@@ -134,12 +134,12 @@ public sealed class CircuitPresenceTests : EdgeTest
         await before.ConnectAsync();
         await before.Presence.JoinAsync(Room);
 
-        // As browsers do it: they ask for the page, and close the old one when the answer begins.
+        // On a reload, a browser requests the new page first and closes the old one when the response starts.
         await using var rendered = new BlazorPage(_application, "ann");
         await rendered.RenderAsync(new() { ["Topic"] = Room });
         await before.CloseAsync();
 
-        // In its turn, after the end.
+        // Calls run in order, so this one waits for the close.
         await before.Presence.LeaveAsync(Room);
         Assert.Equal(["ann"], _node.Tracker.List(Room).Keys);
         await using var after = new BlazorPage(_application, "ann");
@@ -152,14 +152,14 @@ public sealed class CircuitPresenceTests : EdgeTest
             Assert.Empty(diff.KeysLeft);
         } while (diff.After.All(presence => presence.Meta.ToString() != """{"page":2}"""));
 
-        // A tab that is closed is another matter: no page follows it.
+        // No new page is prerendered when a tab closes, so the presence leaves immediately.
         await after.CloseAsync();
         await after.Presence.LeaveAsync(Room);
         Assert.DoesNotContain(_node.Tracker.List(Room), presence => presence.Meta.ToString() == """{"page":2}""");
     }
 
     [Fact]
-    public async Task The_parts_of_a_page_are_one_presence_until_the_last_of_them_ends()
+    public async Task Components_of_a_page_share_one_presence_until_the_last_one_exits()
     {
         Start(LongGrace);
         await using var page = new BlazorPage(_application);
@@ -175,7 +175,7 @@ public sealed class CircuitPresenceTests : EdgeTest
         await page.Presence.LeaveAsync(Room);
         Assert.Equal(["ann"], _node.Tracker.List(Room).Select(presence => presence.Key));
 
-        // Alone, it may go under another name.
+        // The only remaining component may change the key.
         await page.Presence.AddHolderAsync(badge, Room, "bob", Meta.Empty);
         Assert.Equal(["bob"], _node.Tracker.List(Room).Select(presence => presence.Key));
         await page.Presence.RemoveHolderAsync(badge, Room);
@@ -194,14 +194,14 @@ public sealed class CircuitPresenceTests : EdgeTest
         Assert.Matches("^guest-[0-9a-f]{10}$", await visitor.Presence.GetKeyAsync());
         Assert.NotEqual(await other.Presence.GetKeyAsync(), await visitor.Presence.GetKeyAsync());
 
-        // As a page passes on a name that its address does not have.
+        // An empty key, for example from a missing URL parameter, also selects the default.
         await user.ConnectAsync();
         await user.Presence.JoinAsync(Room, key: "");
         Assert.Equal(["ann"], _node.Tracker.List(Room).Keys);
     }
 
     [Fact]
-    public async Task What_is_refused_changes_nothing_and_a_node_that_stops_ends_no_page()
+    public async Task Invalid_joins_track_nothing_and_calls_on_a_stopped_node_do_not_throw()
     {
         Start(LongGrace);
         await using var page = new BlazorPage(_application);
@@ -218,7 +218,7 @@ public sealed class CircuitPresenceTests : EdgeTest
     }
 
     [Fact]
-    public async Task A_page_that_is_rendered_once_lists_who_is_there_as_text_and_joins_nobody()
+    public async Task Static_rendering_lists_HTML_encoded_keys_without_joining()
     {
         Start(LongGrace);
         await using var page = new BlazorPage(_application, "ann");
@@ -241,7 +241,7 @@ public sealed class CircuitPresenceTests : EdgeTest
 
     private void Start(TimeSpan leaveGrace)
     {
-        _node = Ending(
+        _node = DisposeAfterTest(
             PresenceNode.Start(
                 new PresenceTrackerOptions
                 {
@@ -251,10 +251,11 @@ public sealed class CircuitPresenceTests : EdgeTest
                 }
             )
         );
-        _application = Ending(BlazorPage.Application(_node));
+        _application = DisposeAfterTest(BlazorPage.Application(_node));
     }
 
-    /// <returns>Which keys have left until nobody was there any more, and the last presence.</returns>
+    /// <summary>Reads diffs until the topic is empty.</summary>
+    /// <returns>The keys that left, and the last presence.</returns>
     private static async Task<(List<string> KeysLeft, Presence Last)> UntilEmptyAsync(Subscription room)
     {
         var keysLeft = new List<string>();

@@ -12,7 +12,7 @@ public sealed class PresenceListTests : EdgeTest
     [Fact]
     public async Task Setting_the_key_replaces_the_guest_presence()
     {
-        var node = Ending(PresenceNode.StartInMemory());
+        var node = DisposeAfterTest(PresenceNode.StartInMemory());
         await node.Tracker.Ready.InTime();
         await using var application = BlazorPage.Application(node);
         await using var page = new BlazorPage(application);
@@ -71,7 +71,11 @@ public sealed class PresenceListTests : EdgeTest
             builder.AddAttribute(1, nameof(PresenceList.Topic), Room);
             if (_name is not null)
                 builder.AddAttribute(2, nameof(PresenceList.Key), _name);
-            builder.AddAttribute(3, nameof(PresenceList.ChildContent), (RenderFragment<Protocol.Presences.TopicView>)(_ => _ => { }));
+            builder.AddAttribute(
+                3,
+                nameof(PresenceList.ChildContent),
+                (RenderFragment<PresenceTracker.Protocol.Presences.TopicView>)(_ => _ => { })
+            );
             builder.CloseComponent();
         }
     }

@@ -17,7 +17,7 @@ public sealed class PresenceViewTests : EdgeTest
     [InlineData(true)]
     public async Task The_view_joins_updates_and_leaves_as_its_parameters_change(bool isBrowser)
     {
-        var app = Ending(
+        var app = DisposeAfterTest(
             await HubApp.StartAsync("presence.leave-grace = 1 h", map: HubApp.SignInByQuery, add: services =>
                 services.AddServerSideBlazor().AddPresence()
             )
@@ -50,7 +50,7 @@ public sealed class PresenceViewTests : EdgeTest
     [Fact]
     public async Task In_the_browser_a_join_that_fails_once_is_retried_and_its_error_cleared()
     {
-        var app = Ending(await HubApp.StartAsync(map: HubApp.SignInByQuery, authorizer: new ThrowsOnceAuthorizer()));
+        var app = DisposeAfterTest(await HubApp.StartAsync(map: HubApp.SignInByQuery, authorizer: new ThrowsOnceAuthorizer()));
 
         var ann = await OpenAsync(app, isBrowser: true, "ann");
 
@@ -63,7 +63,7 @@ public sealed class PresenceViewTests : EdgeTest
     public async Task In_the_browser_a_change_of_the_topic_joins_before_it_leaves_and_renders_publish_nothing()
     {
         var calls = new CallRecorder();
-        var app = Ending(
+        var app = DisposeAfterTest(
             await HubApp.StartAsync(map: HubApp.SignInByQuery, add: services => services.AddSignalR(options => options.AddFilter(calls)))
         );
         var ann = await OpenAsync(app, isBrowser: true, "ann");
@@ -92,7 +92,7 @@ public sealed class PresenceViewTests : EdgeTest
         IServiceProvider services;
         if (isBrowser)
         {
-            services = Ending(
+            services = DisposeAfterTest(
                 new ServiceCollection()
                     .AddSingleton<NavigationManager>(new Navigation(app.Url))
                     .AddPresenceClient(user is null ? "hubs/presence" : $"hubs/presence?user={user}")
@@ -101,12 +101,12 @@ public sealed class PresenceViewTests : EdgeTest
         }
         else
         {
-            var circuit = Ending(new BlazorPage(app.Services, user));
+            var circuit = DisposeAfterTest(new BlazorPage(app.Services, user));
             await circuit.ConnectAsync();
             services = circuit.Services;
         }
 
-        var page = Ending(new Page(services));
+        var page = DisposeAfterTest(new Page(services));
         await page.OpenAsync();
         return page;
     }

@@ -54,7 +54,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         for (var room = 1; room <= 10; room++)
         {
             await ShowAsync(page, new { topic = $"room:{room}" });
-            await Surface.Expect.UntilAsync(
+            await Library.Api.Expect.UntilAsync(
                 () => _app.Tracker.List($"room:{room}").Contains("ann") && !_app.Tracker.List($"room:{room - 1}").Contains("ann"),
                 "ann to switch rooms"
             );

@@ -41,7 +41,7 @@ public sealed class ReactPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#users")).ToHaveTextAsync("ann busy");
 
         await page.EvaluateAsync("() => setProps({ topic: 'games' })");
-        await Surface.Expect.UntilAsync(() => host.Tracker.List("games").Contains("ann"), "ann to be in the other topic");
+        await Library.Api.Expect.UntilAsync(() => host.Tracker.List("games").Contains("ann"), "ann to be in the other topic");
         List<PresenceEventKind> events = [];
         while (!events.Contains(PresenceEventKind.Left))
             events.AddRange((await lobby.NextAsync()).Events.Select(next => next.Kind));

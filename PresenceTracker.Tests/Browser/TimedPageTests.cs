@@ -39,7 +39,7 @@ public sealed class TimedPageTests(Chromium chromium) : IClassFixture<Chromium>
             """
         );
         await PostAsync(node.Http, Enumerable.Range(0, 10_000), "second");
-        var longest = await frames - RunningTime.LongestStandstill(began).TotalMilliseconds;
+        var longest = await frames - RunningTime.LongestStall(began).TotalMilliseconds;
         Assert.True(longest < 1000, $"While 10,000 users updated, the page froze for {longest:F0} ms");
 
         await page.GetByLabel("Find in this room").FillAsync("user-9999");

@@ -1,7 +1,7 @@
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Subscriptions;
 using PresenceTracker.Tests.Clients;
-using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Browser;
 

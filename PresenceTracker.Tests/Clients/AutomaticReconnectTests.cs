@@ -73,7 +73,7 @@ public sealed class AutomaticReconnectTests : HubTest
             return Task.CompletedTask;
         };
 
-        var client = Ending(new PresenceHubClient(connection));
+        var client = DisposeAfterTest(new PresenceHubClient(connection));
         client.Connected += () => _events.Writer.TryWrite("connected");
         client.Disconnected += _ => _events.Writer.TryWrite("disconnected");
         await client.StartAsync().InTime();

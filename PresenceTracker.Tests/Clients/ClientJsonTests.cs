@@ -18,12 +18,12 @@ public sealed class ClientJsonTests : EdgeTest
     [InlineData(true)]
     public async Task The_JSON_options_of_the_client_apply_to_metas_and_messages_over_both_protocols(bool usesMessagePack)
     {
-        var app = Ending(await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol()));
+        var app = DisposeAfterTest(await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol()));
         var builder = new HubConnectionBuilder().WithUrl(app.Hub);
         if (usesMessagePack)
             builder.AddMessagePackProtocol();
         var json = new JsonSerializerOptions { Converters = { new JsonStringEnumConverter() } };
-        var client = Ending(new PresenceHubClient(builder.Build(), new() { JsonSerializerOptions = json }));
+        var client = DisposeAfterTest(new PresenceHubClient(builder.Build(), new() { JsonSerializerOptions = json }));
         var room = new PresenceRoom(client, Room);
         var messages = MessagesOf(room);
         var player = new Player(Team.Blue, IsIdle: true, Score: long.MaxValue, Speed: 1.5);
@@ -44,12 +44,12 @@ public sealed class ClientJsonTests : EdgeTest
     [Fact]
     public async Task Payloads_use_the_converters_of_the_connection_if_the_client_has_no_options()
     {
-        var app = Ending(await HubApp.StartAsync());
+        var app = DisposeAfterTest(await HubApp.StartAsync());
         var connection = new HubConnectionBuilder()
             .WithUrl(app.Hub)
             .AddJsonProtocol(json => json.PayloadSerializerOptions.Converters.Add(new JsonStringEnumConverter()))
             .Build();
-        var client = Ending(new PresenceHubClient(connection));
+        var client = DisposeAfterTest(new PresenceHubClient(connection));
         var room = new PresenceRoom(client, Room);
         var messages = MessagesOf(room);
         client.Start();

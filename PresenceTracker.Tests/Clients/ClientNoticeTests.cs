@@ -1,8 +1,8 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Client;
-using PresenceTracker.Tests.Access;
-using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Tests.Library.Diagnostics;
+using PresenceTracker.Tests.SignalR.Access;
 
 namespace PresenceTracker.Tests.Clients;
 

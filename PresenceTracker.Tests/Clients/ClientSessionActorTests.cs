@@ -1,5 +1,5 @@
 using PresenceTracker.Clients;
-using PresenceTracker.Tests.Actors;
+using PresenceTracker.Tests.Library.Actors;
 
 namespace PresenceTracker.Tests.Clients;
 

@@ -19,10 +19,10 @@ public sealed class ClientTokenTests : EdgeTest
     [Fact]
     public async Task A_forbidden_room_is_rejoined_with_the_next_token_that_allows_it()
     {
-        var host = Ending(await HostNode.StartAsync("--jwt-secret", TestJwts.Secret));
+        var host = DisposeAfterTest(await HostNode.StartAsync("--jwt-secret", TestJwts.Secret));
         var token = Token();
         var connection = new HubConnectionBuilder().WithUrl(host.Hub, http => http.AccessTokenProvider = () => token).Build();
-        var client = Ending(new PresenceHubClient(connection));
+        var client = DisposeAfterTest(new PresenceHubClient(connection));
         var room = new PresenceRoom(client, Room);
         client.Start();
         await room.JoinAsync().InTime();
@@ -41,9 +41,9 @@ public sealed class ClientTokenTests : EdgeTest
     [Fact]
     public async Task A_token_of_another_user_makes_the_client_rejoin_as_that_user()
     {
-        var host = Ending(await HostNode.StartAsync("--jwt-secret", TestJwts.Secret));
+        var host = DisposeAfterTest(await HostNode.StartAsync("--jwt-secret", TestJwts.Secret));
         var token = Token();
-        var client = Ending(new PresenceHubClient($"{host.Hub}", () => token));
+        var client = DisposeAfterTest(new PresenceHubClient($"{host.Hub}", () => token));
         client.Start();
         await new PresenceRoom(client, Room).JoinAsync().InTime();
 
@@ -96,9 +96,9 @@ public sealed class ClientTokenTests : EdgeTest
 
     private async Task RenewAsync(int renewals, int lifetimeSeconds, TimeSpan endpointDelay)
     {
-        var host = Ending(await HostNode.StartAsync("--jwt-secret", TestJwts.Secret, "--leave-grace", "0s"));
+        var host = DisposeAfterTest(await HostNode.StartAsync("--jwt-secret", TestJwts.Secret, "--leave-grace", "0s"));
         var tokenRequests = 0;
-        var client = Ending(new PresenceHubClient($"{host.Hub}", RequestTokenAsync));
+        var client = DisposeAfterTest(new PresenceHubClient($"{host.Hub}", RequestTokenAsync));
         var room = new PresenceRoom(client, Room);
         ConcurrentQueue<int> received = [];
         ConcurrentQueue<object?> interruptions = [];

@@ -1,7 +1,7 @@
 using Akka.Cluster.Tools.Client;
 using PresenceTracker.Clients;
 using PresenceTracker.Subscriptions;
-using PresenceTracker.Tests.Actors;
+using PresenceTracker.Tests.Library.Actors;
 
 namespace PresenceTracker.Tests.Clients;
 
@@ -130,7 +130,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
             fold.Apply(await slow.NextAsync());
         }
 
-        Assert.Empty(fold.Faults);
+        Assert.Empty(fold.Errors);
         Assert.InRange(fold.Diffs, 5, 6);
         await slow.DisposeAsync();
         Assert.Equal(new ClientMessage.Unfollow(_session, _subscriptionId), Assert.Single(await TakeSentAsync<ClientMessage.Unfollow>()));

@@ -56,6 +56,6 @@ public sealed class ForeignClientTests(ITestOutputHelper output)
             await client.WriteLineAsync("restarted");
         }
 
-        await client.EndsWellAsync();
+        await client.AssertCleanExitAsync();
     }
 }

@@ -30,7 +30,7 @@ public sealed class FriendsListTests : HubTest
     {
         await base.InitializeAsync();
         _connection = new HubConnectionBuilder().WithUrl(new Uri(App.Hub, "?user=viewer")).Build();
-        _client = Ending(new PresenceHubClient(_connection));
+        _client = DisposeAfterTest(new PresenceHubClient(_connection));
         Friends.Changed += (key, isOnline) => _changes.Writer.TryWrite((key, isOnline));
         _client.Start();
     }

@@ -188,7 +188,7 @@ public sealed class HubClientProgramTests : EdgeTest
     private (PresenceHubClient Client, PresenceRoom Room) Open(HubApp app)
     {
         _connection = new HubConnectionBuilder().WithUrl(app.Hub).Build();
-        var client = Ending(new PresenceHubClient(_connection));
+        var client = DisposeAfterTest(new PresenceHubClient(_connection));
         return (client, new PresenceRoom(client, Room));
     }
 

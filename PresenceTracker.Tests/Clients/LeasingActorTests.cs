@@ -1,8 +1,8 @@
 using Akka;
 using Akka.Cluster.Tools.Client;
 using PresenceTracker.Clients;
-using PresenceTracker.Tests.Actors;
-using PresenceTracker.Tests.Wire;
+using PresenceTracker.Tests.Library.Actors;
+using PresenceTracker.Tests.Library.Wire;
 
 namespace PresenceTracker.Tests.Clients;
 

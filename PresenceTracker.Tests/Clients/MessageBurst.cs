@@ -1,4 +1,4 @@
-using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Clients;
 

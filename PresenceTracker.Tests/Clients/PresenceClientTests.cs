@@ -1,6 +1,6 @@
 using Akka.Cluster.Tools.Client;
 using PresenceTracker.Clients;
-using PresenceTracker.Tests.Actors;
+using PresenceTracker.Tests.Library.Actors;
 using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Clients;

@@ -22,7 +22,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     {
         await base.InitializeAsync();
         _connection = ConnectionTo(App);
-        _client = Ending(new PresenceHubClient(_connection));
+        _client = DisposeAfterTest(new PresenceHubClient(_connection));
         _room = new PresenceRoom(_client, Topic);
     }
 

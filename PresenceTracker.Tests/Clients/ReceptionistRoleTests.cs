@@ -14,7 +14,7 @@ public sealed class ReceptionistRoleTests
     private const string Key = "akka.cluster.client.receptionist.role";
 
     private const string InCluster = """
-        akka { loglevel = WARNING, stdout-loglevel = OFF, loggers = ["PresenceTracker.Tests.Surface.SilentLogger, PresenceTracker.Tests"] }
+        akka { loglevel = WARNING, stdout-loglevel = OFF, loggers = ["PresenceTracker.Tests.Library.Api.SilentLogger, PresenceTracker.Tests"] }
         akka.actor.provider = cluster
         akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }
         akka.cluster.roles = [chat]

@@ -18,7 +18,7 @@ public sealed class ReleasedClientTests : IAsyncLifetime
         var archive = Path.Combine(Repository.Root, "PresenceTracker.Tests", "Data", "released-clients.tar.gz");
         await using var clients = new GZipStream(File.OpenRead(archive), CompressionMode.Decompress);
         await TarFile.ExtractToDirectoryAsync(clients, _folder.FullName, overwriteFiles: false);
-        _app = await HubApp.StartAsync(authorizer: new HouseRulesAuthorizer());
+        _app = await HubApp.StartAsync(authorizer: new NoCellarAuthorizer());
         await _app.Presence.BanAsync("banned", TimeSpan.FromHours(1), "spam");
     }
 

@@ -16,7 +16,7 @@ public sealed class RoomMessageTests : HubTest
     {
         await base.InitializeAsync();
         _connection = new HubConnectionBuilder().WithUrl(App.Hub).Build();
-        _client = Ending(new PresenceHubClient(_connection));
+        _client = DisposeAfterTest(new PresenceHubClient(_connection));
         _room = new PresenceRoom(_client, Topic);
     }
 

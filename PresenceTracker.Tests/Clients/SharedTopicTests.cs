@@ -50,7 +50,7 @@ public sealed class SharedTopicTests() : HubTest(count: 2)
 
     private PresenceHubClient Connect(HubApp app)
     {
-        var client = Ending(new PresenceHubClient($"{app.Hub}"));
+        var client = DisposeAfterTest(new PresenceHubClient($"{app.Hub}"));
         client.Start();
         return client;
     }

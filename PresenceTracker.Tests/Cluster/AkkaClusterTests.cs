@@ -45,14 +45,18 @@ public sealed class AkkaClusterTests
     [Fact]
     public async Task Downed_node_stops_with_a_reason_and_can_rejoin_after_a_restart()
     {
-        var network = new CutNetwork();
+        var network = new ProxyNetwork();
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(3, LongTests.AreOn ? Resolver : "", network);
         await TrackOnEachAsync(cluster);
         var (downed, others) = (cluster.Nodes[2], cluster.Nodes.Take(2).ToArray());
 
         if (LongTests.AreOn)
         {
-            network.Cut(downed.Options.PublicPort!.Value, others.Select(other => other.Options.PublicPort!.Value), CutManner.Swallow);
+            network.Partition(
+                downed.Options.PublicPort!.Value,
+                others.Select(other => other.Options.PublicPort!.Value),
+                PartitionKind.Blackhole
+            );
         }
         else
         {

@@ -67,7 +67,7 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         );
         Assert.Equal(["client", "later"], (await client.ListAsync(Topic).InTime()).Keys);
         Assert.Equal(new TopicCount(2, 2), await client.CountAsync(Topic).InTime());
-        Assert.Empty(fold.Faults);
+        Assert.Empty(fold.Errors);
 
         async Task UntilAsync(Func<TopicDiff, bool> condition)
         {

@@ -72,7 +72,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
         var took = RunningTime.Between(askedAt, gone.Max(seen => seen.At));
         Figures.Print(output, $"SIGTERM: gone after {took.TotalMilliseconds:F0} ms");
         Assert.True(took <= TimeSpan.FromSeconds(1), $"it took {took}");
-        await cluster.Nodes[0].EndsWellAsync();
+        await cluster.Nodes[0].AssertCleanExitAsync();
         await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes.Skip(1));
     }
 

@@ -1,6 +1,6 @@
 using PresenceTracker.Tests.Cluster.Applications;
-using PresenceTracker.Tests.Simulation;
-using PresenceTracker.Tests.Wire;
+using PresenceTracker.Tests.Library.Wire;
+using PresenceTracker.Tests.Simulator;
 
 // Many tests mostly wait for timers or child processes, so more of them run at once than a small machine has cores.
 [assembly: CollectionBehavior(MaxParallelThreads = 5)]

@@ -17,20 +17,20 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
 
     [Fact]
     public Task Nodes_converge_soon_after_a_partition_of_any_length_and_kind_heals() =>
-        PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: false);
+        PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: false);
 
     // Replication works the same way in an Akka.Cluster, so the short form tests only one brief partition.
     [Fact]
     public Task Akka_Cluster_members_converge_after_a_partition_if_none_is_downed() =>
         LongTests.AreOn
-            ? PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<CutManner>(), inAkkaCluster: true)
-            : PartitionAndHealAsync([PartitionLength.UntilChanged], [CutManner.Reset], inAkkaCluster: true);
+            ? PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: true)
+            : PartitionAndHealAsync([PartitionLength.UntilChanged], [PartitionKind.Reset], inAkkaCluster: true);
 
     /// <summary>
     /// Partitions of the same length run concurrently to save time, but heal one at a time because healing is timed. Different lengths run
     /// separately, because failure detection and removal would add CPU load to the measurement.
     /// </summary>
-    private async Task PartitionAndHealAsync(PartitionLength[] lengths, CutManner[] kinds, bool inAkkaCluster)
+    private async Task PartitionAndHealAsync(PartitionLength[] lengths, PartitionKind[] kinds, bool inAkkaCluster)
     {
         foreach (var length in lengths)
         {
@@ -57,10 +57,10 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
         }
     }
 
-    private async Task<ClusterPartition> StartPartitionAsync(PartitionLength length, CutManner kind, bool inAkkaCluster)
+    private async Task<ClusterPartition> StartPartitionAsync(PartitionLength length, PartitionKind kind, bool inAkkaCluster)
     {
         var name = $"{kind}, {length}{(inAkkaCluster ? ", Akka.Cluster" : "")}";
-        var network = new CutNetwork();
+        var network = new ProxyNetwork();
         var cluster = await StartAsync(length, network, inAkkaCluster);
         try
         {
@@ -76,7 +76,7 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<ProcessCluster> StartAsync(PartitionLength length, CutNetwork network, bool inAkkaCluster)
+    private static async Task<ProcessCluster> StartAsync(PartitionLength length, ProxyNetwork network, bool inAkkaCluster)
     {
         var hocon = $"{SmallLog}\npresence.removed-after = {(length == PartitionLength.UntilRemoved ? "10 s" : "20 m")}";
         var cluster = await (
@@ -106,10 +106,10 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
         Assert.True(took <= partition.HealingTime, $"after {partition.Name} the lists were equal after {took}");
     }
 
-    private static void IsolateFirstNode(CutNetwork network, ProcessCluster cluster, CutManner kind)
+    private static void IsolateFirstNode(ProxyNetwork network, ProcessCluster cluster, PartitionKind kind)
     {
         var ports = cluster.Nodes.Select(node => node.Options.PublicPort!.Value).ToArray();
-        network.Cut(ports[0], ports[1..], kind);
+        network.Partition(ports[0], ports[1..], kind);
     }
 
     /// <summary>Makes at least the given number of changes on each side, and removes half of each writer's initial presences.</summary>

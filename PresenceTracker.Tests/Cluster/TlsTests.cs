@@ -1,8 +1,8 @@
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Tests.Messages;
-using PresenceTracker.Tests.Wire;
+using PresenceTracker.Tests.Library.Messages;
+using PresenceTracker.Tests.Library.Wire;
 
 namespace PresenceTracker.Tests.Cluster;
 
@@ -58,7 +58,7 @@ public sealed class TlsTests : IAsyncLifetime
             Path.Combine(Repository.Root, "config", "make-certificates"),
             [Path.Combine(folder, "made"), "127.0.0.1", "node.example"]
         );
-        await script.EndsWellAsync();
+        await script.AssertCleanExitAsync();
         File.Move(Path.Combine(folder, "made", "127.0.0.1.crt"), Path.Combine(folder, "made", "node.crt"));
         File.Move(Path.Combine(folder, "made", "127.0.0.1.key"), Path.Combine(folder, "made", "node.key"));
         var settings = Repository
@@ -79,7 +79,7 @@ public sealed class TlsTests : IAsyncLifetime
         var folder = Path.GetDirectoryName(_authority.AuthorityFile)!;
         await using var script = new ConsoleProcess(Path.Combine(Repository.Root, "config", "make-certificates"), [folder, "127.0.0.1"]);
 
-        Assert.Contains("has only one of ca.key and ca.crt", await script.RestAsync(), StringComparison.Ordinal);
+        Assert.Contains("has only one of ca.key and ca.crt", await script.ReadToEndAsync(), StringComparison.Ordinal);
         Assert.Equal(1, await script.ExitedAsync());
     }
 
@@ -94,7 +94,7 @@ public sealed class TlsTests : IAsyncLifetime
             [Path.GetDirectoryName(expired.AuthorityFile)!, "127.0.0.1"]
         );
 
-        Assert.Contains("ca.crt has expired", await script.RestAsync(), StringComparison.Ordinal);
+        Assert.Contains("ca.crt has expired", await script.ReadToEndAsync(), StringComparison.Ordinal);
         Assert.Equal(1, await script.ExitedAsync());
         Assert.False(File.Exists(expired.PathOf("127.0.0.1.crt")));
     }

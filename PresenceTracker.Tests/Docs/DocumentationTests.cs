@@ -129,10 +129,11 @@ public sealed class DocumentationTests
     public void Every_test_folder_is_documented()
     {
         var page = Repository.Read("docs", "internals", "testing.md");
+        var tests = Path.Combine(Root, "PresenceTracker.Tests");
         var folders = Directory
-            .EnumerateDirectories(Path.Combine(Root, "PresenceTracker.Tests"))
-            .Where(folder => Directory.EnumerateFiles(folder, "*Tests.cs").Any())
-            .Select(folder => Path.GetFileName(folder))
+            .EnumerateFiles(tests, "*Tests.cs", SearchOption.AllDirectories)
+            .Select(file => Path.GetRelativePath(tests, Path.GetDirectoryName(file)!).Replace(Path.DirectorySeparatorChar, '/'))
+            .Distinct()
             .ToList();
 
         Assert.Contains("Docs", folders);

@@ -104,7 +104,7 @@ public sealed class ManualTests
                     continue;
                 }
 
-                var answer = (await curl.RestAsync()).Trim();
+                var answer = (await curl.ReadToEndAsync()).Trim();
                 Assert.True(await curl.ExitedAsync() == 0, $"{example}: {command}: {answer}");
                 if (answers.TryDequeue(out var expected))
                 {

@@ -1,6 +1,6 @@
 using CsCheck;
 using PresenceTracker.AkkaCluster;
-using PresenceTracker.Tests.Wire;
+using PresenceTracker.Tests.Library.Wire;
 
 namespace PresenceTracker.Tests.Fuzz;
 
@@ -79,8 +79,8 @@ internal sealed class WireTargets : IDisposable
             _ when message == typeof(LeaseMessage.LeaseRequest)
                     || message == typeof(LeaseMessage.HolderRequest)
                     || message == typeof(ClientMessage.ClientCalls) => AllocatedBytesMax + (300 * WireLimits.LeaseCallsMax),
-            _ when message.DeclaringType == typeof(Protocol.Tables.TableMessage) => AllocatedBytesMax
-                + (200 * Protocol.Tables.PageLimits.RowsMaxOfProtocol),
+            _ when message.DeclaringType == typeof(PresenceTracker.Protocol.Tables.TableMessage) => AllocatedBytesMax
+                + (200 * PresenceTracker.Protocol.Tables.PageLimits.RowsMaxOfProtocol),
             _ => AllocatedBytesMax,
         };
 

@@ -16,12 +16,12 @@ public sealed class AccessTests
         foreach (var header in (string?[])[null, "Bearer", "Bearer ", "Bearer wrong", "Bearer secret2", "Basic secret", "secret"])
         {
             using var refused = await SendAsync(node, HttpMethod.Put, header);
-            await Problem.OfAsync(refused, HttpStatusCode.Unauthorized);
+            await Problem.AssertAsync(refused, HttpStatusCode.Unauthorized);
             Assert.Equal("Bearer", refused.Headers.WwwAuthenticate.ToString());
-            await Problem.OfAsync(await SendAsync(node, HttpMethod.Delete, header), HttpStatusCode.Unauthorized);
-            await Problem.OfAsync(await SendAsync(node, HttpMethod.Post, header, "/api/presences"), HttpStatusCode.Unauthorized);
-            await Problem.OfAsync(await SendAsync(node, HttpMethod.Get, header, "/api/topics"), HttpStatusCode.Unauthorized);
-            await Problem.OfAsync(await SendAsync(node, HttpMethod.Get, header, "/api/keys/alice"), HttpStatusCode.Unauthorized);
+            await Problem.AssertAsync(await SendAsync(node, HttpMethod.Delete, header), HttpStatusCode.Unauthorized);
+            await Problem.AssertAsync(await SendAsync(node, HttpMethod.Post, header, "/api/presences"), HttpStatusCode.Unauthorized);
+            await Problem.AssertAsync(await SendAsync(node, HttpMethod.Get, header, "/api/topics"), HttpStatusCode.Unauthorized);
+            await Problem.AssertAsync(await SendAsync(node, HttpMethod.Get, header, "/api/keys/alice"), HttpStatusCode.Unauthorized);
         }
 
         Assert.Empty(await node.GetAsync("/api/topics/room:1/presences"));
@@ -35,11 +35,14 @@ public sealed class AccessTests
         foreach (var header in (string?[])[null, "Bearer wrong", "secret"])
         {
             using var refused = await SendAsync(node, HttpMethod.Post, header, Negotiate);
-            await Problem.OfAsync(refused, HttpStatusCode.Unauthorized);
+            await Problem.AssertAsync(refused, HttpStatusCode.Unauthorized);
             Assert.Equal("Bearer", refused.Headers.WwwAuthenticate.ToString());
         }
 
-        await Problem.OfAsync(await SendAsync(node, HttpMethod.Post, null, Negotiate + "&access_token=wrong"), HttpStatusCode.Unauthorized);
+        await Problem.AssertAsync(
+            await SendAsync(node, HttpMethod.Post, null, Negotiate + "&access_token=wrong"),
+            HttpStatusCode.Unauthorized
+        );
         Assert.Equal(HttpStatusCode.OK, (await SendAsync(node, HttpMethod.Post, "Bearer secret", Negotiate)).StatusCode);
 
         // Connect directly, without negotiation.

@@ -24,7 +24,7 @@ public sealed class BadRequestTests(SharedHost host)
 
         Assert.Equal(("lease", lease), ((string)problem["limit"]!, (string)problem["value"]!));
         Assert.Equal("a duration between 1 s and 1 d, for example 30s, 5m or 00:00:30", (string)problem["allowed"]!);
-        await Problem.OfAsync(
+        await Problem.AssertAsync(
             await _node.Http.PostAsync($"/api/presences?lease={Uri.EscapeDataString(lease)}", new StringContent("{}")),
             HttpStatusCode.BadRequest
         );
@@ -77,7 +77,7 @@ public sealed class BadRequestTests(SharedHost host)
         using var request = new HttpRequestMessage(HttpMethod.Put, HostNode.PathOf(_topic, "alice", "")) { Content = body };
         request.Headers.TransferEncodingChunked = !hasContentLength;
 
-        var problem = await Problem.OfAsync(await _node.Http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
+        var problem = await Problem.AssertAsync(await _node.Http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
 
         Assert.Equal(
             ("meta", "at most 4096 bytes", "presence.limits.meta"),
@@ -99,7 +99,7 @@ public sealed class BadRequestTests(SharedHost host)
         using var handler = new SocketsHttpHandler { Expect100ContinueTimeout = Timeout.InfiniteTimeSpan };
         using var http = new HttpClient(handler) { BaseAddress = _node.Url, Timeout = Expect.WaitTimeout };
 
-        var problem = await Problem.OfAsync(await http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
+        var problem = await Problem.AssertAsync(await http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
 
         Assert.Equal((limit, "100000000 bytes"), ((string)problem["limit"]!, (string)problem["value"]!));
         AssertTopicIsEmpty();
@@ -117,7 +117,7 @@ public sealed class BadRequestTests(SharedHost host)
         using var request = new HttpRequestMessage(new HttpMethod(method), path) { Content = new ByteArrayContent(new byte[100_000_000]) };
         request.Headers.TransferEncodingChunked = !hasContentLength;
 
-        var problem = await Problem.OfAsync(await _node.Http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
+        var problem = await Problem.AssertAsync(await _node.Http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
 
         Assert.Equal(limit, (string)problem["limit"]!);
         AssertTopicIsEmpty();
@@ -133,7 +133,7 @@ public sealed class BadRequestTests(SharedHost host)
         using var request = new HttpRequestMessage(new HttpMethod(method), target);
         request.Headers.Accept.ParseAdd("text/event-stream");
 
-        await Problem.OfAsync(await _node.Http.SendAsync(request), expected);
+        await Problem.AssertAsync(await _node.Http.SendAsync(request), expected);
     }
 
     [Theory]
@@ -169,7 +169,7 @@ public sealed class BadRequestTests(SharedHost host)
         );
         using var request = new HttpRequestMessage(new HttpMethod(method), uri);
 
-        await Problem.OfAsync(await _node.Http.SendAsync(request), expected);
+        await Problem.AssertAsync(await _node.Http.SendAsync(request), expected);
     }
 
     [Theory]
@@ -183,7 +183,7 @@ public sealed class BadRequestTests(SharedHost host)
             Headers = { { "X-Long", new string('x', header) } },
         };
 
-        var problem = await Problem.OfAsync(await _node.Http.SendAsync(request), expected);
+        var problem = await Problem.AssertAsync(await _node.Http.SendAsync(request), expected);
 
         Assert.Equal(allowed, (string)problem["allowed"]!);
     }
@@ -193,7 +193,7 @@ public sealed class BadRequestTests(SharedHost host)
     [InlineData("DELETE", "/api/presences?key=nobody&disconnect=1")]
     public async Task An_invalid_boolean_parameter_is_rejected_with_the_allowed_values(string method, string target)
     {
-        var problem = await Problem.OfAsync(
+        var problem = await Problem.AssertAsync(
             await _node.Http.SendAsync(new HttpRequestMessage(new HttpMethod(method), target)),
             HttpStatusCode.BadRequest
         );
@@ -204,18 +204,18 @@ public sealed class BadRequestTests(SharedHost host)
     [Fact]
     public async Task An_oversized_key_or_owner_is_rejected()
     {
-        var key = await Problem.OfAsync(
+        var key = await Problem.AssertAsync(
             await _node.Http.PutAsync(HostNode.PathOf(_topic, new string('k', 257), ""), null),
             HttpStatusCode.BadRequest
         );
-        var owner = await Problem.OfAsync(
+        var owner = await Problem.AssertAsync(
             await _node.Http.PutAsync(HostNode.PathOf(_topic, "alice", "?owner=" + new string('o', 256)), null),
             HttpStatusCode.BadRequest
         );
 
         Assert.Equal("key", (string)key["limit"]!);
         Assert.Equal("owner", (string)owner["limit"]!);
-        await Problem.OfAsync(await _node.Http.GetAsync("/api/keys/" + new string('k', 257)), HttpStatusCode.BadRequest);
+        await Problem.AssertAsync(await _node.Http.GetAsync("/api/keys/" + new string('k', 257)), HttpStatusCode.BadRequest);
         AssertTopicIsEmpty();
     }
 
@@ -224,7 +224,7 @@ public sealed class BadRequestTests(SharedHost host)
 
     private async Task<JsonObject> AssertRejectedAsync(HttpStatusCode status, HttpContent body, string query = "")
     {
-        var problem = await Problem.OfAsync(await _node.Http.PutAsync(HostNode.PathOf(_topic, "alice", query), body), status);
+        var problem = await Problem.AssertAsync(await _node.Http.PutAsync(HostNode.PathOf(_topic, "alice", query), body), status);
         AssertTopicIsEmpty();
         return problem;
     }

@@ -112,7 +112,7 @@ public sealed class BodyFormTests(SharedHost host)
     {
         var (body, cause) = InvalidBodies[form];
 
-        var problem = await Problem.OfAsync(
+        var problem = await Problem.AssertAsync(
             await _node.Http.PostAsync("/api/presences", new ByteArrayContent(body)),
             HttpStatusCode.BadRequest
         );
@@ -151,7 +151,7 @@ public sealed class BodyFormTests(SharedHost host)
     {
         var body = Utf8($"[{{\"topic\":\"{_topic}\",\"key\":\"a\"}},{{\"topic\":\"{_topic}\"");
 
-        var problem = await Problem.OfAsync(
+        var problem = await Problem.AssertAsync(
             await _node.Http.PostAsync("/api/presences", new ByteArrayContent(body)),
             HttpStatusCode.BadRequest
         );
@@ -167,7 +167,7 @@ public sealed class BodyFormTests(SharedHost host)
     public async Task A_body_that_is_too_large_after_decompression_tracks_nothing(int spaces, int spacesOfSecond)
     {
         var many = string.Concat(Enumerable.Range(0, 2_000).Select(n => $"{{\"topic\":\"{_topic}\",\"key\":\"{n}\"}}\n"));
-        var problem = await Problem.OfAsync(
+        var problem = await Problem.AssertAsync(
             await _node.Http.PostAsync(
                 "/api/presences",
                 new ByteArrayContent([.. Gzip(Utf8(many + new string(' ', spaces))), .. Gzip(Utf8(new string(' ', spacesOfSecond)))])
@@ -208,7 +208,7 @@ public sealed class BodyFormTests(SharedHost host)
     {
         var body = new ByteArrayContent([0x28, 0xB5, 0x2F, 0xFD, 0x24]) { Headers = { ContentEncoding = { encoding } } };
 
-        var problem = await Problem.OfAsync(await _node.Http.PostAsync("/api/presences", body), HttpStatusCode.UnsupportedMediaType);
+        var problem = await Problem.AssertAsync(await _node.Http.PostAsync("/api/presences", body), HttpStatusCode.UnsupportedMediaType);
 
         Assert.Equal($"Unsupported Content-Encoding '{encoding}'. Use gzip or no compression.", (string)problem["detail"]!);
     }

@@ -34,7 +34,7 @@ public sealed class BodyLimitTests
                 Content = new ByteArrayContent(new byte[5_000]),
             };
             request.Headers.TransferEncodingChunked = isChunked;
-            await Problem.OfAsync(await http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
+            await Problem.AssertAsync(await http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
         }
 
         using var lines = new HttpRequestMessage(HttpMethod.Post, "/api/presences")
@@ -44,7 +44,7 @@ public sealed class BodyLimitTests
             ),
         };
         lines.Headers.TransferEncodingChunked = true;
-        var problem = await Problem.OfAsync(await http.SendAsync(lines), HttpStatusCode.RequestEntityTooLarge);
+        var problem = await Problem.AssertAsync(await http.SendAsync(lines), HttpStatusCode.RequestEntityTooLarge);
         Assert.Equal("body", (string)problem["limit"]!);
     }
 

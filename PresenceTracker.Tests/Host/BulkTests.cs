@@ -58,7 +58,7 @@ public sealed class BulkTests(SharedHost host)
             new ByteArrayContent([.. "{\"topic\":\"t\",\"key\":\""u8, 0xff, .. "\"}"u8])
         );
 
-        Assert.Equal(1, (int)(await Problem.OfAsync(response, HttpStatusCode.BadRequest))["failed"]!);
+        Assert.Equal(1, (int)(await Problem.AssertAsync(response, HttpStatusCode.BadRequest))["failed"]!);
     }
 
     [Fact]

@@ -19,17 +19,17 @@ public sealed class CrossSiteTests(SharedHost shared)
                 ["http://evil.example", "null", $"https://{_node.Url.Authority}", $"http://{_node.Url.Host}:1", "nonsense"]
         )
         {
-            await Problem.OfAsync(await SendAsync(_node, "POST", "/api/presences", origin), HttpStatusCode.Forbidden);
-            await Problem.OfAsync(await SendAsync(_node, "POST", "/API/Presences", origin), HttpStatusCode.Forbidden);
-            await Problem.OfAsync(
+            await Problem.AssertAsync(await SendAsync(_node, "POST", "/api/presences", origin), HttpStatusCode.Forbidden);
+            await Problem.AssertAsync(await SendAsync(_node, "POST", "/API/Presences", origin), HttpStatusCode.Forbidden);
+            await Problem.AssertAsync(
                 await SendAsync(_node, "PUT", "/api/topics/cross-site/presences/alice", origin),
                 HttpStatusCode.Forbidden
             );
-            await Problem.OfAsync(
+            await Problem.AssertAsync(
                 await SendAsync(_node, "DELETE", "/api/topics/cross-site/presences/alice", origin),
                 HttpStatusCode.Forbidden
             );
-            await Problem.OfAsync(
+            await Problem.AssertAsync(
                 await SendAsync(_node, "POST", "/hubs/presence/negotiate?negotiateVersion=1", origin),
                 HttpStatusCode.Forbidden
             );
@@ -58,7 +58,7 @@ public sealed class CrossSiteTests(SharedHost shared)
         await SucceedsAsync(node, "http://other.example:81");
         using var answer = await SendAsync(node, "POST", "/api/presences", Allowed);
         Assert.Equal([Allowed], answer.Headers.GetValues("Access-Control-Allow-Origin"));
-        await Problem.OfAsync(await SendAsync(node, "POST", "/api/presences", "http://chat.example"), HttpStatusCode.Forbidden);
+        await Problem.AssertAsync(await SendAsync(node, "POST", "/api/presences", "http://chat.example"), HttpStatusCode.Forbidden);
 
         using var preflight = new HttpRequestMessage(HttpMethod.Options, "/api/topics/cross-site/presences/alice");
         preflight.Headers.Add("Origin", Allowed);

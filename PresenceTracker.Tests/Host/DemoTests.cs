@@ -17,7 +17,7 @@ public sealed class DemoTests
     [Fact]
     public async Task The_demo_starts_three_nodes_prints_working_URLs_and_stops_them_all_on_Ctrl_C()
     {
-        var (http, node) = (FreePorts.TakeRow(Nodes), FreePorts.TakeRow(Nodes));
+        var (http, node) = (FreePorts.TakeRange(Nodes), FreePorts.TakeRange(Nodes));
         await using var demo = Start($"{http}", $"{node}");
         await demo.PrintsAsync("^Three nodes are ready", BuildTimeout);
         var lines = new List<string>();
@@ -66,15 +66,15 @@ public sealed class DemoTests
         await AssertSucceedsAsync(client, HttpMethod.Get, Single(lines, "curl (http\\S+)"));
 
         demo.InterruptGroup();
-        await demo.EndsWellAsync();
+        await demo.AssertCleanExitAsync();
         Assert.False(demo.HasGroup(), "something that the demo has started still runs");
     }
 
     [Fact]
     public async Task The_chat_demo_keeps_working_and_reports_the_leave_when_a_server_is_killed()
     {
-        var http = FreePorts.TakeRow(2);
-        await using var demo = Start("chat", $"{http}", $"{FreePorts.TakeRow(2)}");
+        var http = FreePorts.TakeRange(2);
+        await using var demo = Start("chat", $"{http}", $"{FreePorts.TakeRange(2)}");
         await demo.PrintsAsync("^A chat on two servers is ready", BuildTimeout);
         var second = int.Parse((await demo.PrintsAsync(@"^ +kill -9 (\d+)$")).Groups[1].Value, CultureInfo.InvariantCulture);
         await using var ann = new HubConnectionBuilder().WithUrl($"http://127.0.0.1:{http}/chat").Build();
@@ -110,7 +110,7 @@ public sealed class DemoTests
         Assert.Equal("ann: still here", await messages.Reader.ReadAsync().AsTask().InTime());
         await bobLeft.Task.InTime();
         demo.InterruptGroup();
-        await demo.EndsWellAsync();
+        await demo.AssertCleanExitAsync();
     }
 
     // The script leads its own process group, as it does in a terminal.

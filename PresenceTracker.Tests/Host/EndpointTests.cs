@@ -25,7 +25,7 @@ public sealed class EndpointTests(SharedHost host)
 
         Assert.Equal(HttpStatusCode.NoContent, (await _node.Http.DeleteAsync(HostNode.PathOf(_topic, "alice", "?owner=desk"))).StatusCode);
         Assert.Equal(HttpStatusCode.NoContent, (await _node.Http.DeleteAsync(HostNode.PathOf(_topic, "alice", ""))).StatusCode);
-        var gone = await Problem.OfAsync(await _node.Http.DeleteAsync(HostNode.PathOf(_topic, "alice", "")), HttpStatusCode.NotFound);
+        var gone = await Problem.AssertAsync(await _node.Http.DeleteAsync(HostNode.PathOf(_topic, "alice", "")), HttpStatusCode.NotFound);
         Assert.Contains("lease:http", (string)gone["detail"]!, StringComparison.Ordinal);
         Assert.Equal("""{"keys":1,"metas":1}""", (await _node.GetAsync(HostNode.PathOf(_topic, "count"))).ToJsonString());
     }
@@ -54,7 +54,7 @@ public sealed class EndpointTests(SharedHost host)
         );
         foreach (var limit in (string[])["0", "1001", "-1", "many"])
         {
-            var refused = await Problem.OfAsync(await _node.Http.GetAsync($"{prefix}&limit={limit}"), HttpStatusCode.BadRequest);
+            var refused = await Problem.AssertAsync(await _node.Http.GetAsync($"{prefix}&limit={limit}"), HttpStatusCode.BadRequest);
             Assert.Equal("1 to 1000", (string)refused["allowed"]!);
         }
     }

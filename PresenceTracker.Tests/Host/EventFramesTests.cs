@@ -34,7 +34,7 @@ public sealed class EventFramesTests : HubTest
         for (var version = 0; version < 5; version++)
         {
             await App.Tracker.TrackAsync(Room, $"user {version}", Owner.Lease(TimeSpan.FromHours(1)));
-            streams.Add(Ending(await EventStream.OpenAsync(App.Url, Room)));
+            streams.Add(DisposeAfterTest(await EventStream.OpenAsync(App.Url, Room)));
             views.Add(CurrentView());
         }
 

@@ -90,7 +90,7 @@ public sealed class EventStreamTests(SharedHost shared)
             );
 
             // A rejected request must not use up a stream slot.
-            await Problem.OfAsync(await node.Http.GetAsync(HostNode.PathOf(Topic, "events?nodes=perhaps")), HttpStatusCode.BadRequest);
+            await Problem.AssertAsync(await node.Http.GetAsync(HostNode.PathOf(Topic, "events?nodes=perhaps")), HttpStatusCode.BadRequest);
         }
 
         using var timeout = new CancellationTokenSource(Expect.WaitTimeout);

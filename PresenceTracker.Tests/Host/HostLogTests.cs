@@ -20,7 +20,7 @@ public sealed class HostLogTests : EdgeTest
     public override async Task InitializeAsync()
     {
         // A separate cluster name avoids the warning about unconnected trackers in the same process, which other tests start.
-        _node = Ending(await HostNode.StartAsync("--cluster-name", "quiet"));
+        _node = DisposeAfterTest(await HostNode.StartAsync("--cluster-name", "quiet"));
         Loggers.AddProvider(_log);
     }
 
@@ -125,7 +125,7 @@ public sealed class HostLogTests : EdgeTest
             Assert.Matches("^HTTP/1.1 (4|200 OK)", answer);
         }
 
-        await Problem.OfAsync(
+        await Problem.AssertAsync(
             await _node.Http.PutAsync(Presence, new ByteArrayContent(new byte[5_000])),
             HttpStatusCode.RequestEntityTooLarge
         );

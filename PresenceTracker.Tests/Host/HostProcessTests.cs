@@ -28,8 +28,8 @@ public sealed class HostProcessTests
         using var client = new HttpClient();
         Assert.Contains("ready", await client.GetStringAsync($"http://127.0.0.1:{http}/health/ready"), StringComparison.Ordinal);
         host.Terminate();
-        await host.EndsWellAsync();
-        Assert.Equal("", await host.RestAsync());
+        await host.AssertCleanExitAsync();
+        Assert.Equal("", await host.ReadToEndAsync());
     }
 
     [Fact]
@@ -156,8 +156,8 @@ public sealed class HostProcessTests
             await settings.WriteAsync("presence.shards = 8");
         }
 
-        await host.EndsWellAsync();
-        Assert.DoesNotContain("xception", await host.RestAsync(), StringComparison.Ordinal);
+        await host.AssertCleanExitAsync();
+        Assert.DoesNotContain("xception", await host.ReadToEndAsync(), StringComparison.Ordinal);
     }
 
     /// <summary>Users press Ctrl+C until the prompt returns.</summary>
@@ -166,7 +166,7 @@ public sealed class HostProcessTests
     {
         await using var host = await HostProcess.StartAsync();
         using var presses = new PeriodicTimer(TimeSpan.FromMilliseconds(1));
-        var ended = host.EndsWellAsync();
+        var ended = host.AssertCleanExitAsync();
         while (!ended.IsCompleted)
         {
             try
@@ -192,7 +192,7 @@ public sealed class HostProcessTests
         await using var host = new ConsoleProcess(program, arguments);
 
         Assert.Equal(1, await host.ExitedAsync());
-        var printed = await host.RestAsync();
+        var printed = await host.ReadToEndAsync();
         Assert.StartsWith("PresenceTracker cannot start: ", printed, StringComparison.Ordinal);
         Assert.Contains(expected, printed, StringComparison.Ordinal);
         Assert.Single(printed.TrimEnd().Split('\n'));

@@ -102,7 +102,7 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
                 )
             );
             var back = Stopwatch.GetElapsedTime(began);
-            await cluster.Hosts[index].EndsWellAsync();
+            await cluster.Hosts[index].AssertCleanExitAsync();
             await cluster.RestartAsync(cluster.Hosts[index]);
             await cluster.ReadyAsync();
             var restarted = Stopwatch.GetElapsedTime(began);

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using PresenceTracker.SignalR.Backplane;
-using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;
 
@@ -17,7 +17,7 @@ public sealed partial class MetricNamesTests
         await using var b = await HostNode.StartAsync(["--seeds", a.Tracker.Self.Address, .. backend.Arguments]);
         await a.PutAsync("room:1", "alice");
         await using var client = await SignalRClient.ConnectAsync(b);
-        await client.JoinedAsync("room:1", "bob");
+        await client.JoinAndReadStateAsync("room:1", "bob");
         var documented = Rows()
             .Matches(Page)
             .SelectMany(row =>

@@ -96,7 +96,7 @@ public sealed class NameTests(SharedHost host)
 
         if (expected != HttpStatusCode.OK)
         {
-            var problem = await Problem.OfAsync(await _node.Http.GetAsync(HostNode.PathOf(topic, "events")), expected);
+            var problem = await Problem.AssertAsync(await _node.Http.GetAsync(HostNode.PathOf(topic, "events")), expected);
             Assert.Equal(
                 ("topic", "513 bytes", "1 to 512 bytes", "presence.limits.topic"),
                 ((string)problem["limit"]!, (string)problem["value"]!, (string)problem["allowed"]!, (string)problem["option"]!)

@@ -11,11 +11,11 @@ public sealed class NotReadyTests : EdgeTest
 
     public override async Task InitializeAsync()
     {
-        _seed = Ending(await HostNode.StartAsync());
+        _seed = DisposeAfterTest(await HostNode.StartAsync());
         await _seed.PutAsync(Room, "alice");
         _supervisor = (IInternalActorRef)await _seed.Node.System.ActorSelection("/system/presence").ResolveOne(Expect.WaitTimeout);
         _supervisor.Suspend();
-        _joiner = Ending(await HostNode.StartUnreadyAsync("--seeds", _seed.Tracker.Self.Address));
+        _joiner = DisposeAfterTest(await HostNode.StartUnreadyAsync("--seeds", _seed.Tracker.Self.Address));
     }
 
     [Fact]
@@ -24,7 +24,7 @@ public sealed class NotReadyTests : EdgeTest
         foreach (var path in (string[])[HostNode.PathOf(Room, "presences"), HostNode.PathOf(Room, "count"), "/api/keys/alice"])
         {
             using var refused = await _joiner.Http.GetAsync(path);
-            await Problem.OfAsync(refused, HttpStatusCode.ServiceUnavailable);
+            await Problem.AssertAsync(refused, HttpStatusCode.ServiceUnavailable);
             Assert.Equal(TimeSpan.FromSeconds(1), refused.Headers.RetryAfter?.Delta);
         }
 

@@ -11,8 +11,8 @@ public sealed class OperatorTests : EdgeTest
 
     public override async Task InitializeAsync()
     {
-        _a = Ending(await HostNode.StartAsync("--api-key", "secret"));
-        _b = Ending(await HostNode.StartAsync("--api-key", "secret", "--seeds", _a.Tracker.Self.Address));
+        _a = DisposeAfterTest(await HostNode.StartAsync("--api-key", "secret"));
+        _b = DisposeAfterTest(await HostNode.StartAsync("--api-key", "secret", "--seeds", _a.Tracker.Self.Address));
         _b.Http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", "secret");
     }
 
@@ -53,9 +53,9 @@ public sealed class OperatorTests : EdgeTest
     {
         await _a.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
 
-        await Problem.OfAsync(await _a.Http.GetAsync("/api/presences?key=ann"), HttpStatusCode.Unauthorized);
-        await Problem.OfAsync(await _a.Http.DeleteAsync("/api/presences?key=ann"), HttpStatusCode.Unauthorized);
-        await Problem.OfAsync(await _a.Http.DeleteAsync("/rooms/data/presences?key=ann"), HttpStatusCode.Unauthorized);
+        await Problem.AssertAsync(await _a.Http.GetAsync("/api/presences?key=ann"), HttpStatusCode.Unauthorized);
+        await Problem.AssertAsync(await _a.Http.DeleteAsync("/api/presences?key=ann"), HttpStatusCode.Unauthorized);
+        await Problem.AssertAsync(await _a.Http.DeleteAsync("/rooms/data/presences?key=ann"), HttpStatusCode.Unauthorized);
 
         Assert.True(_a.Tracker.IsOnline("ann"));
     }

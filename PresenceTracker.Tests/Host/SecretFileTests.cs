@@ -91,7 +91,7 @@ public sealed class SecretFileTests : IDisposable
         );
         await using var client = await SignalRClient.ConnectAsync(app);
 
-        await client.JoinedAsync("room\r\nfail: forged\u2028", "ann");
+        await client.JoinAndReadStateAsync("room\r\nfail: forged\u2028", "ann");
 
         Assert.Contains(@"room\u000d\u000afail: forged\u2028", (await log.NextAsync()).Item2, StringComparison.Ordinal);
     }

@@ -1,4 +1,4 @@
-using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Tests.Library.Diagnostics;
 using Replay;
 
 namespace PresenceTracker.Tests.Host;
@@ -14,8 +14,10 @@ public sealed class SilentHolderTests : EdgeTest
 
     public override async Task InitializeAsync()
     {
-        _holder = Ending(await HostNode.StartAsync());
-        _forwarder = Ending(await HostNode.StartAsync(EdgeServer.UseDefaultAnswerWait, ["--seeds", _holder.Tracker.Self.Address]));
+        _holder = DisposeAfterTest(await HostNode.StartAsync());
+        _forwarder = DisposeAfterTest(
+            await HostNode.StartAsync(EdgeServer.UseDefaultAnswerWait, ["--seeds", _holder.Tracker.Self.Address])
+        );
         await _holder.PutAsync(Room, "alice");
         await Expect.UntilAsync(() => _forwarder.Tracker.List(Room).Contains("alice"), "alice is seen on the other node");
         _leases = (IInternalActorRef)await _holder.Node.System.ActorSelection("/system/presence/leases").ResolveOne(Expect.WaitTimeout);
@@ -25,7 +27,7 @@ public sealed class SilentHolderTests : EdgeTest
     [Fact]
     public async Task A_delete_gets_503_if_the_holder_does_not_respond()
     {
-        var problem = await Problem.OfAsync(
+        var problem = await Problem.AssertAsync(
             await _forwarder.Http.DeleteAsync(HostNode.PathOf(Room, "alice", "")),
             HttpStatusCode.ServiceUnavailable
         );
@@ -86,7 +88,7 @@ public sealed class SilentHolderTests : EdgeTest
                 continue;
             }
 
-            var problem = await Problem.OfAsync(refused, HttpStatusCode.ServiceUnavailable);
+            var problem = await Problem.AssertAsync(refused, HttpStatusCode.ServiceUnavailable);
             Assert.Equal("lease-requests", (string)problem["limit"]!);
             Assert.Equal(TimeSpan.FromSeconds(1), refused.Headers.RetryAfter!.Delta);
             return;

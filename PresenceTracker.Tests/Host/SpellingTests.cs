@@ -15,7 +15,7 @@ public sealed class SpellingTests : IDisposable
     private static readonly Dictionary<string, string> Expected = new()
     {
         ["cluster-name"] = "Räume 7",
-        ["token"] = Convert.ToHexString([.. new Protocol.Membership.SharedToken(Token).Prove([1])]),
+        ["token"] = Convert.ToHexString([.. new PresenceTracker.Protocol.Membership.SharedToken(Token).Prove([1])]),
         ["seeds"] = "127.0.0.1:4053 [::1]:4054",
         ["node-port"] = "4055",
         ["shards"] = "16",

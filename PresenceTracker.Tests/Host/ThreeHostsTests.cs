@@ -75,7 +75,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         await using var onA = await EventStream.OpenAsync(a.Url, _room);
         await using var onB = await EventStream.OpenAsync(b.Url, _room);
         await using var hubOfB = await SignalRClient.ConnectAsync(b.Hub);
-        await hubOfB.JoinedAsync(hubRoom, "carol");
+        await hubOfB.JoinAndReadStateAsync(hubRoom, "carol");
         await HostCluster.ListAsync([a, c], _room, "bob");
         await HostCluster.ListAsync([a, c], hubRoom, "carol");
 
@@ -172,7 +172,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
             }
         }
         // Retry after a machine stall, during which the holder seems unresponsive and another node takes over the lease.
-        while (RunningTime.LongestStandstill(began) >= LeaseActor.Options.AnswerWait / 2 && ++attempts < 5);
+        while (RunningTime.LongestStall(began) >= LeaseActor.Options.AnswerWait / 2 && ++attempts < 5);
 
         Assert.Equal([reference], renewed.Distinct());
         Assert.Empty(events.TakeAll());

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;
 

@@ -77,7 +77,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             refs = await Task.WhenAll(cluster.Hosts.Select(host => host.PutAsync(Room, host.NodeAddress, Lease)));
             await HostCluster.ListAsync(cluster.Hosts, Room, [.. keys, LeasedKey]);
             renewed = await Task.WhenAll(next.Zip(keys, (host, key) => host.PutAsync(Room, key, Lease)));
-        } while (!refs.SequenceEqual(renewed) && RunningTime.LongestStandstill(began) >= AnswerWait / 2 && ++attempts < 5);
+        } while (!refs.SequenceEqual(renewed) && RunningTime.LongestStall(began) >= AnswerWait / 2 && ++attempts < 5);
 
         Assert.Equal(refs, renewed);
         await Task.WhenAll(next.Zip(keys, (host, key) => host.DeleteAsync(Room, key)));

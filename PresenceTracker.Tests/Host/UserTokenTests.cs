@@ -186,13 +186,13 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
             (presence.Key, (string?)presence.Meta.As<JsonObject>()!["name"], (string?)presence.Meta.As<JsonObject>()!["device"])
         );
         const string Forbidden = "ForbiddenHubException";
-        await ann.RefusedAsync(Forbidden, "Join", "team:3:x", "bob", null);
-        await ann.RefusedAsync(Forbidden, "Join", "room:70", null, null);
-        await ann.RefusedAsync(Forbidden, "Join", "lobby", null, null);
-        await ann.RefusedAsync(Forbidden, "Join", "user:ann", null, null);
-        await ann.RefusedAsync(Forbidden, "SendToTopic", "lobby", "hello", 1);
-        await ann.RefusedAsync(Forbidden, "ListenToTopic", "team:4:chat");
-        await ann.RefusedAsync(Forbidden, "IsOnline", (object)new[] { "bob", "carol" });
+        await ann.AssertRejectedAsync(Forbidden, "Join", "team:3:x", "bob", null);
+        await ann.AssertRejectedAsync(Forbidden, "Join", "room:70", null, null);
+        await ann.AssertRejectedAsync(Forbidden, "Join", "lobby", null, null);
+        await ann.AssertRejectedAsync(Forbidden, "Join", "user:ann", null, null);
+        await ann.AssertRejectedAsync(Forbidden, "SendToTopic", "lobby", "hello", 1);
+        await ann.AssertRejectedAsync(Forbidden, "ListenToTopic", "team:4:chat");
+        await ann.AssertRejectedAsync(Forbidden, "IsOnline", (object)new[] { "bob", "carol" });
     }
 
     [Fact]
@@ -205,8 +205,8 @@ public sealed class UserTokenTests(UserTokenTests.TokenHost host) : IClassFixtur
         await star.CallAsync("Join", "user:*", null, null);
 
         Assert.Equal(["*"], Node.Tracker.List("user:*").Keys);
-        await star.RefusedAsync("ForbiddenHubException", "Join", "user:bob", null, null);
-        await star.RefusedAsync("ForbiddenHubException", "IsOnline", (object)new[] { "bob" });
+        await star.AssertRejectedAsync("ForbiddenHubException", "Join", "user:bob", null, null);
+        await star.AssertRejectedAsync("ForbiddenHubException", "IsOnline", (object)new[] { "bob" });
         Assert.Equal(HttpStatusCode.OK, await StatusAsync($"GET /api/topics/user:*/count?access_token={token}", ""));
         Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync("GET /api/topics/user:bob/count", token));
         Assert.Contains("\"status\":\"ok\"", await JoinRealtimeAsync("lobby", token), StringComparison.Ordinal);

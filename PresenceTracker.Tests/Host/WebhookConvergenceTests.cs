@@ -26,14 +26,14 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
     [Fact]
     public async Task Receiver_is_correct_after_a_partition_without_a_reset()
     {
-        var network = new CutNetwork();
+        var network = new ProxyNetwork();
         await using var backend = _backend = await WebhookBackend.StartAsync();
         await using var cluster = _cluster = await HostCluster.StartAsync(3, network, Arguments);
         await using var crowd = await JoinAsync();
         var resets = backend.Resets.Count;
         var ports = cluster.Hosts.Select(host => new Uri($"tcp://{host.NodeAddress}").Port).ToList();
 
-        network.Cut(ports[0], ports.Skip(1), CutManner.Swallow);
+        network.Partition(ports[0], ports.Skip(1), PartitionKind.Blackhole);
         await crowd.MoveDuringAsync(Eventually.HoldsAsync("both sides to report the other's users", TimeSpan.FromSeconds(60), () =>
             {
                 var down = backend

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Handlers;
 using PresenceTracker.Host;
 using PresenceTracker.Subscriptions;
-using PresenceTracker.Tests.Diagnostics;
+using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;
 

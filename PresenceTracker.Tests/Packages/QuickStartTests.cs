@@ -81,7 +81,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         using var phil = await SocketClient.ConnectAsync(new Uri(url));
 
         // Expect only the join's reply, because the bot's message may arrive before the presence state.
-        await phil.AskAsync(
+        await phil.SendAndExpectAsync(
             """["1","1","lobby","phx_join",{"key":"phil"}]""",
             """["1","1","lobby","phx_reply",{"status":"ok","response":{}}]"""
         );
@@ -99,7 +99,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         string[] expected = ["ann has Joined", "bob has Joined", "phil has Joined", "bob has Left"];
         Assert.Equal(expected, await LinesAsync(bot, expected.Length));
         await bot.WriteLineAsync("");
-        await bot.EndsWellAsync();
+        await bot.AssertCleanExitAsync();
     }
 
     private static async Task GameAsync(UserPrograms programs)
@@ -112,7 +112,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await bob.KillAsync();
         string[] expected = ["ann is online", "bob is online", "match:1 begins: ann and bob", "bob has left, ann wins"];
         Assert.Equal(expected, await LinesAsync(ann, expected.Length));
-        await ann.EndsWellAsync();
+        await ann.AssertCleanExitAsync();
     }
 
     /// <summary>A user who has left a room can neither send nor receive its messages.</summary>
@@ -177,7 +177,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await using var second = new ConsoleProcess(host, "--urls", otherUrl, "--node-port", "0", "--seeds", $"127.0.0.1:{port}");
         await second.PrintsAsync("it is node .* with ");
         await using var backend = programs.Start("Calls", url, otherUrl);
-        Assert.Equal("alice is in a call with bob\nalice has hung up\n", await backend.RestAsync());
+        Assert.Equal("alice is in a call with bob\nalice has hung up\n", await backend.ReadToEndAsync());
     }
 
     /// <summary>Reads the given number of output lines, skipping log lines.</summary>

@@ -20,7 +20,7 @@ public sealed class AspireTests
         {
             // Killing `dotnet run` would leave the replicas running.
             appHost.Terminate();
-            await appHost.RestAsync(TimeSpan.FromMinutes(1));
+            await appHost.ReadToEndAsync(TimeSpan.FromMinutes(1));
         }
     }
 

@@ -38,7 +38,7 @@ public sealed partial class TidyTests
     /// <summary>The formatter wraps code, but not comments.</summary>
     [Fact]
     public void Comments_fit_the_line_width() =>
-        None(
+        AssertNone(
             from file in Files
             from line in Repository.Read(file).Split('\n').Index()
             where line.Item.Length > WidthMax && line.Item.TrimStart().StartsWith("//", StringComparison.Ordinal)
@@ -48,7 +48,7 @@ public sealed partial class TidyTests
     /// <summary>Users find extension methods in the namespace of the extended type, and the main types in the root namespace.</summary>
     [Fact]
     public void Namespaces_match_folders() =>
-        None(
+        AssertNone(
             from file in Files
             where file.StartsWith("PresenceTracker", StringComparison.Ordinal) && !FilesWithReleasedNamespace.Contains(file)
             from declaration in Parse(file).Members.OfType<BaseNamespaceDeclarationSyntax>()
@@ -60,7 +60,7 @@ public sealed partial class TidyTests
     /// <summary>Small types that belong together share a file, which is named after their subject. A program may be one file.</summary>
     [Fact]
     public void A_file_with_one_type_has_the_name_of_that_type() =>
-        None(
+        AssertNone(
             from file in Files
             let root = Parse(file)
             let types = root.DescendantNodes(node => node is CompilationUnitSyntax or BaseNamespaceDeclarationSyntax)
@@ -73,7 +73,7 @@ public sealed partial class TidyTests
 
     [Fact]
     public void Sources_contain_no_unfinished_work_markers() =>
-        None(
+        AssertNone(
             from file in Files
             let words = Unfinished().Matches(Repository.Read(file))
             where words.Count > 0
@@ -96,7 +96,7 @@ public sealed partial class TidyTests
     /// <summary>Users need only the presence model, node identities and call results.</summary>
     [Fact]
     public void Protocol_implementation_types_are_hidden_from_IntelliSense() =>
-        None(
+        AssertNone(
             from type in typeof(PresenceSet).Assembly.GetExportedTypes()
             where
                 !type.IsNested
@@ -107,9 +107,9 @@ public sealed partial class TidyTests
             select $"{type.FullName} is shown: put [EditorBrowsable(EditorBrowsableState.Never)] above it"
         );
 
-    private static void None(IEnumerable<string> faults)
+    private static void AssertNone(IEnumerable<string> violations)
     {
-        var found = faults.ToList();
+        var found = violations.ToList();
         Assert.True(found.Count == 0, string.Join('\n', found));
     }
 

@@ -182,7 +182,7 @@ internal sealed class ModelRun
         AssertConnected();
         Assert.All(EnteredRooms, room => Assert.Equal((PresenceSubscriptionStatus.Active, null), (room.Room.Status, room.Room.Error)));
         Assert.All(_rooms.Except(EnteredRooms), room => Assert.Equal(0, room.Room.Count));
-        Assert.Equal(Friends.Except(_server.Denied).Where(_server.IsOnline), Client.Friends.Online);
+        Assert.Equal(Friends.Except(_server.Denied).Where(_server.IsOnline), Client.Friends.Online.ToList());
         foreach (var topic in Topics)
         {
             var rooms = EnteredRooms.Where(room => room.Room.Topic == topic).ToList();

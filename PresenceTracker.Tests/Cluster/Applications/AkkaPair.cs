@@ -53,7 +53,7 @@ internal sealed class AkkaPair : IAsyncDisposable
     public static async Task<AkkaPair> StartAsync(AkkaProgramKind kind, bool hasTracker, string hocon = "")
     {
         // Where two sides are as large as each other, Akka.Cluster keeps the one with the lowest address.
-        var port = FreePorts.TakeRow(2);
+        var port = FreePorts.TakeRange(2);
         var seeds = hasTracker && kind == AkkaProgramKind.Remoting ? $"\npresence.seeds = [\"127.0.0.1:{port}\"]" : "";
 
         // Start the seed first, because Akka.Remote gates an address for 5 s after a failed connection attempt.

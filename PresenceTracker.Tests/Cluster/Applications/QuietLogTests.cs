@@ -15,7 +15,7 @@ public sealed class QuietLogTests(ITestOutputHelper output)
     public async Task Survivors_log_only_a_few_entries_after_a_node_is_killed()
     {
         await using var hosts = await HostCluster.StartAsync(3);
-        var port = FreePorts.TakeRow(3);
+        var port = FreePorts.TakeRange(3);
         var options = new AkkaProgramOptions(
             AkkaProgramKind.Remoting,
             port,

@@ -5,14 +5,14 @@ namespace PresenceTracker.Tests.Cluster.Network;
 internal sealed record ClusterPartition(
     string Name,
     PartitionLength Length,
-    CutManner Kind,
+    PartitionKind Kind,
     ProcessCluster Cluster,
-    CutNetwork Network,
+    ProxyNetwork Network,
     (int ProcessId, string Incarnation)[] Incarnations
 )
 {
     /// <summary>The time within which the nodes must converge after the partition heals.</summary>
-    public TimeSpan HealingTime => Kind == CutManner.Reset ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(5);
+    public TimeSpan HealingTime => Kind == PartitionKind.Reset ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(5);
 }
 
 /// <summary>The condition that both sides must reach before a partition heals.</summary>

@@ -83,7 +83,7 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
     private static async Task RunAsync(IEnumerable<string> commands)
     {
         await using var shell = new ChildProcess("network", "sh", ["-exc", string.Join('\n', commands)]);
-        await shell.EndsWellAsync();
+        await shell.AssertCleanExitAsync();
     }
 }
 

@@ -13,7 +13,7 @@ public sealed class ProxyNetworkTests
     {
         for (var number = 0; number < Networks; number++)
         {
-            var network = new CutNetwork();
+            var network = new ProxyNetwork();
             var port = FreePorts.Take();
             network.Serve(port, FreePorts.Take());
             using var stop = new CancellationTokenSource();

@@ -55,7 +55,7 @@ internal class ChildProcess : IAsyncDisposable
         }
 
         Process = Process.Start(start)!;
-        Process.ErrorDataReceived += (_, line) => Keep(line.Data);
+        Process.ErrorDataReceived += (_, line) => AppendLog(line.Data);
         Process.BeginErrorReadLine();
     }
 
@@ -65,7 +65,7 @@ internal class ChildProcess : IAsyncDisposable
 
     public bool HasExited => Process.HasExited;
 
-    /// <summary>The latest lines from standard error and from <see cref="Keep"/>.</summary>
+    /// <summary>The latest lines from standard error and from <see cref="AppendLog"/>.</summary>
     public string Log => string.Join(Environment.NewLine, _log.Select(line => $"  {Name} | {line}"));
 
     protected IEnumerable<string> Lines => _log;
@@ -104,7 +104,7 @@ internal class ChildProcess : IAsyncDisposable
     }
 
     /// <summary>Waits for the process to exit, and fails the test with its log if the exit code is not 0.</summary>
-    public async Task EndsWellAsync()
+    public async Task AssertCleanExitAsync()
     {
         var exitCode = await ExitedAsync();
         Assert.True(exitCode == 0, $"{Name} has ended with exit code {exitCode}:{Environment.NewLine}{Log}");
@@ -135,7 +135,7 @@ internal class ChildProcess : IAsyncDisposable
         Process.Dispose();
     }
 
-    protected void Keep(string? line)
+    protected void AppendLog(string? line)
     {
         if (line is null)
         {

@@ -14,7 +14,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
     public static async Task<string> ExecuteAsync(TimeSpan timeout, string program, params IEnumerable<string> arguments)
     {
         await using var process = new ConsoleProcess(program, arguments);
-        var printed = await process.RestAsync(timeout);
+        var printed = await process.ReadToEndAsync(timeout);
         Assert.True(await process.ExitedAsync() == 0, printed);
         return printed;
     }
@@ -62,7 +62,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
     public Task WriteLineAsync(string line) => Process.StandardInput.WriteLineAsync(line);
 
     /// <summary>Waits for the process to exit, and returns its unread standard output followed by its standard error.</summary>
-    public async Task<string> RestAsync(TimeSpan? timeout = null)
+    public async Task<string> ReadToEndAsync(TimeSpan? timeout = null)
     {
         var printed = await Process.StandardOutput.ReadToEndAsync().WaitAsync(timeout ?? Expect.WaitTimeout);
         await ExitedAsync();

@@ -73,7 +73,7 @@ internal sealed class FoldedTopic : IAsyncDisposable
                 if (difference is null || deadline.IsCancellationRequested || _subscriptionError is not null)
                 {
                     string?[] atTheEnd = [difference is null ? null : $"at the end: {difference}", _subscriptionError];
-                    return [.. _fold.Faults, .. atTheEnd.OfType<string>()];
+                    return [.. _fold.Errors, .. atTheEnd.OfType<string>()];
                 }
 
                 diffApplied = _diffApplied.Task;

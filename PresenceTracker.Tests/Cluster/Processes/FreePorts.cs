@@ -28,7 +28,7 @@ internal static class FreePorts
     }
 
     /// <returns>The first of the given number of consecutive ports.</returns>
-    public static int TakeRow(int count)
+    public static int TakeRange(int count)
     {
         var range = new List<int>();
         while (range.Count < count)

@@ -15,7 +15,7 @@ internal static class MachineStalls
             await attempt();
             return;
         }
-        catch (Exception failure) when (RunningTime.LongestStandstill(began) is var stall && stall >= threshold)
+        catch (Exception failure) when (RunningTime.LongestStall(began) is var stall && stall >= threshold)
         {
             Figures.Print(
                 output,

@@ -25,19 +25,19 @@ internal sealed class ProcessCluster : IAsyncDisposable
         """;
 
     private readonly List<NodeProcess> _nodes = [];
-    private readonly CutNetwork? _network;
+    private readonly ProxyNetwork? _network;
 
-    private ProcessCluster(CutNetwork? network) => _network = network;
+    private ProcessCluster(ProxyNetwork? network) => _network = network;
 
     public IReadOnlyList<NodeProcess> Nodes => _nodes;
 
     /// <summary>Starts nodes with the first as their seed, and waits until they are ready and know each other.</summary>
     /// <param name="network">The proxies between the nodes, if the test needs partitions.</param>
-    public static Task<ProcessCluster> StartAsync(int nodes, string hocon = "", CutNetwork? network = null) =>
+    public static Task<ProcessCluster> StartAsync(int nodes, string hocon = "", ProxyNetwork? network = null) =>
         StartAsync(nodes, network, seed => ([seed], hocon));
 
     /// <summary>Starts nodes that are members of one Akka.Cluster, and waits until they are ready and know each other.</summary>
-    public static Task<ProcessCluster> StartInAkkaClusterAsync(int nodes, string hocon = "", CutNetwork? network = null) =>
+    public static Task<ProcessCluster> StartInAkkaClusterAsync(int nodes, string hocon = "", ProxyNetwork? network = null) =>
         StartAsync(nodes, network, seed => ([], $"{AkkaCluster}\nakka.cluster.seed-nodes = [\"akka.tcp://presence@{seed}\"]\n{hocon}"));
 
     /// <summary>Starts another process, without starting its node.</summary>
@@ -124,7 +124,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     private static Task<ProcessCluster> StartAsync(
         int nodes,
-        CutNetwork? network,
+        ProxyNetwork? network,
         Func<string, (string[] Seeds, string Hocon)> optionsFor
     ) =>
         new ProcessCluster(network).StartedAsync(async cluster =>

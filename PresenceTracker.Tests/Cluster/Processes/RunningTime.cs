@@ -37,7 +37,7 @@ internal static class RunningTime
     }
 
     /// <summary>Returns the longest stall since the timestamp, or zero if there was none.</summary>
-    public static TimeSpan LongestStandstill(long from) => StallsBetween(from, Now).DefaultIfEmpty().Max();
+    public static TimeSpan LongestStall(long from) => StallsBetween(from, Now).DefaultIfEmpty().Max();
 
     private static List<TimeSpan> StallsBetween(long from, long to)
     {

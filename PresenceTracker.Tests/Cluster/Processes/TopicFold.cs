@@ -22,7 +22,7 @@ internal sealed class TopicFold
         _version = snapshot.Version;
     }
 
-    public IReadOnlyList<string> Faults => _errors;
+    public IReadOnlyList<string> Errors => _errors;
 
     public int Presences => _reader.Count;
 

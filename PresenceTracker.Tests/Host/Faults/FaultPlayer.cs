@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Host.Faults;
 
 /// <summary>Injects the faults of a schedule into a cluster of Hosts, and records them.</summary>
 /// <param name="clock">The clock for the history's timestamps.</param>
-internal sealed class FaultPlayer(HostCluster cluster, CutNetwork network, History history, Stopwatch clock)
+internal sealed class FaultPlayer(HostCluster cluster, ProxyNetwork network, History history, Stopwatch clock)
 {
     // How long the backends run before the first fault.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
@@ -22,7 +22,7 @@ internal sealed class FaultPlayer(HostCluster cluster, CutNetwork network, Histo
         do
         {
             await Task.WhenAll(schedule.Next().Select(PlayAsync));
-            await Pace.DelayAsync(schedule.NextCalm());
+            await Pace.DelayAsync(schedule.NextQuietPeriod());
         } while (clock.Elapsed < end);
     }
 
@@ -40,7 +40,7 @@ internal sealed class FaultPlayer(HostCluster cluster, CutNetwork network, Histo
         {
             case DisturbanceKind.KillAndRestart or DisturbanceKind.KillAndRestartLate:
                 await host.KillAsync();
-                await Pace.DelayAsync(fault.Lasts);
+                await Pace.DelayAsync(fault.Duration);
                 await (await cluster.RestartAsync(host)).ReadyAsync();
                 break;
             case DisturbanceKind.TerminateAndRestart:
@@ -50,15 +50,15 @@ internal sealed class FaultPlayer(HostCluster cluster, CutNetwork network, Histo
                 break;
             case DisturbanceKind.Suspend:
                 host.Pause();
-                await Pace.DelayAsync(fault.Lasts);
+                await Pace.DelayAsync(fault.Duration);
                 host.Resume();
                 break;
             default:
                 var port = PortOf(host);
                 var peers = fault.Other is not { } end ? cluster.Hosts.Where(other => other != host) : [cluster.Hosts[end]];
                 int[] others = [.. peers.Select(PortOf)];
-                network.Cut(port, others, fault.Kind == DisturbanceKind.CutByReset ? CutManner.Reset : CutManner.Swallow);
-                await Pace.DelayAsync(fault.Lasts);
+                network.Partition(port, others, fault.Kind == DisturbanceKind.ResetLink ? PartitionKind.Reset : PartitionKind.Blackhole);
+                await Pace.DelayAsync(fault.Duration);
                 Array.ForEach(others, other => network.Heal(port, other));
                 break;
         }

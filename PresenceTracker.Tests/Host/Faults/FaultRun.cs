@@ -28,7 +28,7 @@ internal sealed class FaultRun : IAsyncDisposable
     private readonly List<LeaseKeeper> _keepers;
 
     /// <param name="clock">The clock for the history's timestamps, just started.</param>
-    public FaultRun(HostCluster cluster, CutNetwork network, History history, Stopwatch clock, int seed)
+    public FaultRun(HostCluster cluster, ProxyNetwork network, History history, Stopwatch clock, int seed)
     {
         _cluster = cluster;
         _history = history;
@@ -118,7 +118,7 @@ internal sealed class FaultRun : IAsyncDisposable
     {
         foreach (var topic in Backend.Topics)
         {
-            var expected = Backend.KeptIn(topic, _backends);
+            var expected = Backend.ExpectedIn(topic, _backends);
             foreach (var host in _cluster.Hosts)
             {
                 var state = await host.StateAsync(topic);

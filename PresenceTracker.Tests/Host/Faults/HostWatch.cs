@@ -62,7 +62,7 @@ internal sealed class HostWatch : IAsyncDisposable
             catch (Exception error) when (error is CheckFailedException or InvalidOperationException or JsonException)
             {
                 endReason = error.Message;
-                _history.AddFault($"on node {_host} in {_topic}: {error.Message}");
+                _history.AddError($"on node {_host} in {_topic}: {error.Message}");
             }
 
             var now = _clock.Elapsed;
@@ -75,12 +75,7 @@ internal sealed class HostWatch : IAsyncDisposable
             if (!_end.IsCancellationRequested)
             {
                 _history.Add(
-                    new Refusal(
-                        _host,
-                        IsOfStream: true,
-                        new Span(session.Steps.Count > 0 ? now : requestedAt, now),
-                        $"{_topic}: {endReason}"
-                    )
+                    new Refusal(_host, IsStream: true, new Span(session.Steps.Count > 0 ? now : requestedAt, now), $"{_topic}: {endReason}")
                 );
             }
 

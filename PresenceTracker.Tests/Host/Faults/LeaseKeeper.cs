@@ -14,11 +14,11 @@ internal sealed class LeaseKeeper(Backend backend, History history, Stopwatch cl
         while (!end.IsCancellationRequested)
         {
             await SendAllAsync(backend.Step());
-            await Pace.DelayAsync(backend.NextRest(), end);
+            await Pace.DelayAsync(backend.NextPause(), end);
         }
     }
 
-    public Task SettleAsync() => SendAllAsync(backend.Settle());
+    public Task SettleAsync() => SendAllAsync(backend.Reconcile());
 
     private async Task SendAllAsync(IEnumerable<ImmutableArray<LeaseChange>> requests)
     {
@@ -42,7 +42,7 @@ internal sealed class LeaseKeeper(Backend backend, History history, Stopwatch cl
             answer = AnswerOf(response.StatusCode, text);
             if (answer == WriteAnswer.None && response.StatusCode != HttpStatusCode.OK)
             {
-                history.AddFault($"Host {hostIndex} answered {(int)response.StatusCode}: {text}");
+                history.AddError($"Host {hostIndex} answered {(int)response.StatusCode}: {text}");
             }
         }
         catch (Exception unanswered) when (unanswered is HttpRequestException or SocketException or OperationCanceledException)
@@ -50,7 +50,7 @@ internal sealed class LeaseKeeper(Backend backend, History history, Stopwatch cl
             // The Host was killed or is paused.
         }
 
-        return backend.Take(changes, hostIndex, new Span(began, clock.Elapsed), answer, text);
+        return backend.RecordResult(changes, hostIndex, new Span(began, clock.Elapsed), answer, text);
     }
 
     private Task<HttpResponseMessage> SendAsync(HttpClient host, ImmutableArray<LeaseChange> changes) =>

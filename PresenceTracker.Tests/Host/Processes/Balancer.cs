@@ -26,7 +26,7 @@ internal sealed class Balancer : IAsyncDisposable
     public Uri Url { get; }
 
     /// <summary>Breaks all connections, and lets new ones wait until <see cref="Heal"/>.</summary>
-    public void Cut()
+    public void Partition()
     {
         _healed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         foreach (var (socket, _) in _sockets)
@@ -42,7 +42,7 @@ internal sealed class Balancer : IAsyncDisposable
         await _end.CancelAsync();
         await _accepting;
         _listener.Dispose();
-        Cut();
+        Partition();
         Heal();
         _end.Dispose();
     }

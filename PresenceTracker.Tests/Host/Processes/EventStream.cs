@@ -184,7 +184,7 @@ internal sealed class EventStreams : IAsyncDisposable
 /// <summary>A client that opens an event stream and does not read it.</summary>
 internal sealed class UnreadEventStream : IDisposable
 {
-    private readonly HttpClient _http = new(NarrowConnection.NewHandler()) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = new(SmallBufferConnection.NewHandler()) { Timeout = Timeout.InfiniteTimeSpan };
     private Stream _stream = Stream.Null;
 
     public static async Task<UnreadEventStream> OpenAsync(Uri host, string topic)

@@ -3,7 +3,7 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>A cluster of Host processes. Disposing it kills them all.</summary>
-internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAsyncDisposable
+internal sealed class HostCluster(ProxyNetwork? network, string[] arguments) : IAsyncDisposable
 {
     private readonly List<HostProcess> _hosts = [];
     private readonly ConcurrentQueue<string> _logsBeforeRestarts = new();
@@ -18,7 +18,7 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
         LaunchAsync(hosts, HostProcessOptions.CurrentProgram, network: null, arguments);
 
     /// <summary>Starts Hosts that connect through a network that can be partitioned. The cluster disposes the network.</summary>
-    public static Task<HostCluster> StartAsync(int hosts, CutNetwork network, params string[] arguments) =>
+    public static Task<HostCluster> StartAsync(int hosts, ProxyNetwork network, params string[] arguments) =>
         LaunchAsync(hosts, HostProcessOptions.CurrentProgram, network, arguments);
 
     /// <summary>Starts Hosts of an earlier release.</summary>
@@ -42,7 +42,7 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
             return cluster.ReadyAsync();
         });
 
-    private static Task<HostCluster> LaunchAsync(int hosts, string program, CutNetwork? network, string[] arguments) =>
+    private static Task<HostCluster> LaunchAsync(int hosts, string program, ProxyNetwork? network, string[] arguments) =>
         new HostCluster(network, arguments).StartedAsync(cluster =>
         {
             var ports = Enumerable
@@ -92,7 +92,7 @@ internal sealed class HostCluster(CutNetwork? network, string[] arguments) : IAs
     public async Task ReplaceAsync(HostProcess host, string? program = null)
     {
         host.Terminate();
-        await host.EndsWellAsync();
+        await host.AssertCleanExitAsync();
         await RestartAsync(host, program);
         await ReadyAsync();
     }

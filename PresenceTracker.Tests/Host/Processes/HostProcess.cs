@@ -195,7 +195,7 @@ internal sealed class HostProcess : ChildProcess
     {
         while (await Process.StandardOutput.ReadLineAsync() is { } line)
         {
-            Keep(line);
+            AppendLog(line);
         }
     }
 }

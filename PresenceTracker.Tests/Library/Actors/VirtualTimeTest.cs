@@ -1,0 +1,72 @@
+using PresenceTracker.Transport;
+
+namespace PresenceTracker.Tests.Library.Actors;
+
+/// <summary>
+/// A base for tests with one node on a virtual clock. Actors still run asynchronously, so call <see cref="SettleAsync"/> before you
+/// advance the clock or assert that something did not happen.
+/// </summary>
+public abstract class VirtualTimeTest : VirtualClockTest
+{
+    protected const string Room = "room:1";
+
+    private readonly Owner _unusedOwner = Owner.Connection("nobody");
+
+    // With the default cluster name, a hosted node of a concurrent test would cause the warning about two trackers in one process.
+    protected VirtualTimeTest(string hocon = "")
+        : base($"presence.cluster-name = virtual-time, presence.shards = 1, presence.leave-grace = 3 s\n{hocon}") =>
+        Tracker = PresenceTrackerExtension.For(Sys).Tracker;
+
+    internal Tracker Tracker { get; }
+
+    /// <summary>The supervisor of the node's actors.</summary>
+    internal ActorSelection Node => Sys.ActorSelection(ActorPaths.Root);
+
+    internal async Task<IActorRef> ActorAsync(string name)
+    {
+        await Tracker.Ready.InTime();
+        return await Sys.ActorSelection($"{ActorPaths.Root}/{name}").ResolveOne(Expect.WaitTimeout);
+    }
+
+    /// <summary>Suspends the shard while the calls start, so that it finds all of them in its mailbox at once.</summary>
+    internal async Task<T> AskTogetherAsync<T>(Func<Task<T>> ask)
+    {
+        var shard = (IInternalActorRef)await ActorAsync("shard-0");
+        shard.Suspend();
+        var asked = ask();
+        shard.Resume();
+        return await asked.InTime();
+    }
+
+    /// <summary>Crashes a shard three times, so that it stays down.</summary>
+    internal async Task TakeDownAsync(string shard = "shard-0")
+    {
+        var actor = await ActorAsync(shard);
+        for (var crash = 0; crash < 3; crash++)
+        {
+            await SettleAsync();
+            actor.Tell(Crash.Delivery);
+        }
+    }
+
+    /// <summary>Advances the clock, and lets the actors process their mailboxes before and after.</summary>
+    internal async Task AdvanceAsync(TimeSpan time)
+    {
+        await SettleAsync();
+        Clock.Advance(time);
+        await SettleAsync();
+    }
+
+    /// <summary>
+    /// Waits for pending work by sending no-op calls through the shard and the owner watch actor. Further rounds cover the messages
+    /// that this work caused.
+    /// </summary>
+    internal async Task SettleAsync()
+    {
+        for (var i = 0; i < 3; i++)
+        {
+            await Tracker.UntrackAsync(_unusedOwner).InTime();
+            await Tracker.UntrackAsync(Room, "nobody", _unusedOwner).InTime();
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using CsCheck;
+
+namespace PresenceTracker.Tests.Library.Owners;
+
+public sealed class OwnedPresencesTests
+{
+    private const int Shards = 2;
+
+    private static readonly NodeId Self = new("a:1", new Incarnation(1, 1));
+
+    private static readonly Gen<(int Topic, int Key, int Owner, int Change)[]> Changes = Gen.Select(
+        Gen.Int[1, 5],
+        Gen.Int[1, 3],
+        Gen.Int[1, 4],
+        Gen.Int[0, 4]
+    ).Array[0, 200];
+
+    [Fact]
+    public void The_owner_index_matches_a_model_after_random_changes() =>
+        Changes.ForAll(
+            changes =>
+            {
+                var owned = new OwnedPresences(Shards);
+                var expected = new Dictionary<PresenceId, Presence>();
+                var withState = new HashSet<PresenceId>();
+                var disconnected = new HashSet<PresenceId>();
+                ulong dot = 0;
+                foreach (var (topic, key, number, change) in changes)
+                {
+                    var owner = number > 2 ? Owner.Lease(TimeSpan.FromSeconds(9), $"ö{number}") : Owner.Connection($"ö{number}");
+                    var id = new PresenceId($"room:{topic}", $"user:{key}", owner.Id);
+                    var presence = new Presence(new ReplicaId(Self, ShardOf(id), 0), ++dot, id, "r", Meta.Empty, TimeSpan.Zero);
+                    switch (change)
+                    {
+                        case 0:
+                            Assert.Equal(withState.Remove(id) ? expected[id] : null, owned.Remove(id)?.Presence);
+                            expected.Remove(id);
+                            disconnected.Remove(id);
+                            break;
+                        case 1 when expected.ContainsKey(id):
+                            Assert.Same(expected[id], owned.Get(id).Presence);
+                            owned.Get(id).IsDisconnected = true;
+                            withState.Add(id);
+                            disconnected.Add(id);
+                            break;
+                        case 2:
+                            owned.Update(presence);
+                            if (expected.ContainsKey(id))
+                                expected[id] = presence;
+                            break;
+                        case > 2 when owner is Owner.LeaseOwner:
+                            Assert.Same(presence, owned.Put(presence, actor: null).Presence);
+                            expected[id] = presence;
+                            withState.Add(id);
+                            break;
+                        case > 2:
+                            owned.Put(presence);
+                            expected[id] = presence;
+                            withState.Remove(id);
+                            disconnected.Remove(id);
+                            break;
+                    }
+
+                    Assert.Equal(expected.Keys.Where(other => other.Owner == owner.Id).ToHashSet(), owned.Of(owner.Id).ToHashSet());
+                    Assert.Equal(expected.Keys.Any(other => other.Owner == owner.Id), owned.Has(owner.Id));
+                }
+
+                for (var shard = 0; shard < Shards; shard++)
+                {
+                    var inShard = owned.OfShard(shard).ToList();
+                    Assert.Equal(
+                        expected.Where(entry => ShardOf(entry.Key) == shard).Select(entry => entry.Value).ToHashSet(),
+                        inShard.Select(one => one.Presence).ToHashSet()
+                    );
+                    Assert.Equal(
+                        disconnected.Where(id => ShardOf(id) == shard).ToHashSet(),
+                        inShard.Where(one => one.IsDisconnected).Select(one => one.Presence.Id).ToHashSet()
+                    );
+                }
+            },
+            iter: 300
+        );
+
+    private static int ShardOf(PresenceId id) => StableHash.ShardOf(id.Topic, Shards);
+}

@@ -1,0 +1,339 @@
+using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
+
+namespace PresenceTracker.Tests.Protocol.Gossip;
+
+public sealed class DigestTests
+{
+    private const int ShardCount = 8;
+
+    [Fact]
+    public void New_peer_gets_a_root_hash_immediately()
+    {
+        var core = Synced();
+
+        Assert.Equal([B], core.Feed(new GossipInput.PeerUp(B)).Receivers<GossipMessage.DigestRoot>());
+    }
+
+    [Fact]
+    public void Unknown_replica_of_a_known_peer_is_reported_to_the_membership()
+    {
+        var core = WithReplica(Replica(C), 7, B, C);
+        var next = new ReplicaId(C, 0, Epoch: 1);
+
+        var effects = core.Receive(
+            B,
+            new GossipMessage.DigestContexts(
+                1,
+                [0],
+                [new(Replica(C), 7), new(next, 2), new(Replica(D), 3)],
+                Reply: false,
+                Synced: true,
+                0,
+                0
+            )
+        );
+
+        Assert.Equal([new GossipEffect.UnknownReplicaSeen(next)], effects.OfType<GossipEffect.UnknownReplicaSeen>());
+    }
+
+    [Fact]
+    public void Equal_contexts_give_equal_root_hashes_regardless_of_the_order_of_updates()
+    {
+        var one = Synced(null, D);
+        one.AddReplica(Replica(B), 7);
+        one.AddReplica(Replica(C, shard: 2), 9);
+        var other = Synced(null, D);
+        other.AddReplica(Replica(C, shard: 2), 0);
+        other.AddReplica(Replica(B), 3);
+        other.AddReplica(Replica(B, shard: 5), 0);
+        other.AddReplica(Replica(B, shard: 6), 4);
+        other.Feed(new GossipInput.ContextMoved(Replica(B), At(7)));
+        other.Feed(new GossipInput.ContextMoved(Replica(C, shard: 2), At(9)));
+        other.Feed(new GossipInput.ReplicaRemoved(Replica(B, shard: 6)));
+
+        Assert.Equal(RootOf(one), RootOf(other));
+        other.Feed(new GossipInput.ContextMoved(Replica(B), At(8)));
+        Assert.NotEqual(RootOf(one), RootOf(other));
+    }
+
+    [Fact]
+    public void Equal_root_hash_is_answered_only_with_DigestEqual()
+    {
+        var core = WithReplica(Replica(B), 7, B);
+        core.Advance(TimeSpan.FromSeconds(5));
+
+        var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core), 0, Synced: true));
+
+        Assert.Equal([new GossipEffect.SendMessage(B, new GossipMessage.DigestEqual(Synced: true, ToSynced: true))], effects);
+    }
+
+    [Fact]
+    public void An_unequal_root_is_answered_by_a_hash_per_shard_and_bucket()
+    {
+        var core = WithReplica(Replica(B, shard: 3), 7, B);
+
+        var buckets = Assert.Single(core.Receive(B, new GossipMessage.DigestRoot(1, 0, Synced: true)).Sent<GossipMessage.DigestBuckets>(B));
+
+        Assert.Equal(1, buckets.BucketsPerShard);
+        Assert.Equal(ShardCount, buckets.Hashes.Length);
+        Assert.Equal([3], Enumerable.Range(0, ShardCount).Where(shard => buckets.Hashes[shard] != 0));
+    }
+
+    [Fact]
+    public void Only_the_contexts_of_unequal_buckets_are_sent()
+    {
+        var (one, other) = (Synced(null, B), Synced(null, B));
+        foreach (var core in (CoreDriver[])[one, other])
+        {
+            core.AddReplica(Replica(B, shard: 0), 7);
+            core.AddReplica(Replica(B, shard: 1), 8);
+            core.AddReplica(Replica(C, shard: 1), 0);
+        }
+
+        one.AddReplica(Replica(Self, shard: 1), 5);
+        var hashes = BucketsOf(other);
+        var contexts = Assert.Single(one.Receive(B, hashes).Sent<GossipMessage.DigestContexts>(B));
+
+        Assert.True(contexts.Reply);
+        Assert.Equal<int>([1], contexts.Buckets);
+        Assert.Equal<ReplicaContext>([new(Replica(B, shard: 1), 8), new(Replica(Self, shard: 1), 5)], contexts.Contexts);
+    }
+
+    [Fact]
+    public void Equal_bucket_hashes_are_answered_with_DigestEqual()
+    {
+        var core = WithReplica(Replica(B), 7, B);
+
+        Assert.Equal([new GossipMessage.DigestEqual(Synced: true, ToSynced: true)], core.Receive(B, BucketsOf(core)).Sent<GossipMessage>());
+    }
+
+    [Fact]
+    public void Local_contexts_of_the_same_buckets_are_sent_only_if_a_reply_is_requested()
+    {
+        var core = WithReplica(Replica(B, shard: 1), 8, B);
+        core.AddReplica(Replica(Self, shard: 2), 5);
+        core.AddReplica(Replica(Self, shard: 3), 6);
+
+        var effects = core.Receive(B, new GossipMessage.DigestContexts(1, [1, 2], [], Reply: true, Synced: true));
+        var reply = Assert.Single(effects.Sent<GossipMessage.DigestContexts>(B));
+        Assert.False(reply.Reply);
+        Assert.Equal<int>([1, 2], reply.Buckets);
+        Assert.Equal<ReplicaContext>([new(Replica(B, shard: 1), 8), new(Replica(Self, shard: 2), 5)], reply.Contexts);
+
+        Assert.Empty(core.Receive(B, new GossipMessage.DigestContexts(1, [1, 2], [], Reply: false, Synced: true)));
+    }
+
+    [Fact]
+    public void Replica_that_is_missing_from_a_digest_stays_unchanged()
+    {
+        var core = WithReplica(Replica(C), 7, B);
+        var root = RootOf(core);
+
+        core.Receive(B, Contexts(0));
+
+        Assert.Equal(root, RootOf(core));
+        Assert.Equal<ReplicaContext>([new(Replica(C), 7)], ContextsIn(core, bucket: 0));
+    }
+
+    [Fact]
+    public void Unknown_and_removed_replicas_are_neither_pulled_nor_included_in_digests()
+    {
+        var core = WithReplica(Replica(C), 7, B);
+        core.Feed(new GossipInput.ReplicaRemoved(Replica(C)));
+
+        var effects = core.Receive(B, Contexts(0, new(Replica(C), 9), new(Replica(D), 9)));
+
+        Assert.Empty(effects.Sent<GossipMessage.Pull>());
+        Assert.Empty(effects.Violations());
+        Assert.Empty(ContextsIn(core, bucket: 0));
+    }
+
+    [Fact]
+    public void Digest_that_is_ahead_of_the_local_replica_is_a_violation_and_causes_no_pull()
+    {
+        var core = WithReplica(Replica(Self), 7, B);
+
+        var effects = core.Receive(B, Contexts(0, new ReplicaContext(Replica(Self), 8)));
+
+        Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.OwnReplica, B)], effects);
+    }
+
+    [Fact]
+    public void Digest_may_include_local_operations_that_were_served_but_not_yet_flushed()
+    {
+        var core = WithReplica(Replica(Self), 7, B, C);
+        core.Feed(new GossipInput.PullServed(B, Token: 1, Replica(Self), [Delta(Replica(Self), 5, 8), Delta(Replica(Self), 8, 9)]));
+
+        Assert.Empty(ReceiveContext(9).Violations());
+        Assert.Equal([GossipViolation.OwnReplica], ReceiveContext(10).Violations());
+        core.Feed(new GossipInput.ContextMoved(Replica(Self), At(12)));
+        Assert.Empty(ReceiveContext(12).Violations());
+
+        // C may have received those operations from B.
+        List<GossipEffect> ReceiveContext(ulong context) => core.Receive(C, Contexts(0, new ReplicaContext(Replica(Self), context)));
+    }
+
+    [Fact]
+    public void Replica_of_a_raised_local_incarnation_is_recognized_as_local()
+    {
+        var core = Synced(null, B);
+        var raised = Self with { Incarnation = Self.Incarnation with { Counter = 999 } };
+        core.Feed(new GossipInput.ReplicaAdded(new ReplicaId(raised, 0, Epoch: 1), At(3)));
+
+        var effects = core.Receive(B, new GossipMessage.Push(1, Delta(new ReplicaId(raised, 0, Epoch: 1), 3, 4)));
+
+        Assert.Equal([GossipViolation.OwnReplica], effects.Violations());
+    }
+
+    [Theory]
+    [InlineData(0, 8)]
+    [InlineData(-1, 8)]
+    [InlineData(3, 24)]
+    [InlineData(1, 7)]
+    [InlineData(1, 9)]
+    [InlineData(1_024, 8_192)]
+    [InlineData(int.MinValue, 8)]
+    [InlineData(1 << 30, 8)]
+    public void Invalid_bucket_count_is_a_violation_and_gets_no_response(int bucketsPerShard, int hashes)
+    {
+        var core = Synced(null, B);
+
+        var effects = core.Receive(B, new GossipMessage.DigestBuckets(bucketsPerShard, [.. Enumerable.Repeat(1ul, hashes)], Synced: true));
+
+        Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.MalformedDigest, B)], effects);
+    }
+
+    [Theory]
+    [InlineData(3, new[] { 0 })]
+    [InlineData(1, new[] { 8 })]
+    [InlineData(1, new[] { -1 })]
+    [InlineData(1, new[] { 2, 1 })]
+    [InlineData(1, new[] { 2, 2 })]
+    public void Contexts_with_invalid_buckets_are_a_violation_and_are_ignored(int bucketsPerShard, int[] buckets)
+    {
+        var core = WithReplica(Replica(B), 0, B);
+
+        var effects = core.Receive(
+            B,
+            new GossipMessage.DigestContexts(bucketsPerShard, [.. buckets], [new(Replica(B), 5)], Reply: true, Synced: true)
+        );
+
+        Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.MalformedDigest, B)], effects);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(63, 1)]
+    [InlineData(64, 2)]
+    [InlineData(128, 4)]
+    [InlineData(300, 8)]
+    public void Bucket_count_grows_with_the_number_of_live_nodes(int peers, int bucketsPerShard)
+    {
+        var core = Synced(null, [.. ManyNodes(peers)]);
+
+        Assert.Equal(bucketsPerShard, BucketsOf(core, from: ManyNodes(1)[0]).BucketsPerShard);
+    }
+
+    [Fact]
+    public void Digest_stays_within_its_size_limit_and_later_digests_cover_the_remaining_buckets()
+    {
+        var nodes = ManyNodes(900);
+        var core = Synced(null, B);
+        foreach (var node in nodes)
+        {
+            for (var shard = 0; shard < ShardCount; shard++)
+            {
+                core.AddReplica(Replica(node, shard), 5);
+            }
+
+            core.Feed(new GossipInput.PeerUp(node));
+        }
+
+        var named = new SortedSet<ReplicaId>();
+        for (var round = 0; round < 100 && named.Count < 900 * ShardCount; round++)
+        {
+            var effects = core.Receive(B, new GossipMessage.DigestBuckets(1, [0, 0, 0, 0, 0, 0, 0, 0], Synced: true));
+            var contexts = Assert.Single(effects.Sent<GossipMessage.DigestContexts>(B));
+            Assert.InRange(contexts.Contexts.Sum(context => 48 + context.Replica.Node.Address.Length), 1, 56 * 1024);
+            Assert.Equal(16, contexts.BucketsPerShard);
+            named.UnionWith(contexts.Contexts.Select(context => context.Replica));
+        }
+
+        Assert.Equal(900 * ShardCount, named.Count);
+    }
+
+    [Fact]
+    public void Oversized_bucket_is_truncated()
+    {
+        var core = Synced(new GossipOptions { DigestBytesMax = 500 }, B);
+        foreach (var node in ManyNodes(50))
+        {
+            core.AddReplica(Replica(node), 5);
+        }
+
+        Assert.InRange(ContextsIn(core, bucket: 0).Length, 1, 10);
+    }
+
+    [Fact]
+    public void Contexts_of_a_new_peer_are_reported_once_after_its_first_digest_is_complete()
+    {
+        var core = Synced();
+        core.AddReplica(Replica(B, shard: 0), 5);
+        core.Feed(new GossipInput.PeerUp(B));
+        var other = Synced(null, D);
+        other.AddReplica(Replica(B, shard: 0), 9);
+        other.AddReplica(Replica(B, shard: 1), 3);
+        other.AddReplica(Replica(B, shard: 2), 6);
+        core.AddReplica(Replica(B, shard: 2), 6);
+
+        Assert.Empty(core.Receive(B, BucketsOf(other, from: D)).OfType<GossipEffect.ShowTarget>());
+        Assert.Empty(Read(0, new(Replica(B, shard: 0), 9), new(Replica(C), 4)).OfType<GossipEffect.ShowTarget>());
+        var target = Assert.Single(Read(1, new ReplicaContext(Replica(B, shard: 1), 3)).OfType<GossipEffect.ShowTarget>());
+
+        Assert.Equal(B, target.Node);
+        Assert.Equal<ReplicaContext>(
+            [new(Replica(B, shard: 0), 9), new(Replica(B, shard: 1), 3), new(Replica(B, shard: 2), 6)],
+            target.Contexts
+        );
+        Assert.Empty(Read(1, new ReplicaContext(Replica(B, shard: 1), 4)).OfType<GossipEffect.ShowTarget>());
+
+        List<GossipEffect> Read(int bucket, params ReplicaContext[] contexts) => core.Receive(B, Contexts(bucket, contexts));
+    }
+
+    [Fact]
+    public void Contexts_of_a_returned_peer_are_reported_again_even_if_its_root_hash_is_equal()
+    {
+        var core = WithReplica(Replica(B, shard: 0), 5, B);
+        core.AddReplica(Replica(B, shard: 1), 0);
+        core.AddReplica(Replica(C), 7);
+        core.Feed(new GossipInput.PeerGone(B));
+        core.Feed(new GossipInput.PeerUp(B));
+
+        var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core, D), 0, Synced: true));
+
+        Assert.Equal<ReplicaContext>([new(Replica(B, shard: 0), 5)], Assert.Single(effects.OfType<GossipEffect.ShowTarget>()).Contexts);
+    }
+
+    private static NodeId[] ManyNodes(int count) =>
+        [.. Enumerable.Range(0, count).Select(i => Node($"10.0.{i / 250}.{i % 250}:4053", counter: 1_000))];
+
+    private static ImmutableArray<ReplicaContext> ContextsIn(CoreDriver core, int bucket) =>
+        core.Receive(B, new GossipMessage.DigestContexts(1, [bucket], [], Reply: true, Synced: true))
+            .Sent<GossipMessage.DigestContexts>(B)
+            .Single()
+            .Contexts;
+
+    private static ulong RootOf(CoreDriver core) => RootOf(core, Node("temporary-peer", counter: 1));
+
+    private static ulong RootOf(CoreDriver core, NodeId peer)
+    {
+        var root = core.Feed(new GossipInput.PeerUp(peer)).Sent<GossipMessage.DigestRoot>(peer).Single().Root;
+        core.Feed(new GossipInput.PeerGone(peer));
+        return root;
+    }
+
+    private static GossipMessage.DigestBuckets BucketsOf(CoreDriver core, NodeId? from = null) =>
+        core.Receive(from ?? B, new GossipMessage.DigestRoot(RootOf(core) + 1, 0, Synced: true))
+            .Sent<GossipMessage.DigestBuckets>()
+            .Single();
+}

@@ -1,0 +1,25 @@
+using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
+
+namespace PresenceTracker.Tests.Protocol.Gossip;
+
+/// <summary>Shared steps for the pull tests, in which a node is behind on one replica.</summary>
+internal static class PullSteps
+{
+    // A context so far ahead that the response counts as large, which disables fast retries.
+    public const ulong FarAhead = 900;
+
+    public static readonly ReplicaId Wanted = Replica(D);
+
+    /// <summary>Creates a core that has the replica up to sequence 5.</summary>
+    public static CoreDriver Puller(params NodeId[] peers) => WithReplica(Wanted, 5, peers);
+
+    public static List<GossipEffect> Offer(CoreDriver core, NodeId from, ulong context) =>
+        core.Receive(from, Contexts(0, new ReplicaContext(Wanted, context)));
+
+    public static ulong PullToken(IEnumerable<GossipEffect> effects) => effects.Sent<GossipMessage.Pull>().Single().Token;
+
+    public static List<GossipEffect> Reply(CoreDriver core, NodeId from, ulong token, Dots? dots, bool isLast = false) =>
+        core.Receive(from, new GossipMessage.PullReply(token, Wanted, dots, isLast));
+
+    public static List<GossipEffect> Move(CoreDriver core, ulong context) => core.Feed(new GossipInput.ContextMoved(Wanted, At(context)));
+}

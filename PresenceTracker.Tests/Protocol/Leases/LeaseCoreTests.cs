@@ -1,0 +1,441 @@
+namespace PresenceTracker.Tests.Protocol.Leases;
+
+/// <summary>The effects that the lease core returns for each input.</summary>
+public sealed class LeaseCoreTests
+{
+    private const ulong FirstToken = 70;
+
+    private static readonly LeaseOptions Options = new()
+    {
+        OutstandingMax = 2,
+        RepeatedMax = 1,
+        ServingMax = 2,
+    };
+    private static readonly NodeId B = Node("b", 1);
+    private static readonly NodeId C = Node("c", 1);
+    private static readonly ImmutableArray<LeaseCall> Calls = [Renewal("alice"), LeaseCall.End(Id("bob"))];
+    private static readonly ImmutableArray<TrackResult> Results =
+    [
+        new(TrackStatus.AlreadyTracked, "r1"),
+        new(TrackStatus.NotTracked, null),
+    ];
+
+    // Both peers report the maximum clock value, so that renewals get no deadline.
+    private readonly LeaseCore _core = new(Options, FirstToken - 2);
+
+    private MonotonicTime Now { get; set; } = new(TimeSpan.FromSeconds(500).Ticks);
+
+    public LeaseCoreTests()
+    {
+        Feed(new LeaseInput.PeerUp(B));
+        Feed(new LeaseInput.PeerUp(C));
+        foreach (var peer in new[] { B, C })
+        {
+            AnswerWithClock(peer, RequestSentTo(peer, [Calls[1]]), new MonotonicTime(long.MaxValue));
+        }
+    }
+
+    [Fact]
+    public void Request_is_sent_once_with_a_timer_and_completed_by_the_answer()
+    {
+        Assert.Equal(
+            [
+                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, Calls)),
+                new LeaseEffect.ScheduleTimer(FirstToken, TimeSpan.FromSeconds(1)),
+            ],
+            Feed(new LeaseInput.Asked(1, B, Calls)),
+            IsSameEffect
+        );
+
+        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
+        Assert.Equal(0, _core.OutstandingCount);
+    }
+
+    [Fact]
+    public void Renewal_carries_the_callers_deadline_on_the_holders_clock()
+    {
+        var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
+        var request = RequestSentTo(B, Calls);
+        Now += TimeSpan.FromSeconds(0.25);
+        AnswerWithClock(B, request, clock);
+        Now += TimeSpan.FromSeconds(2);
+
+        var until = clock + (TimeSpan.FromSeconds(0.25 + 2 + 1) * 1.05);
+        Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = until }, Calls[1]], RequestSentTo(B, Calls).Calls);
+        Assert.Equal<LeaseCall>(Calls, RequestSentTo(C, Calls).Calls);
+
+        Feed(new LeaseInput.PeerGone(B));
+        Feed(new LeaseInput.PeerUp(B));
+        Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = until }, Calls[1]], RequestSentTo(B, Calls).Calls);
+    }
+
+    [Fact]
+    public void Unknown_holder_clock_is_requested_first_only_for_renewals()
+    {
+        Feed(new LeaseInput.PeerGone(B, MayReturn: false));
+        Feed(new LeaseInput.PeerUp(B));
+        Assert.Equal<LeaseCall>([Calls[1]], RequestSentTo(B, [Calls[1]]).Calls);
+
+        var clockRequest = RequestSentTo(B, Calls);
+        Assert.Equal<LeaseCall>([LeaseCall.EndAgain(Calls[0].Id, default)], clockRequest.Calls);
+
+        var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
+        Now += TimeSpan.FromSeconds(0.25);
+        var effects = AnswerWithClock(B, clockRequest, clock);
+        var request = Request(effects);
+        Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = clock + TimeSpan.FromSeconds(1.05) }, Calls[1]], request.Calls);
+        Assert.Contains(new LeaseEffect.ScheduleTimer(request.Token, TimeSpan.FromSeconds(0.75)), effects);
+        Assert.Equal([new LeaseEffect.Settle(9, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, request.Token)));
+    }
+
+    [Fact]
+    public void Request_is_unanswered_if_the_holder_does_not_report_its_clock()
+    {
+        Feed(new LeaseInput.PeerGone(B, MayReturn: false));
+        Feed(new LeaseInput.PeerUp(B));
+        var clockRequest = RequestSentTo(B, Calls);
+
+        Assert.Equal([new LeaseEffect.Settle(9, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.AnswerOverdue(clockRequest.Token)));
+        Assert.Empty(AnswerWithClock(B, clockRequest, Now));
+    }
+
+    [Fact]
+    public void Clock_reading_is_discarded_when_a_new_process_takes_the_address()
+    {
+        var next = B with { Incarnation = new Incarnation(2, 2) };
+        Feed(new LeaseInput.PeerUp(next));
+
+        Assert.Equal<LeaseCall>([LeaseCall.EndAgain(Calls[0].Id, default)], RequestSentTo(next, Calls).Calls);
+    }
+
+    [Fact]
+    public void Request_times_out_and_a_late_answer_is_ignored()
+    {
+        Feed(new LeaseInput.Asked(1, B, Calls));
+
+        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.AnswerOverdue(FirstToken)));
+        Assert.Empty(Feed(AnswerFrom(B, FirstToken)));
+    }
+
+    [Fact]
+    public void Duplicate_answer_and_stale_timer_are_ignored()
+    {
+        Feed(new LeaseInput.Asked(1, B, Calls));
+        Feed(AnswerFrom(B, FirstToken));
+        Feed(new LeaseInput.Asked(2, B, Calls));
+
+        Assert.Empty(Feed(AnswerFrom(B, FirstToken)));
+        Assert.Empty(Feed(new LeaseInput.AnswerOverdue(FirstToken)));
+        Assert.Equal(1, _core.OutstandingCount);
+    }
+
+    [Fact]
+    public void Request_to_a_holder_that_is_not_up_is_unanswered()
+    {
+        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.Asked(1, Node("d", 1), Calls)));
+    }
+
+    [Fact]
+    public void Request_to_a_replaced_process_is_unanswered() =>
+        Assert.Equal(
+            [new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)],
+            Feed(new LeaseInput.Asked(1, B with { Incarnation = new Incarnation(1, 7) }, Calls))
+        );
+
+    [Fact]
+    public void Request_is_unanswered_at_once_when_its_holder_goes_down()
+    {
+        Feed(new LeaseInput.Asked(1, B, Calls));
+        Feed(new LeaseInput.Asked(2, C, Calls));
+
+        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.PeerGone(B)));
+        Assert.Equal(1, _core.OutstandingCount);
+        Assert.Equal([new LeaseEffect.Settle(3, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.Asked(3, B, Calls)));
+    }
+
+    [Fact]
+    public void Holder_that_raised_its_incarnation_is_addressed_by_the_new_one_and_may_answer_with_either()
+    {
+        var later = Node("b", 2);
+        Feed(new LeaseInput.PeerGone(B));
+        Feed(new LeaseInput.PeerUp(later));
+
+        Assert.Equal(later, Feed(new LeaseInput.Asked(1, B, Calls)).OfType<LeaseEffect.SendMessage>().Single().To);
+
+        // A node whose clock was set back starts with a lower incarnation than before, until its peers make it raise it.
+        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
+    }
+
+    [Fact]
+    public void Removal_of_an_earlier_incarnation_does_not_affect_the_current_one()
+    {
+        var later = Node("b", 2);
+        Feed(new LeaseInput.PeerUp(later));
+
+        Feed(new LeaseInput.PeerGone(B));
+
+        Assert.Equal(later, Feed(new LeaseInput.Asked(1, later, Calls)).OfType<LeaseEffect.SendMessage>().Single().To);
+    }
+
+    [Fact]
+    public void Request_over_the_outstanding_limit_is_not_sent()
+    {
+        Feed(new LeaseInput.Asked(1, B, Calls));
+        Feed(new LeaseInput.Asked(2, C, Calls));
+
+        Assert.Equal([new LeaseEffect.Settle(3, LeaseOutcome.Refused, default)], Feed(new LeaseInput.Asked(3, B, Calls)));
+
+        Feed(AnswerFrom(C, FirstToken + 1));
+        Assert.Contains(Feed(new LeaseInput.Asked(4, B, Calls)), effect => effect is LeaseEffect.SendMessage);
+    }
+
+    [Fact]
+    public void Duplicate_request_is_served_and_answered_again()
+    {
+        for (var i = 0; i < 3; i++)
+        {
+            Assert.Equal([new LeaseEffect.Serve(B, 5, Calls)], Feed(RequestFrom(B, 5)));
+            Assert.Equal(
+                [new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseAnswer(5, Results, Now))],
+                Feed(new LeaseInput.Served(B, 5, Results))
+            );
+        }
+    }
+
+    [Fact]
+    public void No_answer_is_sent_if_a_shard_failed_or_the_requester_is_gone()
+    {
+        Feed(RequestFrom(B, 5));
+        Feed(RequestFrom(C, 6));
+        Feed(new LeaseInput.PeerGone(C));
+
+        Assert.Empty(Feed(new LeaseInput.Served(B, 5, default)));
+        Assert.Empty(Feed(new LeaseInput.Served(C, 6, Results)));
+    }
+
+    [Fact]
+    public void Messages_from_unknown_nodes_are_counted_and_ignored()
+    {
+        Feed(new LeaseInput.Asked(1, B, Calls));
+        foreach (var unknown in new[] { Node("d", 1), Node("b", 2) })
+        {
+            var counted = new LeaseEffect.ReportViolation(LeaseViolation.NotAPeer, unknown);
+            Assert.Equal([counted], Feed(RequestFrom(unknown, 5)));
+            Assert.Equal([counted], Feed(AnswerFrom(unknown, FirstToken)));
+        }
+
+        Assert.Equal(1, _core.OutstandingCount);
+    }
+
+    [Fact]
+    public void Mismatched_answer_is_counted_and_ignored()
+    {
+        Feed(new LeaseInput.Asked(1, B, Calls));
+
+        Assert.Equal([new LeaseEffect.ReportViolation(LeaseViolation.MalformedAnswer, C)], Feed(AnswerFrom(C, FirstToken)));
+        Assert.Equal(
+            [new LeaseEffect.ReportViolation(LeaseViolation.MalformedAnswer, B)],
+            Feed(new LeaseInput.MessageReceived(B, new LeaseMessage.LeaseAnswer(FirstToken, Results[..1], Now)))
+        );
+        Assert.Contains(Feed(AnswerFrom(B, FirstToken)), effect => effect is LeaseEffect.Settle { Outcome: LeaseOutcome.Answered });
+    }
+
+    [Fact]
+    public void Empty_or_oversized_request_is_counted_and_not_served()
+    {
+        var many = Enumerable.Repeat(Calls[0], Options.CallsMax + 1).ToImmutableArray();
+        foreach (var calls in new[] { [], many })
+        {
+            Assert.Equal(
+                [new LeaseEffect.ReportViolation(LeaseViolation.MalformedRequest, B)],
+                Feed(new LeaseInput.MessageReceived(B, new LeaseMessage.LeaseRequest(1, calls)))
+            );
+        }
+    }
+
+    [Fact]
+    public void Requests_over_the_serving_limit_are_counted_and_not_served()
+    {
+        Feed(RequestFrom(B, 1));
+        Feed(RequestFrom(C, 2));
+
+        Assert.Equal([new LeaseEffect.ReportViolation(LeaseViolation.TooManyRequests, B)], Feed(RequestFrom(B, 3)));
+
+        Feed(new LeaseInput.Served(C, 2, default));
+        Assert.Equal([new LeaseEffect.Serve(B, 4, Calls)], Feed(RequestFrom(B, 4)));
+    }
+
+    [Fact]
+    public void Holder_calls_are_sent_served_and_completed_like_lease_calls()
+    {
+        var call = new HolderCall(HolderAction.Remove, [Id("alice"), new PresenceId("room:1", "alice", "connection:1")], "spam");
+        Assert.Equal(
+            [
+                new LeaseEffect.SendMessage(B, new LeaseMessage.HolderRequest(FirstToken, call)),
+                new LeaseEffect.ScheduleTimer(FirstToken, Options.AnswerWait),
+            ],
+            Feed(new LeaseInput.HolderAsked(1, B, call))
+        );
+        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
+
+        Feed(new LeaseInput.HolderAsked(2, B, call));
+        Assert.Equal([new LeaseEffect.Settle(2, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.AnswerOverdue(FirstToken + 1)));
+        Assert.Equal(
+            [new LeaseEffect.Settle(3, LeaseOutcome.Unanswered, default)],
+            Feed(new LeaseInput.HolderAsked(3, Node("d", 1), call))
+        );
+
+        Assert.Equal(
+            [new LeaseEffect.ServeHolder(B, 5, call)],
+            Feed(new LeaseInput.MessageReceived(B, new LeaseMessage.HolderRequest(5, call)))
+        );
+        Assert.Equal(
+            [new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseAnswer(5, Results, Now))],
+            Feed(new LeaseInput.Served(B, 5, Results))
+        );
+    }
+
+    [Fact]
+    public void Calls_are_split_in_order_into_messages_within_the_limits()
+    {
+        var options = new LeaseOptions();
+        var meta = Meta.TryParse($$"""{"m":"{{new string('m', 4_000)}}"}""", out _);
+        LeaseCall[] calls =
+        [
+            .. Enumerable.Range(0, 3_000).Select(i => Renewal($"small-{i}")),
+            .. Enumerable.Range(0, 100).Select(i => Renewal($"large-{i}") with { Meta = meta }),
+        ];
+
+        var messages = LeaseCore.Split(calls, options).ToList();
+
+        Assert.Equal(calls, messages.SelectMany(message => message));
+        Assert.All(messages, message => Assert.InRange(message.Length, 1, options.CallsMax));
+        Assert.All(messages, message => Assert.InRange(message.Sum(call => call.EncodedBytesMax), 1, options.MessageBytesMax));
+        Assert.InRange(messages.Count, 9, 12);
+        Assert.Empty(LeaseCore.Split([], options));
+    }
+
+    [Fact]
+    public void End_is_resent_with_its_time_on_the_holders_clock()
+    {
+        var ended = new LeaseEnd(Id("alice"), Now);
+        Now += TimeSpan.FromSeconds(10);
+        Assert.Equal(
+            [
+                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, [LeaseCall.EndAgain(Id("alice"), default)])),
+                new LeaseEffect.ScheduleTimer(FirstToken, TimeSpan.FromSeconds(1)),
+            ],
+            Feed(new LeaseInput.RepeatEnds(B, [ended])),
+            IsSameEffect
+        );
+
+        Now += TimeSpan.FromSeconds(0.5);
+        var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
+        var since = new MonotonicTime((TimeSpan.FromSeconds(20) - (TimeSpan.FromSeconds(10.5) * 1.001)).Ticks);
+        var second = Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, clock));
+        Assert.Equal(
+            [
+                new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken + 1, [LeaseCall.EndAgain(Id("alice"), since)])),
+                new LeaseEffect.ScheduleTimer(FirstToken + 1, TimeSpan.FromSeconds(1)),
+            ],
+            second,
+            IsSameEffect
+        );
+
+        Assert.Empty(Feed(AnswerToResentEnd(FirstToken + 1, TrackStatus.Untracked, clock)));
+        Assert.Equal(0, _core.OutstandingCount);
+    }
+
+    [Theory]
+    [InlineData(TrackStatus.NotTracked, 1_000)]
+    [InlineData(TrackStatus.AlreadyTracked, 1)]
+    public void End_is_resent_only_for_held_leases_and_never_with_a_negative_time(TrackStatus status, int clockSeconds)
+    {
+        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), default)]));
+
+        var effects = Feed(AnswerToResentEnd(FirstToken, status, new MonotonicTime(TimeSpan.FromSeconds(clockSeconds).Ticks)));
+
+        Assert.Equal(
+            status == TrackStatus.NotTracked ? [] : [LeaseCall.EndAgain(Id("alice"), default)],
+            effects.OfType<LeaseEffect.SendMessage>().SelectMany(sent => ((LeaseMessage.LeaseRequest)sent.Message).Calls)
+        );
+    }
+
+    [Fact]
+    public void End_is_resent_until_the_holder_answers_or_goes_down()
+    {
+        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), Now)]));
+        Assert.Single(Feed(new LeaseInput.AnswerOverdue(FirstToken)).OfType<LeaseEffect.SendMessage>());
+        Assert.Empty(Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, Now)));
+
+        Assert.Empty(Feed(new LeaseInput.PeerGone(B)));
+        Assert.Empty(Feed(new LeaseInput.AnswerOverdue(FirstToken + 1)));
+        Assert.Empty(Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), Now)])));
+        Assert.Equal(0, _core.OutstandingCount);
+    }
+
+    [Fact]
+    public void Ends_over_the_resend_limit_are_counted_and_dropped()
+    {
+        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("carol"), Now)]));
+
+        Assert.Equal(
+            [new LeaseEffect.ReportEndsForgotten(2)],
+            Feed(new LeaseInput.RepeatEnds(C, [new LeaseEnd(Id("alice"), Now), new LeaseEnd(Id("bob"), Now)]))
+        );
+    }
+
+    [Fact]
+    public void Resent_ends_and_caller_requests_have_separate_limits()
+    {
+        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), Now)]));
+
+        Assert.Contains(Feed(new LeaseInput.Asked(1, C, Calls)), effect => effect is LeaseEffect.SendMessage);
+        Assert.Contains(Feed(new LeaseInput.Asked(2, C, Calls)), effect => effect is LeaseEffect.SendMessage);
+        Assert.Contains(Feed(new LeaseInput.AnswerOverdue(FirstToken)), effect => effect is LeaseEffect.SendMessage);
+        Assert.Equal(3, _core.OutstandingCount);
+    }
+
+    private static LeaseInput AnswerToResentEnd(ulong token, TrackStatus status, MonotonicTime clock) =>
+        new LeaseInput.MessageReceived(B, new LeaseMessage.LeaseAnswer(token, [new TrackResult(status, null)], clock));
+
+    private static bool IsSameEffect(LeaseEffect expected, LeaseEffect seen) =>
+        (expected, seen) switch
+        {
+            (
+                LeaseEffect.SendMessage
+                (var to, LeaseMessage.LeaseRequest one),
+                LeaseEffect.SendMessage
+                (var other, LeaseMessage.LeaseRequest another)
+            ) => to == other && one.Token == another.Token && one.Calls.SequenceEqual(another.Calls),
+            _ => expected == seen,
+        };
+
+    private static NodeId Node(string name, ulong counter) => new($"{name}:4053", new Incarnation(counter, 1));
+
+    private static PresenceId Id(string key) => new("room:1", key, "lease:http");
+
+    private static LeaseCall Renewal(string key) => LeaseCall.Renewal(Id(key), TimeSpan.FromSeconds(30), meta: null);
+
+    private LeaseInput AnswerFrom(NodeId from, ulong token) =>
+        new LeaseInput.MessageReceived(from, new LeaseMessage.LeaseAnswer(token, Results, Now));
+
+    private static LeaseInput RequestFrom(NodeId from, ulong token) =>
+        new LeaseInput.MessageReceived(from, new LeaseMessage.LeaseRequest(token, Calls));
+
+    private LeaseMessage.LeaseRequest RequestSentTo(NodeId holder, ImmutableArray<LeaseCall> calls) =>
+        Request(Feed(new LeaseInput.Asked(9, holder, calls)));
+
+    private static LeaseMessage.LeaseRequest Request(List<LeaseEffect> effects) =>
+        (LeaseMessage.LeaseRequest)effects.OfType<LeaseEffect.SendMessage>().Single().Message;
+
+    private List<LeaseEffect> AnswerWithClock(NodeId holder, LeaseMessage.LeaseRequest request, MonotonicTime clock) =>
+        Feed(new LeaseInput.MessageReceived(holder, new LeaseMessage.LeaseAnswer(request.Token, Results[..request.Calls.Length], clock)));
+
+    private List<LeaseEffect> Feed(LeaseInput input)
+    {
+        List<LeaseEffect> effects = [];
+        _core.Handle(input, Now, effects);
+        return effects;
+    }
+}

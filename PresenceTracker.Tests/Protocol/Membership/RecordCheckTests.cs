@@ -1,0 +1,86 @@
+using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
+
+namespace PresenceTracker.Tests.Protocol.Membership;
+
+public sealed class RecordCheckTests
+{
+    public static TheoryData<NodeRecord> MalformedRecords() =>
+        [
+            Record(new NodeId("", new Incarnation(1, 1))),
+            Record(new NodeId("b", new Incarnation(1, 1))),
+            Record(new NodeId("b:0", new Incarnation(1, 1))),
+            Record(new NodeId("b:65536", new Incarnation(1, 1))),
+            Record(new NodeId("b c:1", new Incarnation(1, 1))),
+            Record(new NodeId("[fe80::1%2]:1", new Incarnation(1, 1))),
+            Record(new NodeId(new string('b', 254) + ":1", new Incarnation(1, 1))),
+            Record(new NodeId("b:1", new Incarnation(ulong.MaxValue, 1))),
+            Record(B, ulong.MaxValue),
+            Record(B, 1, new ShardEpoch(8, 1, 0)),
+            Record(B, 1, new ShardEpoch(-1, 1, 0)),
+            Record(B, 1, new ShardEpoch(1, 0, 0)),
+            Record(B, 1, new ShardEpoch(2, 1, 0), new ShardEpoch(1, 1, 0)),
+            Record(B, 1, new ShardEpoch(1, 1, 0), new ShardEpoch(1, 2, 0)),
+            new NodeRecord(B, 1, default),
+        ];
+
+    [Theory]
+    [MemberData(nameof(MalformedRecords))]
+    public void Malformed_record_is_a_violation_and_changes_nothing(NodeRecord record)
+    {
+        AssertMalformed([
+            new MembershipMessage.Hello(record, OwnAddress, ProtocolVersions.Own, "test", 8),
+            new MembershipMessage.Welcome(record, "b:1", [], 0),
+            new MembershipMessage.Ping(1, record, []),
+            new MembershipMessage.PingRequest(1, record, Node("c:1", 6), []),
+            new MembershipMessage.Ack(1, record, []),
+            new MembershipMessage.Nack(1, record, []),
+            new MembershipMessage.Announcement(record, []),
+        ]);
+    }
+
+    [Fact]
+    public void Malformed_welcome_is_a_violation_and_changes_nothing()
+    {
+        AssertMalformed([
+            Welcome(B, ulong.MaxValue),
+            Welcome(B) with
+            {
+                Members = default,
+            },
+            Welcome(B, 0, new NodeId("nowhere", new Incarnation(1, 1))),
+            Welcome(B, 0, [.. Enumerable.Range(1, 1001).Select(i => Node($"n:{i}", 1))]),
+        ]);
+    }
+
+    [Fact]
+    public void Malformed_updates_are_a_violation_and_change_nothing()
+    {
+        ImmutableArray<MemberUpdate>[] malformed =
+        [
+            default,
+            [.. Enumerable.Repeat(new MemberUpdate(C, 1, UpdateKind.Alive), MembershipOptions.UpdatesPerMessageMax + 1)],
+            [new MemberUpdate(C, 1, UpdateKind.Suspect)],
+            [new MemberUpdate(C, 1, UpdateKind.Suspect, "nowhere")],
+            [new MemberUpdate(C, 1, UpdateKind.Down, "b:1")],
+            [new MemberUpdate(C, ulong.MaxValue, UpdateKind.Down)],
+            [new MemberUpdate(new NodeId("c", C.Incarnation), 1, UpdateKind.Down)],
+        ];
+        foreach (var updates in malformed)
+        {
+            var driver = WithMembers(B, C);
+            var effects = driver.Receive(new MembershipMessage.Announcement(Record(B, 2), updates));
+            Assert.Equal(MembershipViolationKind.MalformedRecord, effects.OnlyViolation());
+            Assert.All(driver.Core.Members, member => Assert.Equal((MemberState.Up, 1UL), (member.State, member.Refutation)));
+        }
+    }
+
+    private static void AssertMalformed(MembershipMessage[] messages)
+    {
+        foreach (var message in messages)
+        {
+            var driver = Started("b:1");
+            Assert.Equal(MembershipViolationKind.MalformedRecord, driver.Receive(message).OnlyViolation());
+            Assert.Empty(driver.Core.Members);
+        }
+    }
+}

@@ -1,0 +1,231 @@
+using PresenceTracker.Actors;
+using PresenceTracker.Protocol;
+
+namespace PresenceTracker.Tests.Protocol.NodeParts;
+
+/// <summary>Tests individual parts of a node against a fake context. The simulator tests them together.</summary>
+public sealed class PartTests : IPartContext
+{
+    private static readonly NodeId Self = new("self:1", new Incarnation(1, 2));
+    private static readonly NodeId Peer = new("peer:1", new Incarnation(1, 1));
+    private static readonly PresenceId Lease = new("room:1", "alice", "lease:http");
+    private static readonly LeaseOptions Options = new() { ServingMax = 2, CallsMax = 1 };
+
+    private readonly LeasesPart _leases = new(Options, Self, shardCount: 1, () => "ref");
+    private readonly List<Part> _recipients = [];
+    private readonly List<object> _messages = [];
+    private readonly List<object> _effects = [];
+
+    MonotonicTime IPartContext.Now => default;
+
+    [Fact]
+    public void Unknown_message_throws_and_names_its_type()
+    {
+        Action<object, IPartContext>[] parts =
+        [
+            _leases.Receive,
+            new DeliveryPart(new DeliveryOptions(), Self).Receive,
+            new CoordinatorPart(new NodeDirectory(Self), shardCount: 1).Receive,
+        ];
+
+        Assert.All(parts, receive =>
+            Assert.Contains(nameof(Version), Assert.Throws<InvariantViolationException>(() => receive(new Version(), this)).Message)
+        );
+    }
+
+    // The readers of a crashed shard can still see an expired lease of that owner.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Untracking_an_owner_without_presences_waits_for_the_shard(bool staysDown)
+    {
+        var count = new TaskCompletionSource<int>();
+        new OwnersPart(shardCount: 1).Receive(new OwnerGoneCall(Lease.Owner, shard: 0, isConnectionLost: false, count), this);
+        Assert.False(count.Task.IsCompleted);
+
+        var request = Assert.IsAssignableFrom<ShardRequest>(Assert.Single(_messages));
+        if (staysDown)
+            request.Fail(new RequestFault.StaysDown(0), this);
+        else
+            request.Complete([], this);
+
+        Assert.Equal(0, await count.Task.InTime());
+    }
+
+    [Fact]
+    public void Lease_requests_get_NotTracked_until_the_shards_have_started()
+    {
+        _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
+        for (ulong token = 1; token <= 2 * (ulong)Options.ServingMax; token++)
+            ReceiveRequest(token);
+
+        Assert.All(Sent<LeaseMessage.LeaseAnswer>(), answer => Assert.Equal(TrackStatus.NotTracked, Assert.Single(answer.Results).Status));
+        Assert.Equal([1, 2, 3, 4], Sent<LeaseMessage.LeaseAnswer>().Select(answer => answer.Token));
+        Assert.Empty(_recipients);
+
+        _leases.Receive(new MembershipEffect.IdentityConfirmed(Peer), this);
+        ReceiveRequest(5);
+
+        Assert.Equal([Part.Shard0], _recipients);
+    }
+
+    [Fact]
+    public void Remaining_lease_calls_are_not_sent_after_the_caller_gives_up()
+    {
+        _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
+        var calls = new Calls(count: 5);
+        _leases.Receive(calls, this);
+        ReceiveResponse();
+        Assert.Equal(2, Sent<LeaseMessage.LeaseRequest>().Count);
+
+        calls.HasGivenUp = true;
+        ReceiveResponse();
+
+        Assert.Equal(2, Sent<LeaseMessage.LeaseRequest>().Count);
+        Assert.True(calls.IsComplete);
+        Assert.Equal(2, calls.Step.Answers.Count(result => result is not null));
+    }
+
+    [Fact]
+    public void Queued_message_is_delivered_even_if_its_sender_has_left()
+    {
+        var delivery = new DeliveryPart(new DeliveryOptions(), Self);
+        delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
+        delivery.Receive(new MembershipEffect.NodeRemoved(Peer, LeaveReason.NodeLeft), this);
+        delivery.Receive(
+            new DeliveryInput.MessageReceived(Peer, new DeliveryMessage.Frame(1, 1, [new MessagePart(0, 0, new byte[3])])),
+            this
+        );
+
+        Assert.Single(_effects.OfType<DeliveryEffect.Deliver>());
+    }
+
+    /// <summary>An acknowledgement for a process that has stopped can reach the next process at the same address.</summary>
+    [Fact]
+    public void Two_processes_at_one_address_use_different_stream_numbers()
+    {
+        foreach (var process in new ulong[] { 1, 2 })
+        {
+            var delivery = new DeliveryPart(new DeliveryOptions(), new NodeId(Self.Address, new Incarnation(1, process)));
+            delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
+        }
+
+        var streams = _effects
+            .OfType<DeliveryEffect.SendMessage>()
+            .Select(send => send.Message)
+            .OfType<DeliveryMessage.Frame>()
+            .Select(frame => frame.Stream)
+            .ToList();
+        Assert.Equal(2, streams.Count);
+        Assert.Equal(2, streams.Distinct().Count());
+    }
+
+    /// <summary>Peers discard the streams of the earlier incarnation.</summary>
+    [Fact]
+    public void Delivery_starts_a_new_stream_when_the_handshake_raises_the_incarnation()
+    {
+        var delivery = new DeliveryPart(new DeliveryOptions(), Self);
+        delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
+        var hello = SentFrames()[^1];
+        delivery.Receive(
+            new DeliveryInput.MessageReceived(Peer, new DeliveryMessage.Received(hello.Stream, hello.Sequence, IsMissing: false)),
+            this
+        );
+
+        // The node id must not change before the streams restart.
+        var raised = new NodeId(Self.Address, new Incarnation(5, 2));
+        Assert.Equal(Self, delivery.Self);
+        delivery.Receive(new MembershipEffect.IdentityConfirmed(raised), this);
+        Assert.Equal(raised, delivery.Self);
+        delivery.Receive(new DeliveryInput.Send(1, new byte[3]), this);
+        delivery.Receive(new DeliveryInput.Flush(), this);
+
+        var frames = SentFrames().Where(frame => frame.Stream > hello.Stream).ToList();
+        Assert.Equal(Enumerable.Range(1, frames.Count).Select(sequence => (ulong)sequence), frames.Select(frame => frame.Sequence));
+        Assert.Equal(3, frames[^1].Parts[^1].Content.Length);
+
+        List<DeliveryMessage.Frame> SentFrames() =>
+            [.. _effects.OfType<DeliveryEffect.SendMessage>().Select(send => send.Message).OfType<DeliveryMessage.Frame>()];
+    }
+
+    [Fact]
+    public void Shard_that_stays_down_releases_its_core()
+    {
+        var identity = new ShardIdentity(Peer, 0);
+        var shard = new ShardPart(identity, new ReplicationOptions(), () => PublishedState.Empty);
+        shard.Start(this);
+        while (!identity.IsDown)
+        {
+            Assert.NotNull(shard.Core);
+            identity.Crashed(default);
+            Restart();
+        }
+
+        Assert.Null(shard.Core);
+
+        // A raised incarnation restarts every shard, including one that stays down.
+        Restart();
+        shard.Stop(this);
+
+        void Restart()
+        {
+            shard.Crashed(new InvalidOperationException("Injected crash."), this);
+            shard.Start(this);
+        }
+    }
+
+    /// <summary>Otherwise the replica would stay in this node's digests, which would never match those of its peers again.</summary>
+    [Fact]
+    public void Replica_removal_reaches_the_gossip_even_if_the_shard_crashes_in_the_same_batch()
+    {
+        var shard = new ShardPart(new ShardIdentity(Self, 0), new ReplicationOptions(), () => PublishedState.Empty);
+        shard.Start(this);
+        shard.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
+        shard.BatchEnding = _ => throw new InvalidOperationException("Injected crash.");
+        var crash = Assert.Throws<InvalidOperationException>(() =>
+            shard.Receive(new MembershipEffect.NodeRemoved(Peer, LeaveReason.NodeDown), this)
+        );
+        shard.BatchEnding = null;
+
+        shard.Crashed(crash, this);
+
+        Assert.Contains(new GossipInput.ReplicaRemoved(new ReplicaId(Peer, 0, 0)), _messages);
+    }
+
+    void IPartContext.Tell(Part part, object message)
+    {
+        _recipients.Add(part);
+        _messages.Add(message);
+    }
+
+    void IPartContext.Execute(object effect) => _effects.Add(effect);
+
+    void IPartContext.Schedule(object message, TimeSpan after) { }
+
+    void IPartContext.Watch(object actor) => Assert.Fail("Unexpected call to Watch.");
+
+    void IPartContext.Unwatch(object actor) => Assert.Fail("Unexpected call to Unwatch.");
+
+    private List<T> Sent<T>() => [.. _effects.OfType<LeaseEffect.SendMessage>().Select(send => send.Message).OfType<T>()];
+
+    private void ReceiveRequest(ulong token) => Receive(new LeaseMessage.LeaseRequest(token, [LeaseCall.End(Lease)]));
+
+    private void ReceiveResponse() =>
+        Receive(new LeaseMessage.LeaseAnswer(Sent<LeaseMessage.LeaseRequest>()[^1].Token, [new(TrackStatus.Untracked, null)], default));
+
+    private void Receive(LeaseMessage message) => _leases.Receive(new LeaseInput.MessageReceived(Peer, message), this);
+
+    private sealed class Calls(int count)
+        : ForwardedStep(new WriteStep.AtHolders([.. Enumerable.Repeat((0, Peer, LeaseCall.End(Lease)), count)]))
+    {
+        public bool HasGivenUp { get; set; }
+
+        public bool IsComplete { get; private set; }
+
+        public override bool IsAwaited => !HasGivenUp;
+
+        public override void Complete() => IsComplete = true;
+
+        public override void Reject(int waitingMax) => Assert.Fail("The step was rejected.");
+    }
+}

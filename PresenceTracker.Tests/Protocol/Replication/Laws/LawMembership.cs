@@ -1,0 +1,148 @@
+namespace PresenceTracker.Tests.Protocol.Replication.Laws;
+
+/// <summary>
+/// Simulates the membership events of a <see cref="LawWorld"/>, in an order that the real membership core could produce.
+/// </summary>
+internal sealed class LawMembership(LawWorld world)
+{
+    /// <summary>Reports to <paramref name="node"/> that <paramref name="other"/> is down or removed.</summary>
+    public void Hide(LawNode node, LawNode other, bool isRemoval, int choice)
+    {
+        var peer = node.Peers[other.Address];
+        var record = other.Records[peer.RecordIndex];
+        if (peer.State == LawPeerState.Removed || (peer.State == LawPeerState.Down && !isRemoval))
+        {
+            return;
+        }
+
+        node.CompleteBatch();
+        RecordWalkCoverage(node.Reader.ListedOf(record.Node).Count());
+        if (isRemoval)
+        {
+            node.Set.NodeRemoved(record.Node, (choice & 1) == 0 ? LeaveReason.NodeDown : LeaveReason.NodeLeft, world.Now);
+            peer.State = LawPeerState.Removed;
+            world.RecordCoverage(LawCoverage.Purge);
+        }
+        else
+        {
+            if (node.Set.HasWalks)
+                world.RecordCoverage(LawCoverage.ReversedWalk);
+            node.Set.NodeDown(record.Node, world.Now);
+            peer.State = LawPeerState.Down;
+            world.RecordCoverage(LawCoverage.Hide);
+        }
+    }
+
+    /// <summary>
+    /// Delivers the next membership record of <paramref name="other"/> to <paramref name="node"/>, or the latest one if
+    /// <paramref name="isLast"/> is set.
+    /// </summary>
+    public void DeliverRecord(LawNode node, LawNode other, bool isLast, int choice)
+    {
+        var peer = node.Peers[other.Address];
+        var known = other.Records[peer.RecordIndex];
+        peer.RecordIndex = isLast ? other.Records.Count - 1 : Math.Min(peer.RecordIndex + 1, other.Records.Count - 1);
+        var received = other.Records[peer.RecordIndex];
+        if (node.Set.HasWalks && peer.State is LawPeerState.Down or LawPeerState.Removed)
+            world.RecordCoverage(LawCoverage.ReversedWalk);
+        node.CompleteBatch();
+        if (known.Node != received.Node && known.Node.Incarnation.ProcessId != received.Node.Incarnation.ProcessId)
+        {
+            foreach (var replica in node.Set.Replicas.Where(replica => replica.Node == known.Node))
+            {
+                node.Reader.Supersede(replica);
+            }
+
+            node.Set.NodeRemoved(known.Node, LeaveReason.NodeDown, world.Now);
+            node.Set.NodeUp(received);
+            peer.State = LawPeerState.Up;
+            world.RecordCoverage(LawCoverage.Restart);
+            return;
+        }
+
+        switch (peer.State)
+        {
+            case LawPeerState.Removed:
+                node.Set.NodeUp(received);
+                node.RecordAutomaticRemovals(RemovalCause.Replaced);
+                peer.State = LawPeerState.Up;
+                return;
+            case LawPeerState.Down:
+                ApplyRecordChange(node, known, received);
+                node.Set.NodeReturned(received);
+                node.RecordAutomaticRemovals(RemovalCause.Replaced);
+                peer.State = LawPeerState.Returning;
+                if (choice % 3 == 0)
+                {
+                    Show(node, other, choice);
+                }
+
+                return;
+            default:
+                ApplyRecordChange(node, known, received);
+                return;
+        }
+    }
+
+    /// <summary>Shows a returned node, as after its first digest or after the catch-up timeout. The event may be stale.</summary>
+    public void Show(LawNode node, LawNode other, int choice)
+    {
+        var peer = node.Peers[other.Address];
+        var record = other.Records[peer.RecordIndex];
+        var replica = record.ReplicaOf(LawWorld.Shard);
+        if ((choice & 1) == 0)
+        {
+            node.Set.ShowWhenCaughtUp(replica, world.HistoryOf(replica).Version);
+        }
+        else
+        {
+            node.Set.ShowReturned(record.Node);
+        }
+
+        node.RecordAutomaticRemovals(RemovalCause.Replaced);
+        if (peer.State == LawPeerState.Returning)
+        {
+            peer.State = LawPeerState.Up;
+            RecordWalkCoverage(node.Set.Serve(replica, new PullPosition(0, 0, 0), int.MaxValue).Sum(part => part.Entries.Length));
+            world.RecordCoverage(LawCoverage.Show);
+        }
+    }
+
+    public void RunWalks(LawNode node)
+    {
+        node.Set.RunWalks(world.Now);
+        node.RecordAutomaticRemovals(RemovalCause.Replaced);
+        node.CompleteBatch();
+    }
+
+    private void ApplyRecordChange(
+        LawNode node,
+        PresenceTracker.Protocol.Membership.NodeRecord known,
+        PresenceTracker.Protocol.Membership.NodeRecord received
+    )
+    {
+        if (known.Node != received.Node)
+        {
+            node.Set.NodeRenamed(known.Node, received);
+            world.RecordCoverage(LawCoverage.RaisedIncarnation);
+        }
+        else if (known != received)
+        {
+            node.Set.EpochRaised(received.Node, received.Epochs[0]);
+            world.RecordCoverage(LawCoverage.Epoch);
+        }
+
+        node.RecordAutomaticRemovals(RemovalCause.Replaced);
+    }
+
+    private void RecordWalkCoverage(int entries) =>
+        world.RecordCoverage(
+            (entries - world.Options.WalkEntriesMax) switch
+            {
+                -1 => LawCoverage.WalkUnder,
+                0 => LawCoverage.WalkAt,
+                1 => LawCoverage.WalkOver,
+                _ => LawCoverage.None,
+            }
+        );
+}

@@ -1,0 +1,141 @@
+using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
+
+namespace PresenceTracker.Tests.Protocol.Replication;
+
+/// <summary>
+/// Tests the races between a lease's expiry timer and its renewals, and the resending of a lease end to a holder that may have missed it.
+/// </summary>
+public sealed class LeaseEndTests
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+    private static readonly PresenceId Lease = new(Room, "alice", "lease:http");
+    private static readonly WriteOperation Track = new WriteOperation.Track(
+        Id("alice"),
+        "r",
+        Meta.Empty,
+        TimeSpan.Zero,
+        OrUpdate: false,
+        Lease: TimeSpan.FromHours(1)
+    );
+
+    [Fact]
+    public void Lease_expires_only_if_it_was_not_renewed_after_the_timer_started()
+    {
+        var core = new CoreDriver();
+        var tracked = Written(core.Write(Track));
+        core.Advance(Second);
+        var renewed = Written(core.Write(Track));
+
+        Assert.Equal(TrackStatus.AlreadyTracked, Expire(core, tracked.RenewedAt));
+        Assert.Equal(TrackStatus.Untracked, Expire(core, renewed.RenewedAt));
+    }
+
+    [Fact]
+    public void Renewal_still_prevents_a_stale_expiry_after_a_shard_crash()
+    {
+        var before = new CoreDriver();
+        var tracked = Written(before.Write(Track));
+        before.Advance(Second);
+        var renewed = Written(before.Write(Track));
+
+        var core = new CoreDriver(epoch: 1);
+        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(
+            new ReplicationInput.Replayed(
+                1,
+                [new ReplayedPresence(renewed.Presence!, renewed.RenewedAt, IsDisconnected: false)],
+                IsLast: true
+            )
+        );
+
+        Assert.Equal(TrackStatus.AlreadyTracked, Expire(core, tracked.RenewedAt));
+        Assert.Equal(TrackStatus.Untracked, Expire(core, renewed.RenewedAt));
+    }
+
+    [Fact]
+    public void Lease_end_is_sent_when_a_holder_appears_and_each_time_it_raises_its_incarnation()
+    {
+        var core = WithPeer();
+        core.Write(new WriteOperation.EndLease(Lease));
+
+        var listed = core.Feed(
+            new GossipEffect.DeliverDots(
+                new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, TimeSpan.Zero, term: 1)], []),
+                Other,
+                PushNumber: 1
+            )
+        );
+        var (second, third) = (new NodeId(Other.Address, new Incarnation(2, 2)), new NodeId(Other.Address, new Incarnation(3, 2)));
+        var renamed = core.Feed(new MembershipEffect.NodeRenamed(Other, PeerRecord with { Node = second }));
+
+        // No presences have arrived under the second incarnation. That happens if another process briefly used the address.
+        var renamedAgain = core.Feed(new MembershipEffect.NodeRenamed(second, PeerRecord with { Node = third }));
+
+        Assert.Equal([Lease], ResentEnds(listed));
+        Assert.Equal([Lease], ResentEnds(renamed));
+        Assert.Equal([Lease], ResentEnds(renamedAgain));
+    }
+
+    /// <summary>
+    /// A node does this when an external client ends a lease whose holder is partitioned, because all other nodes still list it.
+    /// </summary>
+    [Fact]
+    public void Lease_end_is_sent_to_a_returning_holder_even_after_a_local_takeover_has_expired()
+    {
+        var core = WithPeer();
+        core.Feed(
+            new GossipEffect.DeliverDots(
+                new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, Second, term: 1)], []),
+                Other,
+                PushNumber: 1
+            )
+        );
+        core.Feed(new MembershipEffect.NodeDown(Other));
+        core.Write(new WriteOperation.EndLease(Lease));
+        var taken = Written(core.Write(new WriteOperation.Track(Lease, "r2", Meta.Empty, TimeSpan.Zero, OrUpdate: true, Second)));
+        core.Write(new WriteOperation.Expire(Lease, taken.RenewedAt));
+
+        Assert.Equal([Lease], ResentEnds(core.Feed(new MembershipEffect.NodeReturned(PeerRecord))));
+    }
+
+    /// <summary>
+    /// This happens if this node pauses and another takes over the new lease. The earlier end does not apply to that presence.
+    /// </summary>
+    [Fact]
+    public void Lease_end_is_not_sent_to_a_node_that_took_over_a_lease_tracked_after_the_end()
+    {
+        var core = WithPeer();
+        core.Write(new WriteOperation.EndLease(Lease));
+        core.Write(new WriteOperation.Track(Lease, "r", Meta.Empty, TimeSpan.Zero, OrUpdate: true, Second));
+
+        var listed = core.Feed(
+            new GossipEffect.DeliverDots(
+                new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)], []),
+                Other,
+                PushNumber: 1
+            )
+        );
+
+        Assert.Empty(ResentEnds(listed));
+    }
+
+    [Fact]
+    public void Renewal_updates_the_leave_grace_of_a_lease()
+    {
+        var core = new CoreDriver();
+        core.Write(Track);
+        var renewal = (WriteOperation.Track)Track with { LeaveGrace = Second, OrUpdate = true };
+
+        Assert.Equal(Second, Written(core.Write(renewal)).Presence!.LeaveGrace);
+        Assert.Equal(TrackStatus.Unchanged, Written(core.Write(renewal)).Result.Status);
+    }
+
+    private static TrackStatus Expire(CoreDriver core, MonotonicTime renewedAt) =>
+        Written(core.Write(new WriteOperation.Expire(Id("alice"), renewedAt))).Result.Status;
+
+    private static WriteResult Written(IEnumerable<ReplicationEffect> effects) =>
+        effects.OfType<ReplicationEffect.Written>().Single().Results.Single();
+
+    private static IEnumerable<PresenceId> ResentEnds(IEnumerable<ReplicationEffect> effects) =>
+        effects.OfType<ReplicationEffect.RepeatEnds>().SelectMany(repeat => repeat.Ends).Select(end => end.Id);
+}

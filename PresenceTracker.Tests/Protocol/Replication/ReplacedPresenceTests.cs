@@ -1,0 +1,94 @@
+using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
+
+namespace PresenceTracker.Tests.Protocol.Replication;
+
+/// <summary>
+/// A user moves between two live nodes. This node receives the leave from the first and the join from the second, in either order.
+/// </summary>
+public sealed class ReplacedPresenceTests
+{
+    private static readonly TimeSpan Grace = TimeSpan.FromHours(1);
+    private static readonly ReplicaId Third = new(new NodeId("127.0.0.1:3", new Incarnation(1, 3)), 0, 0);
+
+    private readonly CoreDriver _core = WithPeer();
+
+    public ReplacedPresenceTests() => _core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Third.Node, 0, [])));
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Key_stays_listed_when_a_connection_moves_to_another_node(bool isEndFirst)
+    {
+        var (before, after) = (Connection(PeerReplica), Connection(Third));
+
+        var diffs = Move(before, after, isEndFirst);
+
+        Assert.Equal(
+            [PresenceEvent.Joined(after), PresenceEvent.Left(before, LeaveReason.Replaced)],
+            diffs.SelectMany(diff => diff.Events)
+        );
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Key_stays_listed_when_a_lease_moves_to_another_node(bool isEndFirst)
+    {
+        var (before, after) = (Lease(PeerReplica, term: 1), Lease(Third, term: 2));
+
+        var diffs = Move(before, after, isEndFirst);
+
+        Assert.Equal(
+            [PresenceEvent.Joined(after), PresenceEvent.Left(before, LeaveReason.Replaced)],
+            diffs.SelectMany(diff => diff.Events)
+        );
+    }
+
+    [Theory]
+    [InlineData(false, 2_000)]
+    [InlineData(true, 250)]
+    public void Replaced_presence_leaves_after_a_short_wait_if_no_successor_arrives(bool isLease, int milliseconds)
+    {
+        var before = isLease ? Lease(PeerReplica, term: 1) : Connection(PeerReplica);
+        Join(before);
+
+        Assert.Empty(End(before, RemovalCause.Replaced));
+        Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMilliseconds(milliseconds - 1))));
+        Assert.Equal([(before, LeaveReason.Replaced)], Diffs(_core.Advance(TimeSpan.FromMilliseconds(1))).SelectMany(diff => diff.Leaves));
+    }
+
+    [Fact]
+    public void Replaced_lease_leaves_immediately_if_its_successor_has_already_left()
+    {
+        var (before, after) = (Lease(PeerReplica, term: 1), Lease(Third, term: 2));
+        Join(before);
+        Join(after);
+        End(after, RemovalCause.Untracked);
+
+        Assert.Equal(["ann"], End(before, RemovalCause.Replaced).SelectMany(diff => diff.KeysLeft));
+    }
+
+    private static Presence Connection(ReplicaId replica) =>
+        new(replica, 1, new PresenceId(Room, "ann", $"connection:{replica.Node.Address}"), replica.Node.Address, Meta.Empty, Grace);
+
+    private static Presence Lease(ReplicaId replica, int term) =>
+        new(replica, 1, new PresenceId(Room, "ann", "lease:http"), replica.Node.Address, Meta.Empty, TimeSpan.Zero, term);
+
+    private List<TopicDiff> Move(Presence before, Presence after, bool isEndFirst)
+    {
+        Join(before);
+        List<TopicDiff> diffs = isEndFirst
+            ? [.. End(before, RemovalCause.Replaced), .. Diffs(_core.Advance(TimeSpan.FromMilliseconds(200))), .. Join(after)]
+            : [.. Join(after), .. End(before, RemovalCause.Replaced)];
+        Assert.Empty(Diffs(_core.Advance(2 * Grace)));
+        return diffs;
+    }
+
+    private List<TopicDiff> Join(Presence presence) => Deliver(new Dots(presence.Replica, 0, 1, 1, 1, [presence], []));
+
+    private List<TopicDiff> End(Presence presence, RemovalCause cause) =>
+        Deliver(new Dots(presence.Replica, 1, 2, 2, 2, [], [new Removal(2, presence.Dot, cause)]));
+
+    private List<TopicDiff> Deliver(Dots dots) =>
+        Diffs(_core.Feed(new GossipEffect.DeliverDots(dots, dots.Replica.Node, PushNumber: dots.To)));
+}

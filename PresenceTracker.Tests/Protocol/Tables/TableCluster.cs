@@ -1,0 +1,36 @@
+using PresenceTracker.Simulator;
+using PresenceTracker.Simulator.Faults;
+using PresenceTracker.Simulator.Nodes;
+
+namespace PresenceTracker.Tests.Protocol.Tables;
+
+/// <summary>Whole nodes on virtual time, with default options and a network that a test can partition.</summary>
+internal sealed class TableCluster
+{
+    private readonly SimulatedCluster _cluster;
+
+    public TableCluster(int nodes)
+    {
+        var options = SwarmOptions.Default(seed: 1, nodes, shards: 1) with { HasTables = true, SeedNodes = 1 };
+        _cluster = new SimulatedCluster(options, []);
+        _cluster.Workload.Stop();
+        Nodes = [.. Enumerable.Range(0, nodes).Select(_cluster.StartNode)];
+        Pass(seconds: 3);
+    }
+
+    public List<SimulatedNode> Nodes { get; }
+
+    public void Pass(double seconds) => _cluster.Events.Advance(TimeSpan.FromSeconds(seconds));
+
+    /// <param name="except">A node that the isolated node can still reach.</param>
+    public void Isolate(SimulatedNode node, SimulatedNode? except = null)
+    {
+        foreach (var other in Nodes.Where(other => other != node && other != except))
+        {
+            _cluster.Network.Block(node.Slot, other.Slot, FaultKind.Partition);
+            _cluster.Network.Block(other.Slot, node.Slot, FaultKind.Partition);
+        }
+    }
+
+    public void Heal() => _cluster.Network.StopFaults();
+}

@@ -1,0 +1,89 @@
+using System.Reflection;
+
+namespace PresenceTracker.Tests.Protocol.Tables;
+
+/// <summary>Bans and last-seen times in a cluster that mixes current nodes with the real library of release 0.2.0.</summary>
+[Trait("Suite", "Integration")]
+public sealed class TableUpgradeTests
+{
+    private const string Room = "room:1";
+    private const string Quiet = "akka.loglevel = OFF";
+
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+
+    [Fact]
+    public async Task Bans_and_last_seen_times_replicate_between_releases_and_survive_an_upgrade_and_a_rollback()
+    {
+        using var folder = HostFolder.OfRelease("0.2.0");
+        var release = new ReleaseContext(folder).LoadFromAssemblyName(new AssemblyName("PresenceTracker"));
+        var old = await StartAsync(release, seed: null);
+        await old.Tracker.BanAsync("ann", Hour, "before");
+        await old.Tracker.BanAsync("dan", Hour, "pardoned");
+        await old.Tracker.UnbanAsync("dan");
+
+        // Dan's ban lease ended before the new node starts, so its last-seen time must come from the old node.
+        var current = await StartAsync(typeof(Tracker).Assembly, (string)old.Tracker.Self.Address);
+        Tracker tracker = current.Tracker;
+        var seen = tracker.LastSeen(PresenceBan.KeyPrefix + "dan");
+        Assert.NotNull(seen);
+        Assert.Equal("before", tracker.FindBan(Room, "ann")?.Reason);
+
+        // Ban, change and unban run on either node, in all combinations. Ten rounds vary the order in which a request and the gossip
+        // about it arrive.
+        dynamic[] nodes = [old, current];
+        for (var combination = 0; combination < 8 * 10; combination++)
+        {
+            await nodes[combination % 2].Tracker.BanAsync("bob", Hour, "spam", Room);
+            await UntilAsync("spam", old, current);
+            await nodes[combination / 2 % 2].Tracker.BanAsync("bob", Hour / 2, "shortened", Room);
+            await UntilAsync("shortened", old, current);
+            await nodes[combination / 4 % 2].Tracker.UnbanAsync("bob", Room);
+            await UntilAsync(null, old, current);
+        }
+
+        await tracker.BanAsync("bob", Hour, "during", Room);
+        await old.DisposeAsync();
+        var rolledBack = await StartAsync(release, tracker.Self.Address);
+        await Expect.UntilAsync(() => rolledBack.Tracker.LastSeen(PresenceBan.KeyPrefix + "dan") != null, "the time to arrive");
+        await Expect.UntilAsync(() => rolledBack.Tracker.FindBan(Room, "ann") != null, "the old release to get the first ban");
+        await current.DisposeAsync();
+
+        await Expect.UntilAsync(() => ((IEnumerable<object>)rolledBack.Tracker.Nodes).Count() == 1, "the current node to leave");
+        await UntilAsync("during", rolledBack, rolledBack);
+        await rolledBack.DisposeAsync();
+    }
+
+    private static Task UntilAsync(string? reason, dynamic one, dynamic other)
+    {
+        return Expect.UntilAsync(
+            () => Shows(one.Tracker) && Shows(other.Tracker),
+            $"bob's ban to be {reason ?? "lifted"}",
+            () => $"{Describe(one.Tracker)}\n{Describe(other.Tracker)}"
+        );
+
+        static string Describe(dynamic tracker) =>
+            $"{tracker.Self}: {tracker.FindBan(Room, "bob")}; leases: "
+            + string.Join(
+                ", ",
+                ((IEnumerable<dynamic>)tracker.GetByKey(PresenceBan.KeyPrefix + "bob")).Select(lease => $"{lease.Node} {lease.Meta}")
+            );
+
+        bool Shows(dynamic tracker) =>
+            tracker.FindBan(Room, "bob")?.Reason == reason
+            && ((IEnumerable<object>)tracker.GetByKey(PresenceBan.KeyPrefix + "bob")).Count() == (reason is null ? 0 : 1);
+    }
+
+    private static async Task<dynamic> StartAsync(Assembly release, string? seed)
+    {
+        dynamic options = Activator.CreateInstance(release.GetType(typeof(PresenceTrackerOptions).FullName!, throwOnError: true)!)!;
+        options.NodePort = 0;
+        options.Hocon = Quiet;
+        if (seed is not null)
+            ((ICollection<string>)options.Seeds).Add(seed);
+
+        var start = release.GetType(typeof(PresenceNode).FullName!, throwOnError: true)!.GetMethod(nameof(PresenceNode.Start))!;
+        dynamic node = start.Invoke(null, [(object)options])!;
+        await ((Task)node.Tracker.Ready).InTime();
+        return node;
+    }
+}

@@ -1,0 +1,62 @@
+namespace PresenceTracker.Tests.SignalR.Access;
+
+/// <summary>An HTTP request, or an event stream.</summary>
+/// <param name="route">The method and the route pattern.</param>
+/// <param name="query">Can contain <c>{topic}</c> too.</param>
+internal sealed class HttpProbe(string route, string query = "") : Probe
+{
+    private readonly CancellationTokenSource _end = new();
+    private Task _reading = Task.CompletedTask;
+
+    public override async Task OpenAsync(Visitor visitor)
+    {
+        var (method, pattern) = (route.Split(' ')[0], route.Split(' ')[1]);
+        var path = (pattern + query).Replace("{topic}", visitor.Topic).Replace("{key}", visitor.Mark(0));
+        using var request = new HttpRequestMessage(new HttpMethod(method), path)
+        {
+            Content = method == "POST" ? new StringContent("1") : null,
+        };
+        if (visitor.User is not null)
+            request.Headers.Authorization = new("Bearer", visitor.Token);
+
+        var response = await visitor.Server.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        _reading = ReadAsync(response);
+        if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
+        {
+            await _reading;
+            Assert.Equal(
+                Code switch
+                {
+                    null => 2,
+                    "Unauthenticated" or "TokenExpired" => 401,
+                    _ => 403,
+                },
+                Code is null ? (int)response.StatusCode / 100 : (int)response.StatusCode
+            );
+        }
+        else if (pattern == "/api/events")
+        {
+            // This stream leaves out the topics that the caller may not list.
+            await UntilAsync("event: synced");
+            if (!Received.Contains(visitor.Mark(0), StringComparison.Ordinal))
+                RecordCode(NoCode);
+        }
+    }
+
+    public override async ValueTask DisposeAsync()
+    {
+        await _end.CancelAsync();
+        await _reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _end.Dispose();
+    }
+
+    private async Task ReadAsync(HttpResponseMessage response)
+    {
+        using (response)
+        {
+            using var body = new StreamReader(await response.Content.ReadAsStreamAsync(_end.Token));
+            while (await body.ReadLineAsync(_end.Token) is { } line)
+                Record(line);
+        }
+    }
+}

@@ -1,0 +1,66 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Tests.SignalR.Configuration;
+
+/// <summary>The <c>Presence:Hub</c> configuration section.</summary>
+public sealed class HubSectionTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_section_sets_what_code_does_not_and_only_a_typo_causes_a_warning(bool isSectionPassed)
+    {
+        var log = new RecordingLoggerProvider("PresenceTracker");
+        var builder = NewBuilder(
+            "TopicsMax=7",
+            "KeysMax=7",
+            "CallsBurst=7",
+            "update-interval=2 s",
+            "ALLOW_ANONYMOUS=off",
+            "KeysPerTopicMax=3",
+            "TopicMax=1"
+        );
+        builder.Logging.AddProvider(log);
+        if (isSectionPassed)
+            builder.Services.AddPresenceTracker(builder.Configuration.GetSection("Presence"));
+        builder.Services.Configure<PresenceHubOptions>(options => options.KeysMax = 8);
+        builder.Services.AddSignalR().AddPresence(options => options.CallsBurst = 9).AddPresenceBackplane();
+        using var host = builder.Build();
+
+        await host.StartAsync().InTime();
+
+        var hub = host.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
+        Assert.Equal(
+            (7, 8, 9, 2, false, 3),
+            (hub.TopicsMax, hub.KeysMax, hub.CallsBurst, hub.UpdateInterval.Seconds, hub.AllowAnonymous, hub.KeysPerTopicMax)
+        );
+        var warning = Assert.Single(log.Entries, entry => entry.Text.Contains("Presence:Hub", StringComparison.Ordinal));
+        Assert.Contains("did you mean Presence:Hub:TopicsMax?", warning.Text, StringComparison.Ordinal);
+        await host.StopAsync().InTime();
+    }
+
+    [Theory]
+    [InlineData("UpdateInterval=100", "Presence:Hub:UpdateInterval")]
+    [InlineData("TopicsMax=many", "Presence:Hub:TopicsMax")]
+    [InlineData("TopicsMax=0", "TopicsMax must be at least 1")]
+    public void An_invalid_value_stops_startup(string setting, string expected)
+    {
+        var builder = NewBuilder(setting);
+        builder.Services.AddSignalR().AddPresenceBackplane();
+        using var host = builder.Build();
+
+        var invalid = Assert.Throws<OptionsValidationException>(host.Services.GetRequiredService<IStartupValidator>().Validate);
+
+        Assert.Contains(expected, invalid.Message, StringComparison.Ordinal);
+    }
+
+    private static Microsoft.Extensions.Hosting.HostApplicationBuilder NewBuilder(params string[] settings)
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine(["Presence:InMemory=true", .. settings.Select(setting => $"Presence:Hub:{setting}")]);
+        return builder;
+    }
+}

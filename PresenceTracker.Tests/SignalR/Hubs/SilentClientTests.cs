@@ -1,0 +1,85 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace PresenceTracker.Tests.SignalR.Hubs;
+
+/// <summary>The last-seen time of a client that stops sending, on virtual time.</summary>
+public sealed class SilentClientTests
+{
+    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(60);
+
+    // Separate clocks, so that the node's time has advanced before a timeout of the web server fires.
+    private readonly FakeTimeProvider _nodeClock = new();
+    private readonly FakeTimeProvider _serverClock = new();
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Hub_client_was_last_seen_at_its_last_message_unless_it_closed_the_connection(bool timesOut)
+    {
+        await using var app = await StartAsync();
+        await using var client = new HubConnectionBuilder().WithUrl(app.Hub).WithKeepAliveInterval(TimeSpan.FromHours(1)).Build();
+        await client.StartAsync().InTime();
+        Advance(TimeSpan.FromSeconds(10));
+        await client.InvokeAsync("Join", "room:1", "ann", new { }).InTime();
+        Advance(TimeSpan.FromSeconds(10));
+        await client.InvokeAsync("SecondsSinceSeen", new List<string> { "ann" }).InTime();
+
+        Advance(Silence);
+
+        // SignalR's client timeout runs on real time, and aborts the connection in this way.
+        if (timesOut)
+            app.Services.GetRequiredService<ConnectionRecorder>().Connection!.Abort();
+        else
+            await client.StopAsync().InTime();
+
+        await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "ann to leave");
+        Assert.Equal(timesOut ? Silence : TimeSpan.Zero, app.Tracker.GoneFor("ann"));
+    }
+
+    [Fact]
+    public async Task Socket_client_that_times_out_was_last_seen_at_its_last_message()
+    {
+        await using var app = await StartAsync();
+        using var client = await SocketClient.ConnectAsync(app.Url);
+        await client.SendAsync("""["1","1","room:1","phx_join",{"key":"ann"}]""");
+        await Expect.UntilAsync(() => app.Tracker.IsOnline("ann"), "ann to join");
+        var joinedAt = _nodeClock.GetUtcNow();
+
+        // The server may not have started its next read yet, so its clock advances until that read times out.
+        _nodeClock.Advance(Silence);
+        await Expect.UntilAsync(
+            () =>
+            {
+                _serverClock.Advance(Silence);
+                return !app.Tracker.IsOnline("ann");
+            },
+            "ann to leave"
+        );
+
+        Assert.Equal(joinedAt, app.Tracker.LastSeen("ann"));
+    }
+
+    private void Advance(TimeSpan time)
+    {
+        _nodeClock.Advance(time);
+        _serverClock.Advance(time);
+    }
+
+    private Task<HubApp> StartAsync() => HubApp.StartAsync("presence.leave-grace = 0 s", add: services =>
+        {
+            services.AddPresenceTracker(options => options.TimeProvider = _nodeClock);
+            services.AddSingleton<TimeProvider>(_serverClock).AddSingleton<ConnectionRecorder>();
+            services.AddSignalR(hub => hub.AddFilter<ConnectionRecorder>());
+        });
+
+    private sealed class ConnectionRecorder : IHubFilter
+    {
+        public HubCallerContext? Connection { get; private set; }
+
+        public Task OnConnectedAsync(HubLifetimeContext context, Func<HubLifetimeContext, Task> next)
+        {
+            Connection = context.Context;
+            return next(context);
+        }
+    }
+}

@@ -1,0 +1,22 @@
+using PresenceTracker.Simulator;
+using PresenceTracker.Simulator.Reports;
+
+namespace PresenceTracker.Tests.Simulator;
+
+/// <summary>Runs the first seeds of the simulator's <c>clients</c> command, which checks only what clients see.</summary>
+public sealed class ClientsTests
+{
+    [Fact]
+    public void The_first_seeds_pass_every_checker() => Run(seeds: 2);
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public void Twenty_seeds_pass_every_checker_and_inject_every_kind_of_fault() => Assert.Equal([], Run(seeds: 20).Missed);
+
+    [Fact]
+    public void Same_seed_produces_the_same_trace() =>
+        Assert.Equal(ClientSimulation.Run(1, isTraced: true).TraceHash, ClientSimulation.Run(1, isTraced: true).TraceHash);
+
+    private static SwarmSummary Run(int seeds) =>
+        SwarmTests.Run(SwarmSummary.OfClientSimulations(), seed => ClientSimulation.Run(seed), from: 1, seeds);
+}

@@ -1,0 +1,60 @@
+using System.Globalization;
+using PresenceTracker.Simulator.Reports;
+
+namespace PresenceTracker.Tests.Simulator;
+
+/// <summary>Runs seeds of the simulator's <c>swarm</c> command, which injects random faults into whole clusters.</summary>
+public sealed class SwarmTests(ITestOutputHelper output)
+{
+    private const int SeedsDefault = 300;
+
+    private const int HighSeeds = 50;
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public void First_seeds_pass_every_checker_converge_and_cover_every_fault()
+    {
+        var seeds = Environment.GetEnvironmentVariable("PRESENCE_SIMULATED_SEEDS") is { } wanted
+            ? int.Parse(wanted, CultureInfo.InvariantCulture)
+            : SeedsDefault;
+        var watch = Stopwatch.StartNew();
+        var summary = Run(from: 1, seeds);
+
+        Figures.Print(output, $"{seeds} simulated seeds in {watch.Elapsed.TotalSeconds:f1} s");
+        Assert.Equal([], summary.Missed);
+        Assert.True(summary.ConvergesInTime, "More than 1% of the runs converged too slowly.");
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Both)]
+    public void Seeds_near_the_top_of_the_range_pass() => Run(from: 9_000_000_000_000_000_000, Suite.SampleSize(HighSeeds));
+
+    [Fact]
+    public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
+
+    [Fact]
+    public void Key_that_a_net_change_omits_is_corrected_by_the_node_that_reported_it() => Run(from: 41000244, seeds: 1);
+
+    [Fact]
+    public void First_reporter_does_not_reuse_the_leave_ids_of_its_predecessor() => Run(from: 42002191, seeds: 1);
+
+    private static SwarmSummary Run(ulong from, int seeds) =>
+        Run(SwarmSummary.OfSimulations(), seed => PresenceTracker.Simulator.Simulation.Run(seed), from, seeds);
+
+    /// <summary>Runs the seeds, and fails with the replay command of each failed seed.</summary>
+    internal static SwarmSummary Run(SwarmSummary summary, Func<ulong, RunReport> run, ulong from, int seeds)
+    {
+        var failures = new List<string>();
+        PresenceTracker.Simulator.Swarm.Run(run, from, seeds, report =>
+        {
+            summary.Add(report);
+            if (!report.HasPassed)
+            {
+                failures.Add($"{report.Options}\n{report.Failure}\n{report.ReplayLine}");
+            }
+        });
+
+        Assert.True(failures.Count == 0, string.Join("\n\n", failures));
+        return summary;
+    }
+}

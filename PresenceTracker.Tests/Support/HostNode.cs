@@ -1,0 +1,56 @@
+using Microsoft.AspNetCore.Builder;
+using OpenTelemetry.Metrics;
+using PresenceTracker.Host;
+
+namespace PresenceTracker.Tests.Support;
+
+/// <summary>A complete Host that runs in the test process.</summary>
+internal sealed class HostNode : EdgeServer
+{
+    private HostNode(WebApplication app)
+        : base(app) { }
+
+    public static Task<HostNode> StartAsync(params string[] arguments) => StartAsync(replaceServices: null, arguments);
+
+    public static async Task<HostNode> StartAsync(Action<IServiceCollection>? replaceServices, string[] arguments)
+    {
+        var node = await LaunchAsync(replaceServices, arguments);
+        await node.Tracker.Ready.InTime();
+        return node;
+    }
+
+    /// <summary>Starts a Host without waiting for it to synchronize with its seeds.</summary>
+    public static Task<HostNode> StartUnreadyAsync(params string[] arguments) => LaunchAsync(replaceServices: null, arguments);
+
+    private static async Task<HostNode> LaunchAsync(Action<IServiceCollection>? replaceServices, string[] arguments)
+    {
+        var isStarting = new AsyncLocal<bool>();
+        var app = HostApplication.Build(["--urls", "http://127.0.0.1:0", "--node-port", "0", .. arguments], services =>
+        {
+            IgnoreOtherNodes(services, isStarting);
+            services.Configure<PresenceTrackerOptions>(options => options.AnswerWait = Expect.WaitTimeout);
+            replaceServices?.Invoke(services);
+        });
+        isStarting.Value = true;
+        await HostApplication.StartAsync(app);
+        return new HostNode(app);
+    }
+
+    /// <summary>
+    /// A Host exports the meters of every node in its process, and OpenTelemetry drops all instruments after the first 1,000. So the nodes
+    /// of other tests would crowd out this Host's own node: the first one to create a meter while <paramref name="isStarting"/> is set.
+    /// </summary>
+    private static void IgnoreOtherNodes(IServiceCollection services, AsyncLocal<bool> isStarting)
+    {
+        object? ownNode = null;
+        services.ConfigureOpenTelemetryMeterProvider(metrics =>
+            metrics.AddView(instrument =>
+            {
+                var node = instrument.Meter.Tags?.FirstOrDefault(tag => tag.Key == "node").Value;
+                if (isStarting.Value)
+                    ownNode ??= node;
+                return node is null || node.Equals(ownNode) ? null : MetricStreamConfiguration.Drop;
+            })
+        );
+    }
+}

@@ -1,0 +1,72 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Builder;
+using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Tests.Support;
+
+/// <summary>An application with the presence hub, the socket and the HTTP endpoints.</summary>
+internal sealed class HubApp : EdgeServer
+{
+    public const int TopicsMax = 3;
+
+    private HubApp(WebApplication app)
+        : base(app) { }
+
+    public HubPresence Presence => Services.GetRequiredService<HubPresence>();
+
+    /// <param name="hocon">The node's settings.</param>
+    /// <param name="first">The server to use as a seed.</param>
+    /// <param name="url">The URL to listen on.</param>
+    /// <param name="add">Registers more services, after the default ones.</param>
+    /// <param name="configure">Sets the hub options.</param>
+    /// <param name="map">Adds middleware and endpoints.</param>
+    /// <param name="authorizer">Replaces the default authorizer.</param>
+    public static async Task<HubApp> StartAsync(
+        string hocon = "",
+        HubApp? first = null,
+        string url = "http://127.0.0.1:0",
+        Action<IServiceCollection>? add = null,
+        Action<WebApplication>? map = null,
+        Action<PresenceHubOptions>? configure = null,
+        IPresenceAuthorizer? authorizer = null
+    )
+    {
+        var builder = NewBuilder("akka.loglevel = WARNING, akka.stdout-loglevel = WARNING\n" + hocon, first, url);
+        builder
+            .Services.AddSignalR()
+            .AddPresence(options =>
+            {
+                options.TopicsMax = TopicsMax;
+                options.OpenConnectionsTimeout = Expect.WaitTimeout;
+                configure?.Invoke(options);
+            });
+        builder.Services.AddPresenceApi();
+        if (authorizer is not null)
+            builder.Services.AddSingleton(authorizer);
+        add?.Invoke(builder.Services);
+        var app = builder.Build();
+        app.MapPresenceHub();
+        app.MapPresenceSocket();
+        app.MapPresenceApi();
+        map?.Invoke(app);
+        await app.StartAsync().InTime();
+        var started = new HubApp(app);
+        await started.Tracker.Ready.InTime();
+        return started;
+    }
+
+    /// <summary>Authenticates each request as the user in its <c>user</c> query parameter. Pass this method as <c>map</c>.</summary>
+    public static void SignInByQuery(WebApplication app) =>
+        app.Use(
+            (context, next) =>
+            {
+                if (context.Request.Query["user"] is [{ } user])
+                {
+                    context.User = new ClaimsPrincipal(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, user)], "query"));
+                }
+
+                return next(context);
+            }
+        );
+}

@@ -1,4 +1,0 @@
-namespace PresenceTracker.Tests.Surface;
-
-/// <summary>An example of a strongly typed meta.</summary>
-internal sealed record RoomMeta(string Status, int Count);
