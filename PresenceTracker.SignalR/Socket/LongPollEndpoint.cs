@@ -135,14 +135,15 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         // One frame per line. Older clients send a single frame.
         using var canceled = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, upload.Evicted);
         var rest = body.AsMemory();
-        for (var frames = 0; !rest.IsEmpty; frames++)
+        var frames = 0;
+        while (!rest.IsEmpty)
         {
             var end = rest.Span.IndexOf((byte)'\n');
             var line = end < 0 ? rest : rest[..end];
             rest = end < 0 ? default : rest[(end + 1)..];
             if (line.Span.Trim("\r "u8).IsEmpty)
                 continue;
-            if (frames == FramesMax)
+            if (++frames > FramesMax)
                 return new(PresenceErrorCode.TooLarge, $"The body exceeds the limit of {FramesMax} frames.");
             if (FrameOf(line.Span) is not var (frame, type))
                 return Refusal.Invalid("Each line of the body must be one frame: JSON text, or Base64 for a binary frame.");

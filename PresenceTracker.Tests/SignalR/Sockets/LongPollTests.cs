@@ -65,6 +65,15 @@ public sealed class LongPollTests
     }
 
     [Fact]
+    public async Task Blank_lines_do_not_count_toward_the_frame_limit()
+    {
+        await using var node = await HostNode.StartAsync();
+        var token = await OpenAsync(node.Http);
+
+        Assert.Equal("""{"status":200}""", await PostAsync(node.Http, token, new string('\n', 100) + Join));
+    }
+
+    [Fact]
     public async Task Shutdown_completes_pending_polls_with_an_error()
     {
         await using var node = await HostNode.StartAsync();
