@@ -52,7 +52,8 @@ internal sealed class EnrichmentCache(TimeProvider time)
             }
 
             _youngBytes += bytes;
-            _young[(topic, key)] = (fields, time.GetElapsedTime(_began) + lifetime);
+            var now = time.GetElapsedTime(_began);
+            _young[(topic, key)] = (fields, lifetime < TimeSpan.MaxValue - now ? now + lifetime : TimeSpan.MaxValue);
         }
     }
 

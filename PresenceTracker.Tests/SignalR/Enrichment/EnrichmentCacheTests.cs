@@ -11,6 +11,18 @@ public sealed class EnrichmentCacheTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
+    public void An_entry_with_the_longest_lifetime_stays_cached()
+    {
+        var cache = new EnrichmentCache(_time);
+        _time.Advance(TimeSpan.FromSeconds(1));
+
+        cache.Set(Room, "ann", Meta.Empty, TimeSpan.MaxValue);
+        _time.Advance(TimeSpan.FromDays(365));
+
+        Assert.True(cache.TryGet(Room, "ann", out _));
+    }
+
+    [Fact]
     public void A_full_cache_evicts_its_oldest_entry()
     {
         var cache = new EnrichmentCache(_time);
