@@ -26,6 +26,8 @@ internal sealed partial class ConnectionPresences
     public async Task SendAsync(string topic, string name, ReadOnlyMemory<byte> json, string? joinable, MessageListener? except)
     {
         Session.TakeMessage(json.Length);
+        _tracker.Settings.CheckTopic(topic);
+        _tracker.Settings.CheckMessage(name, sender: null, json.Length);
         var key = await ExclusiveAsync(() =>
         {
             // A presence that only the server has tracked counts if the client itself could join with its key.

@@ -190,6 +190,9 @@ internal sealed partial class ConnectionPresences
         catch (Exception failure) when (!_end.IsCancellationRequested)
         {
             Session.Registry.LogUpdateFailed(failure, LogText.Escape(topic));
+
+            // The client assumes that the update succeeded. It sends its latest meta again only when it rejoins.
+            Session.Close(Refusal.Internal);
         }
     }
 }

@@ -150,7 +150,7 @@ internal sealed partial class SessionRegistry : IDisposable
     )]
     public partial void LogStampFailed(Exception exception, string topic);
 
-    [LoggerMessage(3043, LogLevel.Error, "The authorizer failed to check a delayed meta update in '{Topic}'. The update was dropped")]
+    [LoggerMessage(3043, LogLevel.Error, "The authorizer failed to check a delayed meta update in '{Topic}'. Closing the connection")]
     public partial void LogUpdateFailed(Exception exception, string topic);
 
     private ClientSession[] Of(string userId)

@@ -37,6 +37,36 @@ public sealed class UpdateCoalescingTests
     }
 
     [Fact]
+    public async Task The_connection_closes_if_the_authorizer_throws_for_a_delayed_update()
+    {
+        await using var node = PresenceNode.StartInMemory();
+        using var connections = new FakeConnections(node.Tracker);
+        var (client, authorizer) = (new FakePresenceClient(), new CountingAuthorizer());
+        var alice = connections.Open(client, authorizer, _time);
+        await alice.JoinAsync(Room, "alice", Numbered(0));
+        for (var n = 1; n <= 20; n++)
+            await alice.UpdateAsync(Room, Numbered(n));
+
+        authorizer.Throws = true;
+        _time.Advance(_interval);
+
+        await Expect.UntilAsync(() => client.IsAborted, "the connection to close");
+        await alice.CloseAsync();
+    }
+
+    [Fact]
+    public async Task Message_limits_apply_before_the_authorizer()
+    {
+        await using var node = PresenceNode.StartInMemory();
+        using var connections = new FakeConnections(node.Tracker);
+        var outsider = connections.Open(new FakePresenceClient());
+
+        await Assert.ThrowsAsync<PresenceRefusedException>(() => outsider.SendAsync(Room, "said", 1));
+        await Assert.ThrowsAsync<LimitExceededException>(() => outsider.SendAsync(Room, new string('x', 5_000), 1));
+        await outsider.CloseAsync();
+    }
+
+    [Fact]
     public async Task Only_the_last_update_of_each_interval_is_published()
     {
         const int Updates = 100;
@@ -116,12 +146,14 @@ public sealed class UpdateCoalescingTests
     {
         public int Calls { get; private set; }
 
+        public bool Throws { get; set; }
+
         public override ValueTask<Meta> StampMetaAsync(
             PresenceCaller caller,
             string topic,
             string key,
             Meta meta,
             CancellationToken cancellationToken
-        ) => new(meta.With(new { call = ++Calls }));
+        ) => Throws ? throw new InvalidOperationException("The database is down.") : new(meta.With(new { call = ++Calls }));
     }
 }
