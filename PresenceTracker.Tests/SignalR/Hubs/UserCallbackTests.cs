@@ -95,12 +95,18 @@ public sealed class UserCallbackTests : EdgeTest
         Assert.StartsWith("closed", await closed, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_client_can_take_4_seconds_for_a_2_MB_list_while_another_waits_for_the_memory()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_client_can_take_4_seconds_for_a_2_MB_list_while_another_waits_for_the_memory(bool isBuiltByCallback)
     {
-        await StartAsync(options => options.OnUserList = (client, users) => client.SendAsync("list", "users", users));
+        var ids = LongIds(8_000).ToArray();
+        await StartAsync(options =>
+            options.OnUserList = (client, users) => client.SendAsync("list", "users", isBuiltByCallback ? ids : users)
+        );
         var sessions = _app.Services.GetRequiredService<SessionRegistry>();
-        await TrackAsync(LongIds(8_000));
+        if (!isBuiltByCallback)
+            await TrackAsync(ids);
         using var slow = await RawHubSocket.ConnectAsync(new Uri(_app.Url, UsersHub.Path));
         await Expect.UntilAsync(
             () => sessions.All.Any(session => sessions.Budget.Stalls.IsBlocked(session.Outbox)),
@@ -112,7 +118,7 @@ public sealed class UserCallbackTests : EdgeTest
 
         _time.Advance(TimeSpan.FromSeconds(4));
 
-        // The waiting list has to be encoded again after a collection.
+        // A waiting list that the callback has built must be encoded again after a collection.
         GC.Collect();
         Assert.Equal(8_000, (await slow.ReadAsync()).Data.GetArrayLength());
         Assert.Equal(8_000, (await waiting.ReadAsync()).Data.GetArrayLength());
