@@ -23,6 +23,9 @@ internal sealed class RejectedKeyFinder(ClientSession session)
     // A separate budget, so that a client's periodic retries cannot keep it from changing its list.
     private readonly TokenBucket _retryCalls = new(session.Registry.Options.CallsBurst, session.Registry.Options.CallsPerSecond);
 
+    // What the last search found, if it was interrupted. Otherwise each retry would spend its budget and its time on the same keys.
+    private ImmutableDictionary<string, Refusal>? _partialResult;
+
     /// <param name="previous">The last result. Its keys are checked one by one, and stay rejected if the budget runs out.</param>
     /// <exception cref="PresenceRefusedException">The list is rejected as a whole.</exception>
     public async Task<ImmutableDictionary<string, Refusal>> FindAsync(
@@ -32,10 +35,21 @@ internal sealed class RejectedKeyFinder(ClientSession session)
     )
     {
         var rejected = ImmutableDictionary.CreateBuilder<string, Refusal>();
+        var partialResult = Interlocked.Exchange(ref _partialResult, null) ?? ImmutableDictionary<string, Refusal>.Empty;
         if (keys.Length == 0 || await CheckAsync(keys, cancellationToken) is null)
             return rejected.ToImmutable();
 
-        await BisectAsync([.. keys.Where(key => !previous.ContainsKey(key))]);
+        foreach (var key in keys.Where(partialResult.ContainsKey))
+            rejected[key] = partialResult[key];
+        try
+        {
+            await BisectAsync([.. keys.Where(key => !previous.ContainsKey(key) && !rejected.ContainsKey(key))]);
+        }
+        catch
+        {
+            Volatile.Write(ref _partialResult, rejected.ToImmutable());
+            throw;
+        }
 
         // In random order, so that every key is retried eventually.
         foreach (var key in keys.Where(previous.ContainsKey).Shuffle())

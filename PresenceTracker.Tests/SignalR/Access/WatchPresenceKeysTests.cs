@@ -12,6 +12,7 @@ public sealed class WatchPresenceKeysTests : EdgeTest
 {
     private readonly Channel<string> _events = Channel.CreateUnbounded<string>();
     private readonly KeyAuthorizer _authorizer = new();
+    private readonly FakeTimeProvider _time = new();
     private HubApp _app = null!;
     private HubConnection _connection = null!;
 
@@ -20,7 +21,7 @@ public sealed class WatchPresenceKeysTests : EdgeTest
         _app = DisposeAfterTest(
             await HubApp.StartAsync(
                 authorizer: _authorizer,
-                add: services => services.AddSingleton<TimeProvider>(new FakeTimeProvider()),
+                add: services => services.AddSingleton<TimeProvider>(_time),
                 map: app =>
                 {
                     HubApp.SignInByQuery(app);
@@ -102,8 +103,24 @@ public sealed class WatchPresenceKeysTests : EdgeTest
 
         Assert.Equal("RateLimited", await RejectionAsync(Keys("c"), 0, 1000));
         Assert.InRange(calls, 4000, 4250);
+    }
 
-        static string[] Keys(string prefix) => [.. Enumerable.Range(0, 1000).Select(number => $"{prefix}{number}")];
+    [Fact]
+    public async Task Retries_finish_a_search_that_was_rate_limited()
+    {
+        _authorizer.Allows = _ => false;
+        await WatchAsync(Keys("a"), 0, 1000);
+        await WatchAsync(Keys("b"), 0, 1000);
+        Exception? error = await Assert.ThrowsAsync<HubException>(() => WatchAsync(Keys("c"), 0, 1000));
+
+        // Each pause allows 200 of the 2,000 authorizer calls that the search needs.
+        for (var retry = 0; retry < 15 && error is not null; retry++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(10));
+            error = await Record.ExceptionAsync(() => WatchAsync(Keys("c"), 0, 1000));
+        }
+
+        Assert.Null(error);
     }
 
     [Fact]
@@ -117,6 +134,8 @@ public sealed class WatchPresenceKeysTests : EdgeTest
         await Expect.UntilAsync(() => client.Friends.Status == PresenceSubscriptionStatus.Active, "the friends list");
         Assert.Equal(["bob"], client.Friends.Online);
     }
+
+    private static string[] Keys(string prefix) => [.. Enumerable.Range(0, 1000).Select(number => $"{prefix}{number}")];
 
     private Task WatchAsync(string?[] keys, int offset, int total) =>
         _connection.InvokeAsync("WatchPresenceKeys", keys, offset, total).InTime();
