@@ -44,6 +44,11 @@ internal sealed partial class HubClient
         if (token.UserId is null)
             throw HubTokenValidator.NotRenewable.ToException();
 
+        // An identity from middleware or a cookie would be lost, along with the rights or restrictions in its claims.
+        var tokenTypes = token.User.Identities.Select(identity => identity.AuthenticationType);
+        if (_first.User?.Identities.Any(identity => !tokenTypes.Contains(identity.AuthenticationType)) == true)
+            throw HubTokenValidator.NotRenewable.ToException();
+
         var latestExpiry = expiresAt is null ? null : new[] { expiresAt, Credentials.ExpiresAt, _renewal?.LatestExpiry }.Max();
         _renewal = new Renewal(token.User, expiresAt, latestExpiry);
     }

@@ -92,6 +92,15 @@ public sealed class HubTokenRenewalTests : EdgeTest
     }
 
     [Fact]
+    public async Task A_connection_with_an_identity_from_middleware_cannot_renew()
+    {
+        await ConnectAsync(Token(10), "/hubs/presence?muted=true");
+
+        Assert.Equal("InvalidRequest", await RejectionAsync(Token(100)));
+        Assert.Equal(10, await RenewAsync(null));
+    }
+
+    [Fact]
     public async Task Renewals_are_rate_limited()
     {
         await ConnectAsync(Token(10), add: services => services.PostConfigure<PresenceHubOptions>(options => options.CallsBurst = 1));
@@ -102,6 +111,14 @@ public sealed class HubTokenRenewalTests : EdgeTest
 
     private static void MapHubs(WebApplication app)
     {
+        app.Use(
+            (context, next) =>
+            {
+                if (context.Request.Query.ContainsKey("muted"))
+                    context.User.AddIdentity(new ClaimsIdentity([new Claim(ClaimTypes.Role, "muted")]));
+                return next(context);
+            }
+        );
         app.MapPresenceHub("/staff").RequireAuthorization(policy => policy.AddAuthenticationSchemes("token").RequireRole("staff"));
         app.MapPresenceHub("/expiring", options => options.CloseOnAuthenticationExpiration = true);
         app.MapHub<PresenceHub>("/plain");
