@@ -23,7 +23,8 @@ function setUp(t, options) {
   /** Connects a user, who joins "room" and records its messages. The test can replace `getToken`. */
   async function join(name, getToken = () => server.issueToken(name)) {
     const user = { getToken, network: new Network(server), messages: [] };
-    user.client = new PresenceClient(user.network.buildHub(() => user.getToken()));
+    user.hub = user.network.buildHub(() => user.getToken());
+    user.client = new PresenceClient(user.hub);
     user.client.start();
     user.room = new Presence(user.client, "room");
     user.room.on("chat", payload => user.messages.push(payload));
@@ -154,6 +155,16 @@ test("renewToken during a connection attempt replaces the token that the attempt
   ann.getToken = () => server.issueToken("ann", 3600, ["room"]);
   await Promise.all([ann.client.renewToken(), wait(10_000)]);
   assert.equal(ann.room.error?.code, "Forbidden");
+});
+
+test("a token that SignalR fetches for a request of the open connection is still sent in the next renewal", async t => {
+  const { server, wait, join } = setUp(t);
+  let cached = server.issueToken("ann", 10);
+  const ann = await join("ann", () => cached);
+  cached = server.issueToken("ann");
+  assert.equal(await ann.hub.connection._options.accessTokenFactory(), cached);
+  await wait(15_000);
+  assert.deepEqual([ann.room.status, ann.network.sockets.length], ["active", 1]);
 });
 
 test("1,000 GUID keys can be watched and queried", async t => {
