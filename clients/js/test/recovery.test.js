@@ -167,6 +167,18 @@ test("a token that SignalR fetches for a request of the open connection is still
   assert.deepEqual([ann.room.status, ann.network.sockets.length], ["active", 1]);
 });
 
+test("renewToken retries a forbidden room even if the token is unchanged", async t => {
+  const { server, wait, done, join } = setUp(t);
+  const cached = server.issueToken("ann");
+  const ann = await join("ann", () => cached);
+  server.deny("ann", ["room"]);
+  await wait(10_000);
+  assert.equal(ann.room.status, "retrying");
+  server.deny("ann", []);
+  await done(ann.client.renewToken());
+  assert.equal(ann.room.status, "active");
+});
+
 test("1,000 GUID keys can be watched and queried", async t => {
   const { done, join } = setUp(t);
   const keys = Array.from({ length: 1000 }, () => randomUUID());
