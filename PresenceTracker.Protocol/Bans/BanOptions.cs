@@ -11,7 +11,7 @@ public sealed record BanOptions
 
     /// <summary>
     /// The shortest time for which a ban or unban is kept. It may have to cancel a ban on the other side of a network partition, which
-    /// this node has not seen yet. Default 1 day. Our choice.
+    /// this node has not seen yet. Default 1 day (our choice).
     /// </summary>
     public TimeSpan KeptFor { get; init; } = TimeSpan.FromDays(1);
 

@@ -14,10 +14,12 @@ public sealed class BroadcastCore
     // No path through any cluster is this long, so a higher hop count is invalid.
     private const int HopsMax = 1_000;
 
-    // Our choice. A longer gap follows a partition or a pause, and one pull per replica repairs that with fewer messages.
+    // The longest gap whose payloads are requested one by one (a heuristic). A longer gap follows a partition or a pause, and one pull per
+    // replica repairs that with fewer messages.
     private const ulong SkippedMax = 16;
 
-    // Our choice: connections to dead nodes close sooner than this, and the digests repair older broadcasts.
+    // How far back broadcasts are announced to a new neighbor (a heuristic). Connections to dead nodes close sooner than this, and the
+    // digests repair older broadcasts.
     private static readonly TimeSpan RecentFor = TimeSpan.FromSeconds(1);
 
     private static readonly BroadcastMessage.Prune Prune = new();

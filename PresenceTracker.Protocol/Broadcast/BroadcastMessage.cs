@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>A message between the broadcast cores of two nodes. Each subtype is part of the wire format.</summary>
+/// <remarks>The protocol is Plumtree: an eager link carries payloads, and a lazy link only announces their ids.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BroadcastMessage
 {

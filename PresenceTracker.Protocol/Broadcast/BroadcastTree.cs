@@ -11,7 +11,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// </remarks>
 internal sealed class TreeRoot
 {
-    // Our choice. It must be long enough for an origin that publishes only now and then, because nodes that disagree on the root may each
+    // A heuristic. It must be long enough for an origin that publishes only now and then, because nodes that disagree on the root may each
     // prune a different link. It must be short, because without a root new links stay eager.
     private static readonly TimeSpan SilentMax = TimeSpan.FromSeconds(10);
 
@@ -38,7 +38,7 @@ internal sealed class TreeRoot
 /// </remarks>
 internal sealed class TreeDelay(BroadcastOptions options)
 {
-    // The length of a measurement window. Our choice: long enough to have samples in a cluster with few changes, and short enough that
+    // The length of a measurement window. A heuristic: long enough to have samples in a cluster with few changes, and short enough that
     // one latency spike is soon forgotten.
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 

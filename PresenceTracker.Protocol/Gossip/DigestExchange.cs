@@ -7,6 +7,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>
 /// Follows the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts.
 /// The absence of a replica from a digest means nothing, because only the membership removes replicas.
+/// A context is the sequence number up to which a node has applied all of a replica's operations.
 /// </remarks>
 internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRule sync, DigestRounds rounds)
 {
@@ -30,7 +31,8 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return;
         }
 
-        // An unequal root does not indicate a loss yet. When presences change all the time, a root often crosses a push in flight.
+        // An unequal root hash does not indicate a loss yet. When presences change all the time, a root hash often crosses a push in
+        // flight.
         rounds.OnActivity(now, effects);
         AwaitContexts(peer, message, SendBucketHashes(peer, now, effects), now, effects);
     }

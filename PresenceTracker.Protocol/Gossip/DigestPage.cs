@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// As many of the wanted buckets, with their contexts, as fit into one message. The rest can follow later, because the absence of a replica
 /// means nothing.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
 internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<ReplicaContext> Contexts)
 {
     // The incarnation, shard, epoch and context as varints, with their tags and lengths.
@@ -56,7 +57,9 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
     private static int BytesOf(ReplicaContext member) => ContextBytes + Encoding.UTF8.GetByteCount(member.Replica.Node.Address);
 }
 
-/// <summary>An open request for a peer's contexts. This node sent it because the peer's root or hashes differed from ours.</summary>
+/// <summary>
+/// An open request for a peer's contexts. This node sent it because the peer's root hash or bucket hashes differed from ours.
+/// </summary>
 internal sealed class DigestRequest(ulong token, GossipMessage difference)
 {
     /// <summary>The token of the timer.</summary>

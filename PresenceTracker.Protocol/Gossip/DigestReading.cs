@@ -4,6 +4,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// Reads all contexts of a peer, over as many messages as it takes. Buckets with equal hashes hold the same contexts as ours. The other
 /// buckets are read page by page.
 /// </summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class DigestReading
 {
     private readonly SortedDictionary<ReplicaId, ulong> _contexts = [];

@@ -6,7 +6,8 @@ namespace PresenceTracker.Protocol.Gossip;
 /// </summary>
 /// <remarks>
 /// Deviation: rounds stop when nothing has changed for a while, so that the traffic of an idle cluster does not depend on the fan-out.
-/// The probes of the failure detector then carry the root, and a difference starts a round immediately.
+/// The probes of the failure detector then carry the root hash, and a difference starts a round immediately.
+/// "Dots" are a range of one replica's changes to its presences.
 /// </remarks>
 internal sealed class DigestRounds(GossipState state, SyncRule sync)
 {
@@ -35,7 +36,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     /// <summary>The number of rounds so far.</summary>
     public long Count { get; private set; }
 
-    // If rounds stopped before a change has crossed the overlay, only the roots on probes would carry the change the rest of the way.
+    // If rounds stopped before a change has crossed the overlay, only the root hashes on probes would carry the change the rest of the way.
     private int Slowdown => state.Peers.Neighbors is null || !sync.IsSynced ? 1 : OverlaySlowdown;
 
     private TimeSpan Interval => state.Options.RoundInterval * Slowdown;
@@ -57,8 +58,8 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     }
 
     /// <summary>
-    /// Keeps the rounds running, or restarts them, after a change or an unequal root. Pushes spread the change and may explain the unequal
-    /// root, so most of these rounds only check that pushes were acknowledged.
+    /// Keeps the rounds running, or restarts them, after a change or an unequal root hash. Pushes spread the change and may explain the
+    /// unequal root hash, so most of these rounds only check that pushes were acknowledged.
     /// </summary>
     public void OnActivity(MonotonicTime now, List<GossipEffect> effects)
     {
@@ -119,7 +120,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         ScheduleBeat(effects);
     }
 
-    /// <summary>Sends the root. The peer answers with its bucket hashes if its own root differs.</summary>
+    /// <summary>Sends the root hash. The peer answers with its bucket hashes if its own root hash differs.</summary>
     public void SendRoot(Peer peer, MonotonicTime now, List<GossipEffect> effects)
     {
         sync.RecordSentRoot(state.Contexts.Root);
@@ -141,8 +142,8 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
             || now - _lastLossSignal < state.Options.IdleAfter;
         if (mayBeBehind)
         {
-            // Skip blocked peers: they get a root on each beat, and more would only fill the send buffers. A node that is not synced yet
-            // chooses among all peers, not only its neighbors.
+            // Skip blocked peers: they get a root hash on each beat, and more would only fill the send buffers. A node that is not synced
+            // yet chooses among all peers, not only its neighbors.
             return state.Peers.Choose(state.Options.FanOut, peer =>
                 peer.AcceptsPushes(now) && (state.Peers.IsNeighbor(peer) || !sync.IsSynced)
             );
@@ -153,7 +154,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
             return [.. state.Peers.All.Where(peer => peer.AcceptsPushes(now) && peer.Window.IsOverdue(now))];
         }
 
-        // Skip peers that have sent their root since the last such round, because they have already compared their state with ours.
+        // Skip peers that have sent their root hash since the last such round, because they have already compared their state with ours.
         return state.Peers.Choose(state.Options.FanOut, peer =>
             peer.AcceptsPushes(now)
             && (peer.RootReceivedAt is not { } receivedAt || now - receivedAt >= RoundsPerRoutineDigest * state.Options.RoundInterval)

@@ -9,6 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>
 /// Not thread-safe: one actor owns it. Only the membership adds and removes peers and replicas. A message from or about an unknown node
 /// changes nothing.
+/// See "Terms" in docs/internals/protocol.md for replica, context and dot.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GossipCore

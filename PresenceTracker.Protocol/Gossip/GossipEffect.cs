@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>An action that the gossip core asks its caller to execute.</summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context, dot and epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipEffect
 {
@@ -14,7 +15,7 @@ public abstract record GossipEffect
     /// <summary>Schedules a <see cref="GossipInput.TimerFired"/>. The core never cancels a timer: it ignores a stale token.</summary>
     public sealed record ScheduleTimer(GossipTimer Timer, TimeSpan After) : GossipEffect;
 
-    /// <summary>Passes the dots to their shard.</summary>
+    /// <summary>Passes received changes (dots) to their shard.</summary>
     /// <param name="PushNumber">
     /// The shard must return this number in <see cref="GossipInput.PushHandled"/>, whatever it does with the dots. 0 if the dots did not
     /// come in a push.
@@ -48,8 +49,8 @@ public abstract record GossipEffect
     public sealed record BecameSynced(bool Alone) : GossipEffect;
 
     /// <summary>
-    /// Digest rounds have stopped, and probes carry this root until the next such effect. A null root means that rounds have resumed and
-    /// probes carry no root.
+    /// Digest rounds have stopped, and probes carry this root hash until the next such effect. A null root hash means that rounds have
+    /// resumed and probes carry no root hash.
     /// </summary>
     public sealed record IdleRootChanged(ulong? Root) : GossipEffect;
 
@@ -70,7 +71,7 @@ public abstract record GossipTimer(ulong Token)
     public sealed record Round(ulong Token) : GossipTimer(Token);
 
     /// <summary>
-    /// Fires every <see cref="GossipOptions.BeatInterval"/>. The core then sends its root to each blocked or suspect peer.
+    /// Fires every <see cref="GossipOptions.BeatInterval"/>. The core then sends its root hash to each blocked or suspect peer.
     /// </summary>
     public sealed record Beat(ulong Token) : GossipTimer(Token);
 

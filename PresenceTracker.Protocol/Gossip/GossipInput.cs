@@ -4,6 +4,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>An input of the gossip core.</summary>
+/// <remarks>"Dots" are a range of one replica's changes to its presences.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipInput
 {
@@ -59,7 +60,7 @@ public abstract record GossipInput
     /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier dots are missing.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 
-    /// <summary>A peer's probe, or its response to a probe, carried a root that differs from this node's idle root.</summary>
+    /// <summary>A peer's probe, or its response to a probe, carried a root hash that differs from this node's idle root hash.</summary>
     public sealed record RootDiffers(NodeId Peer) : GossipInput;
 
     /// <summary>

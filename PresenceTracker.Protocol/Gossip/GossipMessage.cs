@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>A message between the gossip cores of two nodes. Each subtype is part of the wire format.</summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipMessage
 {
@@ -26,19 +27,19 @@ public abstract record GossipMessage
     /// <param name="Synced">Whether the sender is synced.</param>
     public sealed record DigestRoot(ulong Root, ulong LastPush, bool Synced) : GossipMessage;
 
-    /// <summary>The response to an equal root: nothing to do.</summary>
+    /// <summary>The response to an equal root hash: nothing to do.</summary>
     /// <param name="ToSynced">
     /// Whether the node that asked was synced. If this is true and the receiver is not synced yet, the response was meant for an earlier
     /// process at its address. Nodes of the previous release do not set it.
     /// </param>
     /// <param name="Root">
-    /// The root that was equal, if the node that asked was not synced; otherwise 0. It identifies a response that was meant for an
+    /// The root hash that was equal, if the node that asked was not synced; otherwise 0. It identifies a response that was meant for an
     /// earlier process that was not synced either. Release 0.2 does not set it.
     /// </param>
     public sealed record DigestEqual(bool Synced, bool ToSynced = false, ulong Root = 0) : GossipMessage;
 
     /// <summary>
-    /// The response to an unequal root: a hash per shard and bucket; the bucket of a replica is a stable hash of its address.
+    /// The response to an unequal root hash: a hash per shard and bucket; the bucket of a replica is a stable hash of its address.
     /// </summary>
     /// <param name="BucketsPerShard">How many buckets each shard has; a power of two.</param>
     /// <param name="Hashes">By shard, then bucket.</param>

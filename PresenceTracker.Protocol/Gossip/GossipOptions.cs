@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>The options of the gossip core.</summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GossipOptions
 {
@@ -28,7 +29,10 @@ public sealed record GossipOptions
     /// </summary>
     public TimeSpan IdleAfter { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often a blocked peer gets the root. Default 1 s: the protocol period of SWIM.</summary>
+    /// <summary>
+    /// How often the root hash of this node's state is sent to a peer whose pushes are paused for lack of acknowledgements. Default 1 s:
+    /// the protocol period of SWIM.
+    /// </summary>
     public TimeSpan BeatInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>

@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>A pull that was sent and whose response is not fully applied yet.</summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
 internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan timeout, MonotonicTime now)
 {
     private Dots? _lastPart;

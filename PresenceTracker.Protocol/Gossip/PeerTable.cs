@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>The nodes that are up or suspect, in address order.</summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class PeerTable(Prng prng)
 {
     // Sorted arrays instead of a tree: each round iterates over all peers, and peers are rarely added or removed.

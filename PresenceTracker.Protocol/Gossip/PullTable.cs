@@ -10,6 +10,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// If a small response does not arrive, the node retries soon, with another source if there is one: fetching a few changes twice costs
 /// less than waiting. It waits longer for a large response, or for the rest of a response that has begun: the link may just be slow, and
 /// a retry would fetch the same data again.
+/// See "Terms" in docs/internals/protocol.md for replica, context and dot.
 /// </remarks>
 internal sealed class PullTable(GossipState state)
 {

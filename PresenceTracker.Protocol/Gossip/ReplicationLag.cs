@@ -3,6 +3,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <summary>
 /// Tracks the replicas for which peers have reported more operations than this node has applied: how many are missing, and since when.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
 internal sealed class ReplicationLag(ContextTable contexts)
 {
     private readonly SortedDictionary<ReplicaId, Missing> _missing = [];

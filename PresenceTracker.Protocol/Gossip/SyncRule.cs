@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// Decides when this node counts as synced: when it has everything that synced peers had when it joined, when nodes that all start fresh
 /// agree on it, or when it is alone. Once synced, it stays synced.
 /// </summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class SyncRule(GossipState state)
 {
     // One peer may lag behind the cluster, but we assume that three rarely do at the same time.
@@ -48,7 +49,7 @@ internal sealed class SyncRule(GossipState state)
         _sentRoots.Enqueue(root);
     }
 
-    /// <param name="root">0 if the peer has not named the root, or holds nothing.</param>
+    /// <param name="root">0 if the peer has not named the root hash, or holds nothing.</param>
     public bool HasSentRoot(ulong root) => root == 0 || _sentRoots.Contains(root);
 
     /// <summary>Call this after adding the peer.</summary>

@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// The contexts that a new node must reach before it is synced: the pointwise maximum of the contexts that synced peers had when they were
 /// first read. It ignores their later changes, so that the target does not keep moving.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
 internal sealed class SyncTarget(GossipState state)
 {
     private readonly SortedDictionary<ReplicaId, (ulong Context, MonotonicTime ReadAt)> _missing = [];

@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>A replica on which this node lags: the peers that hold more of it, and the outstanding pull.</summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class WantedReplica
 {
     // Enough to try another peer when a source fails. The next digest names more sources.

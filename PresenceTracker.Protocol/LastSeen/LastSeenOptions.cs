@@ -13,7 +13,7 @@ public sealed record LastSeenOptions
     public TimeSpan FlushInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// How long a node waits at least for the report of a user's own node, before it shares the time at which it saw the user leave.
+    /// The minimum wait for the node that held a user to report the last-seen time. After it, this node shares the time that it observed.
     /// Default 15 s: the time that a report needs to go around a ring of 120 nodes.
     /// </summary>
     public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(15);

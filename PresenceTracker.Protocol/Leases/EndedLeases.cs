@@ -4,12 +4,13 @@ namespace PresenceTracker.Protocol.Leases;
 /// The leases that were recently ended through this node. A paused or disconnected holder misses the end and returns with the presence.
 /// This node must then tell the holder about the end.
 /// </summary>
+/// <remarks>A lease's term rises each time another node takes the lease over.</remarks>
 internal sealed class EndedLeases(int max, TimeSpan keptFor)
 {
     private readonly Queue<LeaseEnd> _inOrder = [];
 
-    // TermMax is the highest term that the end applies to. If the lease was tracked here again after the end, TermMax is the term of that
-    // track.
+    // TermMax is the highest term that the end applies to. If the lease was tracked here again after the end, TermMax is the term of the
+    // new lease.
     private readonly LookupTable<PresenceId, (MonotonicTime At, int TermMax)> _latest = new();
 
     /// <summary>Whether no end is remembered. An expired end counts until the next call removes it.</summary>

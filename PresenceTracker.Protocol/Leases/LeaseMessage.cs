@@ -13,7 +13,7 @@ public abstract record LeaseMessage
     public sealed record LeaseRequest(ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseMessage;
 
     /// <summary>
-    /// Asks the holder of these presences to end them or to announce them again. The reply is also a <see cref="LeaseAnswer"/>.
+    /// Asks the holder of these presences to end them or to republish them under new refs. The reply is also a <see cref="LeaseAnswer"/>.
     /// </summary>
     /// <param name="Token">Repeated in the answer.</param>
     public sealed record HolderRequest(ulong Token, HolderCall Call) : LeaseMessage;

@@ -7,11 +7,12 @@ namespace PresenceTracker.Protocol.Membership;
 /// The state machine that tracks the members of the cluster: handshakes, failure detection and removals. Not thread-safe: one actor owns
 /// it.
 /// </summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipCore
 {
     // A node stops if the transport has reported another process at its address, and no member has sent anything for this many periods.
-    // Our choice: twice the shortest suspicion on a LAN.
+    // A heuristic: twice the shortest suspicion on a LAN.
     private const int SilentPeriodsMax = 8;
 
     private readonly MembershipState _state;

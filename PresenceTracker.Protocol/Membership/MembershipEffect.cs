@@ -4,6 +4,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// An action that the membership core asks its caller to execute, in order. The effects about one node begin with <see cref="NodeUp"/>
 /// and end with <see cref="NodeRemoved"/>.
 /// </summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipEffect
 {

@@ -10,7 +10,7 @@ public sealed record MembershipOptions
     /// </summary>
     public const int UpdatesPerMessageMax = 16;
 
-    /// <summary>The most overlay neighbors that an acknowledgement lists. Our choice: far more than a node ever asks to probe.</summary>
+    /// <summary>The most overlay neighbors that an acknowledgement lists. A heuristic: far more than a node ever asks to probe.</summary>
     public const int NeighborsMax = 16;
 
     /// <summary>Separates clusters that can reach each other. 1 to 255 characters.</summary>

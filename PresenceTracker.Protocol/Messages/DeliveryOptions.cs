@@ -21,21 +21,21 @@ public sealed record DeliveryOptions
     public int WindowBytesMax { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// Senders must wait when more bytes than this are queued for a peer. Default 4 MiB: one second on a busy link. Our choice.
+    /// Senders must wait when more bytes than this are queued for a peer. Default 4 MiB (our choice): one second on a busy link.
     /// </summary>
     public int QueueBytesMax { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Sends are rejected once this many bytes are queued for a peer, including those of waiting senders. Default 64 MiB. Our choice.
+    /// Sends are rejected once this many bytes are queued for a peer, including those of waiting senders. Default 64 MiB (our choice).
     /// </summary>
     public int WaitingBytesMax { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Peers must wait when more received bytes than this are still unhandled. Default 4 MiB. Our choice.</summary>
+    /// <summary>Peers must wait when more received bytes than this are still unhandled. Default 4 MiB (our choice).</summary>
     public int BacklogBytesMax { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
     /// How long the backlog may stay full. After that, a reader that has read nothing for this long is skipped, so that it does not delay
-    /// messages for other readers. Default 2 s. Our choice.
+    /// messages for other readers. Default 2 s (our choice).
     /// </summary>
     public TimeSpan ReadWaitMax { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>A message to <see cref="OwnersPart"/>. That part also accepts <see cref="OwnerGone"/>.</summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OwnerMessage
 {

@@ -68,7 +68,7 @@ public sealed class OwnersPart(int shardCount)
     {
         switch (operation)
         {
-            // Handle a track even if the presence did not change, because the track may have renewed a lease.
+            // Handle a track call even if the presence did not change, because the call may have renewed a lease.
             case WriteOperation.Track { Actor: { } actor } when result.Presence is { } presence:
                 // Watch on every track. If the actor has stopped meanwhile, ActorStopped arrives again and ends this presence too.
                 context.Watch(actor);
@@ -96,7 +96,7 @@ public sealed class OwnersPart(int shardCount)
     {
         if (lease == TimeSpan.Zero)
         {
-            // A track proves that the connection is open, so clear any earlier disconnected state.
+            // A track call proves that the connection is open, so clear any earlier disconnected state.
             _owned.Put(presence);
             return;
         }
@@ -129,7 +129,7 @@ public sealed class OwnersPart(int shardCount)
         var byIsEnding = _owned.OfShard(shard).ToLookup(owned => owned.IsEnding);
         foreach (var ending in byIsEnding[true])
         {
-            // The crashed epoch was told to end this presence, so the next epoch must not list it again.
+            // The shard was asked to end this presence before it crashed, so the next epoch must not list it again.
             Remove(ending.Presence.Id, context);
         }
 

@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Node;
 /// A request to a shard, with the callbacks for the response. The shard executes all waiting requests in one batch, and answers once
 /// readers see the changes. It calls either <see cref="Complete"/> or <see cref="Fail"/>, once, inside its own actor.
 /// </summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 /// <param name="operations">May be empty. The response then confirms that the shard has executed all earlier requests.</param>
 /// <param name="mayBeRejected">See <see cref="ReplicationInput.Write"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

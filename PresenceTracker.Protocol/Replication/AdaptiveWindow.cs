@@ -13,7 +13,7 @@ namespace PresenceTracker.Protocol.Replication;
 internal sealed class AdaptiveWindow(double deltasPerSecond)
 {
     /// <summary>
-    /// The longest window, and the period over which the load is counted, so that a busy writer appears in every period. Our choice: it
+    /// The longest window, and the period over which the load is counted, so that a busy writer appears in every period. A heuristic: it
     /// leaves 100 ms for forwarding and repairs within a target of half a second.
     /// </summary>
     public static readonly TimeSpan Max = TimeSpan.FromMilliseconds(400);

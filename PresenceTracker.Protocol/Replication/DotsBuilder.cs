@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>Makes the messages that bring a peer up to date on one replica, none of them larger than the limit.</summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal static class DotsBuilder
 {
     // About the number of entries that fit into one message.

@@ -8,6 +8,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// After "An Optimized Conflict-free Replicated Set" (Bieniusa et al., 2012) and "Delta State Replicated Data Types" (Almeida, Shoker and
 /// Baquero, 2016). Deviation: no dot cloud and no context on the wire. A message names one contiguous range of one replica. The receiver
 /// keeps its knowledge of older dots as ranges, each with the version as of which it is known.
+/// See "Terms" in docs/internals/protocol.md for replica, context and dot.
 /// </remarks>
 internal static class DotsMerge
 {

@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// Stores the live entries of one replica by dot, in pages of sorted arrays, so that an entry costs little more than its array slot. Dots
 /// mostly arrive in ascending order, which fills each page.
 /// </summary>
+/// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
 internal sealed class EntriesByDot
 {
     private const int PageMax = 128;

@@ -12,7 +12,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
     // With many shards, an equal share would be so small that one busy topic slows down a cluster of three nodes.
     private const int BudgetSharesMax = 8;
 
-    // Our choice. At a quarter of the maximum rate, fewer than 1 in 1,000 random arrivals then wait.
+    // A heuristic. At a quarter of the maximum rate, fewer than 1 in 1,000 random arrivals then wait.
     private const int SavedWindowsMax = 3;
 
     private readonly AdaptiveWindow? _adaptive = options.DeltasPerSecondMax is { } budget

@@ -4,6 +4,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// What a receiver knows of one replica: disjoint ranges of dots in dot order, each with the version as of which it is known. In the steady
 /// state there is one range, (0, context] as of context. There are more only during a catch-up.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
 internal sealed class KnownRanges
 {
     /// <summary>

@@ -4,6 +4,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// Decides which presences readers see. That includes held presences, which stay listed for a leave grace after their connection or node
 /// is lost. If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
 /// </summary>
+/// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
 /// <param name="self">The local replica.</param>
 /// <param name="version">The initial version of the topic views.</param>
 /// <param name="untrackOwn">Untracks a local presence that ends without a caller's request, so that the peers learn of the end.</param>
@@ -194,7 +195,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     /// <summary>
     /// Runs after <paramref name="presence"/> is listed. Ends the local presence of its lease if a newer one exists, and marks other
-    /// nodes' older presences as superseded. An older presence that is only held leaves immediately, because its holder is gone and
+    /// nodes' older presences as superseded. An older presence in its leave grace leaves immediately, because its holder is gone and
     /// cannot end it.
     /// </summary>
     private void ResolveLeaseConflict(Presence presence)

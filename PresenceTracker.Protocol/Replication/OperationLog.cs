@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// The removals of one replica with a sequence in (<see cref="Start"/>, context], without a gap. A node serves deltas only from where its
 /// log begins. For older positions it serves chunks.
 /// </summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class OperationLog(LogBudget budget)
 {
     /// <summary>

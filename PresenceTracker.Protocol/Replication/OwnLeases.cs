@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// Tracks, renews and ends the leases that one epoch of a shard holds. Also remembers which leases of other nodes were ended through this
 /// node, so that a holder that missed the end learns of it when it returns.
 /// </summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 {
     private readonly LookupTable<PresenceId, MonotonicTime> _renewedAt = new();

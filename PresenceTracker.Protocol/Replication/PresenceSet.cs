@@ -141,7 +141,7 @@ public sealed class PresenceSet
             : Replace(existing, @ref, meta, grace);
     }
 
-    /// <summary>Announces a presence of this node again. It gets a new ref and keeps its meta.</summary>
+    /// <summary>Republishes a presence of this node. It gets a new ref and keeps its meta.</summary>
     public TrackResult Refresh(PresenceId id, string @ref) =>
         _self.Get(id) is { } existing
             ? Replace(existing, @ref, existing.Meta, existing.LeaveGrace)

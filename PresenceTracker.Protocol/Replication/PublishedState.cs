@@ -4,6 +4,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// The state that readers of a shard see, which is kept across epochs. A new epoch reads it until its first
 /// <see cref="ReplicationEffect.Publish"/>. Nothing else changes it meanwhile.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
 /// <param name="Version">The version of the last batch that was published.</param>
 /// <param name="Topics">Every topic with a presence in it.</param>
 /// <param name="Contexts">The context up to which readers see each replica.</param>

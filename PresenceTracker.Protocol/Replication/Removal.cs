@@ -5,6 +5,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>
 /// One record of the operation log: at <paramref name="Sequence"/> the replica removed the dot <paramref name="Removed"/>.
 /// </summary>
+/// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
 /// <param name="Sequence">The sequence of the update or untrack.</param>
 /// <param name="Removed">The dot that is dead from then on; always below <paramref name="Sequence"/>.</param>
 /// <param name="Cause">

@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Gossip;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>Tells the gossip core and the readers which replicas a shard stores, and how much of each it has.</summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
 internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publication)
 {
     private readonly SortedDictionary<ReplicaId, PullPosition> _reported = [];
@@ -54,7 +55,8 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
     }
 
     /// <summary>
-    /// Withdraws all replicas from the gossip when the epoch ends. Readers keep the contexts, because the next epoch must reach them.
+    /// Withdraws all replicas from the gossip when the epoch ends. The published contexts stay, because they show how far the restarted
+    /// shard must catch up.
     /// </summary>
     public void Withdraw(List<ReplicationEffect> effects)
     {

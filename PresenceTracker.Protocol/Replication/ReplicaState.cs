@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>What a shard stores of one replica: its live entries by dot, the known ranges, and the recent operations.</summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
 internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 {
     private readonly EntriesByDot _entries = new();

@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// The replicas of one shard. Only membership decisions create, hide, show or remove a replica. The table's size and cost depend on the
 /// live nodes, never on the number of past restarts.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
 internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget)
 {
     private readonly SortedDictionary<ReplicaId, ReplicaState> _replicas = new() { [self.Id] = self };

@@ -8,7 +8,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// One epoch of one shard. Applies callers' writes, peers' messages and membership decisions to the presence set, and decides what to
 /// send to readers, peers and callers, and when.
 /// </summary>
-/// <remarks>Not thread-safe: one actor owns it. After an exception only <see cref="ReplicationInput.Ended"/> may follow.</remarks>
+/// <remarks>
+/// Not thread-safe: one actor owns it. After an exception only <see cref="ReplicationInput.Ended"/> may follow. An epoch is one run of a
+/// shard. A shard that crashes restarts in the next epoch.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicationCore
 {

@@ -5,6 +5,7 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>An action that the replication core asks <see cref="Node.ShardPart"/> to execute. Effects are executed in order.</summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context, dot and epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationEffect
 {

@@ -5,6 +5,7 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>Every input of a shard's replication core.</summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationInput
 {
@@ -14,8 +15,8 @@ public abstract record ReplicationInput
     public sealed record Started : ReplicationInput;
 
     /// <summary>
-    /// The last input, sent even after the core has thrown: the epoch has crashed or ended permanently. The gossip must stop offering the
-    /// epoch. Readers keep what they have.
+    /// The last input, sent even after the core has thrown: the epoch has crashed or ended permanently. The gossip must stop advertising
+    /// this shard's replicas. Readers keep what they have.
     /// </summary>
     public sealed record Ended : ReplicationInput;
 
@@ -48,7 +49,9 @@ public abstract record ReplicationInput
     /// </summary>
     public sealed record Introduced : ReplicationInput;
 
-    /// <summary>An effect of the gossip core for the shard: dots, a pull to serve, or a target for a node that returned.</summary>
+    /// <summary>
+    /// An effect of the gossip core for the shard: received changes, a pull to serve, or how far to catch up with a node that returned.
+    /// </summary>
     public sealed record FromGossip(GossipEffect Effect) : ReplicationInput;
 
     /// <summary>A decision of the membership core about a node. The core ignores those that do not concern presences.</summary>
@@ -63,6 +66,6 @@ public abstract record ReplicationInput
 
 /// <summary>A local presence of the previous epoch, as <see cref="Node.OwnersPart"/> has stored it.</summary>
 /// <param name="RenewedAt">For a lease, the same as <see cref="WriteResult.RenewedAt"/>.</param>
-/// <param name="IsDisconnected">Whether its connection has broken, and it is only held.</param>
+/// <param name="IsDisconnected">Whether its connection is lost, so that it stays listed only for the leave grace.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplayedPresence(Presence Presence, MonotonicTime RenewedAt, bool IsDisconnected);

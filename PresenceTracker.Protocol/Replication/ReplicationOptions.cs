@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>The options of one shard's replication core.</summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicationOptions
 {

@@ -4,6 +4,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// Tracks which replica a shard writes, and whether the shard may restart. This state lives outside the shard and survives its crashes,
 /// so no epoch is used twice.
 /// </summary>
+/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ShardIdentity(NodeId node, int shard)
 {

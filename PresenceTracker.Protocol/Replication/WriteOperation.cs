@@ -66,7 +66,7 @@ public abstract record WriteOperation(PresenceId Id)
     /// <param name="Text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public sealed record Untrack(PresenceId Id, RemovalCause Cause, string? Text = null) : WriteOperation(Id);
 
-    /// <summary>Announces the presence again under a new ref, although its meta has not changed.</summary>
+    /// <summary>Republishes the presence under a new ref, although its meta has not changed.</summary>
     public sealed record Refresh(PresenceId Id, string Ref) : WriteOperation(Id);
 
     /// <summary>The connection that owns the presence broke.</summary>

@@ -5,8 +5,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// their topic, because only it knows what it has sent.
 /// </summary>
 /// <remarks>
-/// A key is <em>disputed</em> once another node may have reported it too. The two may see its next changes in different orders or at
-/// different times, so the receiver could skip a shared id and keep the opposite state. Those changes therefore get fresh ids.
+/// The receiver skips an event whose id it has already seen. All nodes derive the same <em>shared</em> id for a change, whereas a
+/// <em>fresh</em> id is unique. A key is <em>disputed</em> once another node may have reported it too. The two may see its next changes in
+/// different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those changes therefore get
+/// fresh ids.
 /// </remarks>
 /// <param name="evicted">
 /// Called when a key is forgotten early for lack of memory, with its topic, whether it needed a correction, and whether it was disputed.
@@ -21,7 +23,8 @@ internal sealed class FollowedKeys(
 {
     private static readonly TimeSpan ForgottenAreKeptFor = TimeSpan.FromMinutes(1);
 
-    // The last reports of keys that are no longer followed. A barrier says nothing about a reporter whose registration is still on its way.
+    // The last reports of keys that are no longer followed. They may still need a correction, because a change can become stable before
+    // this node learns of another reporter.
     private readonly Queue<(KeyEvent Last, MonotonicTime At)> _forgotten = [];
     private readonly LookupTable<(string Topic, string Key), LinkedListNode<Key>> _byKey = new();
     private readonly LinkedList<Key> _byAge = [];
@@ -78,7 +81,7 @@ internal sealed class FollowedKeys(
     public void Inherit(KeyEvent copy, bool isHandedOver)
     {
         // A presence joins before it leaves on every node. Any other sequence with a leave may have looked different to that reporter.
-        // A join with a fresh id is not skipped, although that reporter may have used the id of the leave.
+        // A join with a fresh id is also ambiguous: the receiver accepts it, but may skip the following leave as a duplicate.
         var known = Find(copy.Presence);
         var isOrdered =
             isHandedOver
@@ -251,7 +254,7 @@ internal sealed class FollowedKeys(
         /// <summary>Whether the last report has a fresh id, so that the receiver cannot skip it.</summary>
         public bool IsConfirmed { get; set; }
 
-        /// <summary>Whether the last report has a shared id and reverses a recent one, which stands if the receiver skips it.</summary>
+        /// <summary>Whether the receiver could skip the last report as a duplicate, and so keep the opposite state.</summary>
         public bool MayBeSkipped { get; set; }
 
         public bool NeedsCorrection { get; set; }

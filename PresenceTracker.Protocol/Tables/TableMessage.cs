@@ -28,7 +28,7 @@ public sealed record TablePage<TKey, TValue>(ulong To, ulong Number, ImmutableAr
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TableMessageReceived(NodeId From, TableMessage Message);
 
-/// <summary>The effect that sends a message to the same part on another node. The message may be lost.</summary>
+/// <summary>The effect that sends a message to another node's copy of the table. The message may be lost.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SendTableMessage(NodeId To, TableMessage Message);
 

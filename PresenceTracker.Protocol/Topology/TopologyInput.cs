@@ -11,7 +11,7 @@ public abstract record TopologyInput
     private TopologyInput() { }
 
     /// <summary>
-    /// A decision of the membership core. The topology core uses only changes of a node's state or incarnation, and unequal roots.
+    /// A decision of the membership core. The topology core uses only changes of a node's state or incarnation, and unequal root hashes.
     /// </summary>
     public sealed record FromMembership(MembershipEffect Effect) : TopologyInput;
 

@@ -118,7 +118,7 @@ internal sealed class KeysSubscription : Subscription
         Fail(error, affectsAllKeys: Rejected.Count == _desired.Count);
     }
 
-    // Nobody goes offline yet: the reply to the resent list shows which keys are affected.
+    // No key goes offline yet: the reply to the resent list shows which keys are affected.
     public void OnEnded(HubException error)
     {
         _isSubscribed = _hasAccess = _hadAccessOnEarlierConnection = false;

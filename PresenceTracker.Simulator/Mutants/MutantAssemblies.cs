@@ -6,7 +6,7 @@ namespace PresenceTracker.Simulator.Mutants;
 /// <summary>A copy of the protocol and the simulator with a planted bug.</summary>
 internal sealed class MutantAssemblies
 {
-    // Not collectible: long searches in a collectible context failed with null references that no replay of the seed showed.
+    // Not collectible: in a collectible context, long runs threw NullReferenceExceptions that replaying the seed did not reproduce.
     private readonly AssemblyLoadContext _context = new("mutant");
     private readonly Func<ulong, object> _run;
     private readonly PropertyInfo _failure;
@@ -28,6 +28,6 @@ internal sealed class MutantAssemblies
     public (string FoundBy, string Message)? Run(ulong seed)
     {
         var report = _run(seed);
-        return _failure.GetValue(report) is string what ? ((string)_foundBy.GetValue(report)!, what) : null;
+        return _failure.GetValue(report) is string message ? ((string)_foundBy.GetValue(report)!, message) : null;
     }
 }

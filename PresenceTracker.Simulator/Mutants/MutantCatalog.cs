@@ -6,17 +6,17 @@ namespace PresenceTracker.Simulator.Mutants;
 internal static class MutantCatalog
 {
     private const string Page = "PresenceTracker.Simulator/Mutants/Mutants.md";
-    private const string Bug = @"^## (?<name>.+)\n\n(?<story>.+)\n\n```diff\n(?<patches>(?:.*\n)+?)```";
-    private const string Patch = @"^--- (?<file>.+)\n(?<lines>(?:(?!--- ).*\n)+)";
+    private const string BugPattern = @"^## (?<name>.+)\n\n(?<story>.+)\n\n```diff\n(?<patches>(?:.*\n)+?)```";
+    private const string PatchPattern = @"^--- (?<file>.+)\n(?<lines>(?:(?!--- ).*\n)+)";
 
     public static ImmutableArray<Mutant> Read(SourceTree sources) =>
         [
             .. Regex
-                .Matches(sources.Read(Page), Bug, RegexOptions.Multiline)
+                .Matches(sources.Read(Page), BugPattern, RegexOptions.Multiline)
                 .Select(bug => new Mutant(
                     bug.Groups["name"].Value,
                     bug.Groups["story"].Value,
-                    [.. Regex.Matches(bug.Groups["patches"].Value, Patch, RegexOptions.Multiline).Select(EditOf)]
+                    [.. Regex.Matches(bug.Groups["patches"].Value, PatchPattern, RegexOptions.Multiline).Select(EditOf)]
                 )),
         ];
 

@@ -12,7 +12,7 @@ internal sealed class MutantCompiler(SourceTree sources, Type simulation)
     public const string Simulator = "PresenceTracker.Simulator";
 
     // The implicit usings of the SDK. The project files list the others.
-    private const string Implicit = """
+    private const string SdkUsings = """
         global using System;
         global using System.Collections.Generic;
         global using System.IO;
@@ -72,18 +72,18 @@ internal sealed class MutantCompiler(SourceTree sources, Type simulation)
         var trees =
             from file in sources.FilesOf(project)
             where !Drivers.Any(driver => file.StartsWith(driver, StringComparison.Ordinal))
-            let ofFile = edits.Where(edit => edit.File == file).ToList()
-            select ofFile.Count == 0 ? Parsed(file) : Parse(file, ofFile.Aggregate(sources.Read(file), Apply));
+            let fileEdits = edits.Where(edit => edit.File == file).ToList()
+            select fileEdits.Count == 0 ? Parsed(file) : Parse(file, fileEdits.Aggregate(sources.Read(file), Apply));
         var usings =
             from include in XDocument.Parse(sources.Read($"{project}/{project}.csproj")).Descendants("Using")
             select $"global using {include.Attribute("Include")!.Value};";
-        var implicitly = CSharpSyntaxTree.ParseText(
-            $"{Implicit}\n{string.Join('\n', usings)}\n[assembly: System.Runtime.CompilerServices.InternalsVisibleTo(\"{Simulator}\")]",
+        var generated = CSharpSyntaxTree.ParseText(
+            $"{SdkUsings}\n{string.Join('\n', usings)}\n[assembly: System.Runtime.CompilerServices.InternalsVisibleTo(\"{Simulator}\")]",
             ParseOptions
         );
         return CSharpCompilation.Create(
             project,
-            [.. trees, implicitly],
+            [.. trees, generated],
             references,
             new CSharpCompilationOptions(
                 OutputKind.DynamicallyLinkedLibrary,

@@ -13,7 +13,7 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
     public MutantFinding? RunBaseline(int seeds) => Run([], seeds, _ => { });
 
     /// <param name="progress">Periodically receives the number of seeds that have passed.</param>
-    /// <returns>Null if no seed found it.</returns>
+    /// <returns>Null if no seed revealed the bug.</returns>
     public MutantFinding? Run(Mutant mutant, int seedsMax, Action<int> progress) => Run(mutant.Edits, seedsMax, progress);
 
     private MutantFinding? Run(ImmutableArray<SourceEdit> edits, int seedsMax, Action<int> progress)
@@ -24,8 +24,8 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
         {
             foreach (var (seed, failure) in seeds.AsParallel().AsOrdered().Select(seed => (seed, assemblies.Run(seed))).ToList())
             {
-                if (failure is var (by, what))
-                    return new MutantFinding(seed, by, what);
+                if (failure is var (foundBy, message))
+                    return new MutantFinding(seed, foundBy, message);
                 if (++tried % ProgressSeeds == 0)
                     progress(tried);
             }
@@ -34,7 +34,7 @@ internal sealed class MutantHunt(SourceTree sources, Type simulation)
         return null;
     }
 
-    /// <summary>A bug in event reporting needs a run with a receiver. Small clusters run several times faster.</summary>
+    /// <summary>A bug in event reporting needs a run with an event receiver. Small clusters run several times faster.</summary>
     private static IEnumerable<ulong> SeedsFor(ImmutableArray<SourceEdit> edits)
     {
         var seeds = Enumerable.Range(1, int.MaxValue).Select(seed => (ulong)seed);

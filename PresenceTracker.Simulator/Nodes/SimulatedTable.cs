@@ -1,6 +1,6 @@
 namespace PresenceTracker.Simulator.Nodes;
 
-/// <summary>Runs a part that replicates a table, and carries its messages to and from the same part of other nodes.</summary>
+/// <summary>Runs a part that replicates a table, and carries its messages to and from the other nodes.</summary>
 internal abstract class SimulatedTable(SimulatedNode node, Part name) : SimulatedPart(node, name)
 {
     /// <summary>How many messages the part has sent to other nodes.</summary>

@@ -5,7 +5,7 @@ internal sealed class Moderator(SimulatedCluster cluster, Prng prng)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Announces the client's presences again.</summary>
+    /// <summary>Republishes the client's presences under new refs.</summary>
     public void Refresh(Client client) => Ask(client, HolderAction.Refresh);
 
     /// <summary>

@@ -33,7 +33,7 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         await user.ReportsAsync("foreign", "Forbidden");
         await user.ListsAsync("foreign", []);
 
-        // supabase-js does not pass on why a track was rejected.
+        // supabase-js does not report why a track call was rejected.
         await user.ReportsAsync("impostor", user.Id == "supabase" ? "track rejected" : "Forbidden");
     }
 

@@ -8,7 +8,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>How the sender reacts to the answers of a receiver, on virtual time.</summary>
+/// <summary>How the sender reacts to the responses of a receiver, on virtual time.</summary>
 public sealed class WebhookSenderTests : IDisposable
 {
     private const string Node = "webhook-sender:1";
@@ -62,7 +62,7 @@ public sealed class WebhookSenderTests : IDisposable
     }
 
     [Fact]
-    public async Task Gone_stops_all_requests_and_is_logged_once()
+    public async Task Status_410_stops_all_requests_and_is_logged_once()
     {
         using var metrics = new MeterProbe(Node);
         _receiver.Answers.Enqueue((410, null));
@@ -106,7 +106,7 @@ public sealed class WebhookSenderTests : IDisposable
     }
 
     [Fact]
-    public async Task Connection_that_is_reset_when_it_is_accepted_is_retried()
+    public async Task Request_is_retried_if_the_receiver_resets_the_new_connection()
     {
         _receiver.Failures.Enqueue(new SocketException((int)SocketError.NotConnected));
 
@@ -150,7 +150,7 @@ public sealed class WebhookSenderTests : IDisposable
             })
             .InTime();
 
-    /// <summary>Throws the queued failures, gives the queued answers, and then answers 200.</summary>
+    /// <summary>Throws the queued failures, returns the queued responses, and then returns 200.</summary>
     private sealed class ScriptedReceiver(TimeProvider clock) : HttpMessageHandler
     {
         public ConcurrentQueue<(int Status, string? RetryAfter)> Answers { get; } = new();

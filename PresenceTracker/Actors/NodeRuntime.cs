@@ -204,8 +204,7 @@ internal sealed class NodeRuntime : INodeContext
         _synced.TrySetException(exception);
         _ready.TrySetException(exception);
 
-        // Marks the exceptions as observed, because it is fine if nobody awaits these tasks. Code that awaits them still gets the
-        // exception.
+        // Marks the exceptions as observed, because these tasks may never be awaited. Awaiting them still throws.
         _ = _started.Task.Exception;
         _ = _synced.Task.Exception;
         _ = _ready.Task.Exception;

@@ -4,6 +4,7 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>Builds the status of each node from the published views. Runs on the caller's thread, without a lock.</summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
 internal static class NodeStatuses
 {
     private const long BytesPerMib = 1024 * 1024;

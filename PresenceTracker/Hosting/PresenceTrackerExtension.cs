@@ -96,7 +96,7 @@ public sealed class PresenceTrackerExtension : IExtension
         if (!nodeSetup.HasValue)
             SeparateTrackers.Add(system, tracker, isHosted: false);
 
-        // Task.Run leaves the context of the first caller, which may be an actor that stops later.
+        // The loops run on the thread pool, because the first caller may be an actor that stops later.
         runtime.Background.StartLoop("legacy-last-seen", () => legacyLastSeen.RunAsync(tracker));
         runtime.Background.StartLoop("ban-listing", new BanLeaseFeed(tracker, runtime).RunAsync);
         runtime.Background.StartLoop(

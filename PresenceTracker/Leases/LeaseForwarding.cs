@@ -36,7 +36,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
         var results = new TrackResult?[all.Count];
         await RunAsync(_steps.CallHolders(new HolderCall(action, [], text), all, results), cancellationToken).ConfigureAwait(false);
 
-        // A presence that is no longer tracked does not count, because somebody else ended it.
+        // A presence that is no longer tracked does not count, because this call did not end it.
         return new HoldersResult(
             results.Count(result => result is { Status: not TrackStatus.NotTracked }),
             [.. all.Where((_, index) => results[index] is null).Select(presence => presence.Node).DistinctBy(node => node.Address)]

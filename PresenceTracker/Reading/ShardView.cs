@@ -7,6 +7,7 @@ namespace PresenceTracker.Reading;
 /// The state of one shard as readers see it. Only the shard writes it; any thread can read it without a lock. It survives a crash of
 /// the shard, so readers see no gap.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
 /// <param name="lastSeen">Records the leaves; null if last-seen times are not needed.</param>
 internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 {

@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// </summary>
 internal sealed class IndirectProbes(MembershipState state, Dissemination dissemination)
 {
-    // Our choice: far more requests than arrive while a node waits for one answer. At the limit this node drops the oldest relay, which
+    // A heuristic: far more requests than arrive while a node waits for one answer. At the limit this node drops the oldest relay, which
     // has long timed out.
     private const int RelaysMax = 256;
 

@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Library.Diagnostics;
 public sealed class ObservationTests
 {
     [Fact]
-    public async Task The_health_check_says_why_the_node_is_not_ready()
+    public async Task The_health_check_reports_why_the_node_is_not_ready()
     {
         await using var app = await HubApp.StartAsync(add: services => services.AddLogging().AddHealthChecks().AddPresenceTracker());
         var health = app.Services.GetRequiredService<HealthCheckService>();

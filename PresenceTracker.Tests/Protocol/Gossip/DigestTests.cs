@@ -2,6 +2,7 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
+/// <summary>How nodes compare their state. See "Terms" in docs/internals/protocol.md for replica, context and incarnation.</summary>
 public sealed class DigestTests
 {
     private const int ShardCount = 8;

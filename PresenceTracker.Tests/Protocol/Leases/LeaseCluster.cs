@@ -34,8 +34,8 @@ internal sealed class LeaseCluster : Checker
 
     public void Run(TimeSpan span) => _cluster.Events.Advance(span);
 
-    public void RunUntil(Func<bool> holds, string what) =>
-        _cluster.Events.RunUntil(holds, TimeSpan.FromMinutes(1), () => $"{what}: {this}", TimeSpan.FromMilliseconds(50));
+    public void RunUntil(Func<bool> holds, string description) =>
+        _cluster.Events.RunUntil(holds, TimeSpan.FromMinutes(1), () => $"{description}: {this}", TimeSpan.FromMilliseconds(50));
 
     /// <summary>Runs until each node sees all others as up, and has caught up.</summary>
     public void RunUntilConnected()
@@ -96,7 +96,7 @@ internal sealed class LeaseNode(SimulatedNode node, MovingLease lease)
 
     public void End(Action<TrackStatus>? answered = null) => lease.EndThrough(node, answered);
 
-    /// <summary>The shard begins its next epoch.</summary>
+    /// <summary>Crashes the node's shard, which then restarts.</summary>
     public void Crash() => node.Shards[0].Restart(new InvalidOperationException("Injected crash."));
 
     /// <summary>Pauses the process. Its messages are queued until it resumes.</summary>

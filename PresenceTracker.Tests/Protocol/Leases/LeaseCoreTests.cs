@@ -70,7 +70,7 @@ public sealed class LeaseCoreTests
     }
 
     [Fact]
-    public void Unknown_holder_clock_is_requested_first_only_for_renewals()
+    public void Only_renewals_wait_for_a_first_reading_of_the_holders_clock()
     {
         Feed(new LeaseInput.PeerGone(B, MayReturn: false));
         Feed(new LeaseInput.PeerUp(B));
@@ -162,7 +162,7 @@ public sealed class LeaseCoreTests
 
         Assert.Equal(later, Feed(new LeaseInput.Asked(1, B, Calls)).OfType<LeaseEffect.SendMessage>().Single().To);
 
-        // A node whose clock was set back starts with a lower incarnation than before, until its peers make it raise it.
+        // A node whose clock was set back starts with a lower incarnation than before, and raises it after the handshake.
         Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
     }
 

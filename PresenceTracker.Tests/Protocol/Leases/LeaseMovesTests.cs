@@ -4,6 +4,7 @@ namespace PresenceTracker.Tests.Protocol.Leases;
 /// Which node holds a lease after faults. An ended lease stays ended even if its holder missed the end, unless it is renewed later.
 /// <see cref="RandomLeaseTests"/> checks the same with random faults.
 /// </summary>
+/// <remarks>A lease's term rises each time another node takes the lease over. The holder with the lower term yields.</remarks>
 public sealed class LeaseMovesTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -47,7 +48,7 @@ public sealed class LeaseMovesTests
         Assert.All(_cluster.Nodes, node =>
             Assert.Equal(
                 (PresenceEventKind.Left, LeaveReason.Untracked),
-                Assert.Single(node.Events.Select(told => (told.Kind, told.Reason)))
+                Assert.Single(node.Events.Select(change => (change.Kind, change.Reason)))
             )
         );
     }
@@ -63,14 +64,14 @@ public sealed class LeaseMovesTests
         Assert.All(_cluster.Nodes, node => Assert.Empty(node.Events));
         _cluster.Run(ReplicationTime);
 
-        // Both have term 2, and the higher node wins.
+        // Both have term 2, and the higher node id wins.
         Assert.Equal([(A.Id, 1), (C.Id, 2)], B.Listed.Select(presence => (presence.Node, presence.Term)).Order());
         Heal();
 
         Assert.Equal((C.Id, 2), OnlyHolder());
         Assert.All(_cluster.Nodes, node =>
-            Assert.All(node.Events, told =>
-                Assert.True(told.Kind == PresenceEventKind.Joined || told.Reason == LeaveReason.Replaced, $"{told}")
+            Assert.All(node.Events, change =>
+                Assert.True(change.Kind == PresenceEventKind.Joined || change.Reason == LeaveReason.Replaced, $"{change}")
             )
         );
     }
@@ -87,7 +88,7 @@ public sealed class LeaseMovesTests
         Assert.Equal((B.Id, 2), OnlyHolder());
         Assert.Equal(
             [(PresenceEventKind.Joined, B.Id, default), (PresenceEventKind.Left, A.Id, LeaveReason.Replaced)],
-            C.Events.Select(told => (told.Kind, told.Presence.Node, told.Reason))
+            C.Events.Select(change => (change.Kind, change.Presence.Node, change.Reason))
         );
     }
 
@@ -163,12 +164,12 @@ public sealed class LeaseMovesTests
     [InlineData(false)]
     public void Renewal_at_a_holder_that_is_about_to_yield_does_not_extend_the_lease(bool isNextInTime)
     {
-        const int Left = 8;
+        const int SecondsLeft = 8;
         TrackOnAAndIsolateIt();
         C.Renew(status => Assert.Equal(TrackStatus.Tracked, status));
         _cluster.Run(LeaseCluster.Duration / 2);
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _cluster.Run((LeaseCluster.Duration / 2) - (Left * Second));
+        _cluster.Run((LeaseCluster.Duration / 2) - (SecondsLeft * Second));
         A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
         _cluster.Heal();
         _cluster.RunUntil(() => A.Listed.All(presence => presence.Node == C.Id), "the old holder yields");
@@ -176,7 +177,7 @@ public sealed class LeaseMovesTests
 
         if (isNextInTime)
             A.Renew(status => Assert.Equal(TrackStatus.AlreadyTracked, status));
-        _cluster.Run(Left * Second);
+        _cluster.Run(SecondsLeft * Second);
         if (isNextInTime)
         {
             Assert.Equal((C.Id, 2), OnlyHolder());

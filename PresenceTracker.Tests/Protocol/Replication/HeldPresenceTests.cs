@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.Protocol.Replication;
 /// <summary>
 /// Tests held presences, which stay listed for their leave grace while their node is down. Each test starts with Ann and Bob held.
 /// </summary>
+/// <remarks>See "Terms" in docs/internals/protocol.md for dot, epoch and incarnation.</remarks>
 public sealed class HeldPresenceTests
 {
     private static readonly TimeSpan Grace = TimeSpan.FromHours(1);
@@ -44,7 +45,9 @@ public sealed class HeldPresenceTests
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
     }
 
-    /// <summary>A returned node is shown after at most one second, even if some of its data has not arrived yet.</summary>
+    /// <summary>
+    /// A returned node's presences are shown to readers after at most one second, even if some of its data has not arrived yet.
+    /// </summary>
     [Fact]
     public void Held_presence_stays_listed_if_its_update_arrives_after_the_node_is_shown()
     {
@@ -136,7 +139,7 @@ public sealed class HeldPresenceTests
     }
 
     [Fact]
-    public void Held_presences_leave_if_their_node_returns_with_an_empty_new_epoch()
+    public void Held_presences_leave_if_their_node_returns_with_a_restarted_empty_shard()
     {
         var left = Diffs(_core.Feed(new MembershipEffect.NodeReturned(new NodeRecord(Other, 0, [new ShardEpoch(0, 1, CompleteAt: 0)]))));
 
