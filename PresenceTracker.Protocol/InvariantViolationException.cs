@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol;
 
 /// <summary>
-/// Thrown when PresenceTracker detects an internal bug. No code handles it: the shard that throws it restarts in a new epoch, because its
-/// state can no longer be trusted.
+/// Thrown when PresenceTracker detects an internal bug. No code handles it: the shard that throws it restarts, because its state can no
+/// longer be trusted.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvariantViolationException(string message) : Exception(message)

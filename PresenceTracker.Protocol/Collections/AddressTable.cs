@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>
-/// A map from addresses to values. Lookups use a hash table, because every message needs one. Enumeration is in address order, because no
-/// order may depend on hashes.
+/// A map from addresses to values. Lookups use a hash table, because every message needs one. Enumeration is in address order, because hash
+/// order differs between processes, and a simulation must be repeatable.
 /// </summary>
 internal sealed class AddressTable<TValue>
 {

@@ -5,8 +5,9 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>
-/// One hash byte for each key of a leaf, stored in the leaf itself. A lookup scans these bytes together and then usually reads one string,
-/// instead of one for each step of a binary search. Swiss tables do the same (Benzaquen, Evlogimenos, Kulukundis and Perepelitsa, 2017).
+/// One hash byte for each key of a B+ tree leaf, stored in the leaf itself. A lookup scans these bytes together and then usually reads one
+/// string, instead of one for each step of a binary search. Swiss tables do the same (Benzaquen, Evlogimenos, Kulukundis and Perepelitsa,
+/// 2017).
 /// </summary>
 [InlineArray(CountMax)]
 internal struct KeyTags

@@ -4,7 +4,10 @@ using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Protocol.Collections;
 
-/// <summary>A hash table without enumeration. The core must not depend on hash order, and this type makes that impossible.</summary>
+/// <summary>
+/// A hash table without enumeration. Hash order differs between processes, so protocol code that depended on it could not be replayed in
+/// the simulator.
+/// </summary>
 internal sealed class LookupTable<TKey, TValue>(IEqualityComparer<TKey>? comparer = null)
     where TKey : notnull
 {

@@ -2,7 +2,10 @@ using System.Numerics;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>How the contexts are divided for a digest: by shard, then by a stable hash of the address.</summary>
+/// <summary>
+/// How the contexts are divided into buckets for a digest, the summary by which two nodes compare their state: by shard, then by a stable
+/// hash of the address.
+/// </summary>
 /// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 /// <param name="ShardCount">Shards of the cluster.</param>
 /// <param name="BucketsPerShard">A power of two, so that each bucket of a coarser grid is a union of buckets of a finer grid.</param>

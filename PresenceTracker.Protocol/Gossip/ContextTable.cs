@@ -3,7 +3,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The causal context of this node: its position on each live replica, and the hashes that compare it with a peer's context.
+/// Stores this node's context for each live replica, and the hashes that compare these contexts with a peer's. A replica is the data that
+/// one run of one shard on one node writes. Its context is the sequence number up to which this node has applied all of its operations.
 /// </summary>
 /// <remarks>
 /// The hash of a set is the XOR of its members' hashes, so an update costs two hashes whatever the number of replicas. A context of zero
@@ -33,7 +34,7 @@ internal sealed class ContextTable(int shardCount)
         }
     }
 
-    /// <summary>Whether a later epoch of the same shard of the same node is held.</summary>
+    /// <summary>Whether the table has a replica from a later epoch (run) of the same shard of the same node.</summary>
     public bool HasLaterEpoch(ReplicaId replica)
     {
         for (var i = FirstOf(replica.Node); i < _entries.Count && _entries.GetKeyAtIndex(i) is var held && held.Node == replica.Node; i++)

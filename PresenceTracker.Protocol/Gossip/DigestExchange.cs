@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Handles the messages of a digest round: one root hash, then a hash per shard and bucket, then the contexts of the unequal buckets.
-/// Equal states cost one hash and its response, whatever their size.
+/// Handles the messages of a digest round, in which two nodes compare their state: one root hash over all contexts, then a hash per shard
+/// and bucket, then the contexts of the unequal buckets. Equal states cost one hash and its response, whatever their size.
 /// </summary>
 /// <remarks>
 /// Follows the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts.
@@ -160,7 +160,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         ScheduleTimeout(peer, peer.PendingRequest, effects);
     }
 
-    // Retrying a request to a blocked peer would only fill the send buffers.
+    // A blocked peer is behind with acknowledging pushes. Retrying a request to it would only fill the send buffers.
     private static bool KeepsUp(Peer peer, MonotonicTime now) => !peer.IsSuspect && !peer.Window.IsBlocked(now);
 
     private static void ScheduleTimeout(Peer peer, DigestRequest request, List<GossipEffect> effects) =>
@@ -274,7 +274,8 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             effects.Add(new GossipEffect.ShowTarget(peer.Id, OwnContextsOf(peer, reading)));
         }
 
-        // The contexts of an unsynced peer are not a sync target. This node reads them again until the peer is synced.
+        // A peer that is not synced is still catching up itself, so its contexts do not show how far this node must catch up. This node
+        // reads them again until the peer is synced.
         var isTarget = reading.WasSynced && !sync.IsSynced;
         peer.Reading = isTarget || sync.IsSynced ? null : new DigestReading();
         if (isTarget)

@@ -3,10 +3,13 @@ using System.Text;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// As many of the wanted buckets, with their contexts, as fit into one message. The rest can follow later, because the absence of a replica
-/// means nothing.
+/// As many of the wanted buckets, with their contexts, as fit into one message. The rest can follow later, because the receiver concludes
+/// nothing from the absence of a replica.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>
+/// A context is the sequence number up to which a node has applied all of a replica's operations. A bucket is a group of contexts that
+/// nodes compare with one hash.
+/// </remarks>
 internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<ReplicaContext> Contexts)
 {
     // The incarnation, shard, epoch and context as varints, with their tags and lengths.

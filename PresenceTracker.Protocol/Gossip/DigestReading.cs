@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Reads all contexts of a peer, over as many messages as it takes. Buckets with equal hashes hold the same contexts as ours. The other
-/// buckets are read page by page.
+/// Reads all contexts of a peer, over as many messages as it takes. Contexts are compared in groups, called buckets. Buckets with equal
+/// hashes hold the same contexts as ours. The other buckets are read page by page.
 /// </summary>
 /// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class DigestReading
@@ -17,7 +17,7 @@ internal sealed class DigestReading
 
     public bool IsComplete => _unread is { Count: 0 };
 
-    /// <summary>Whether the peer has reported itself as synced in every message so far.</summary>
+    /// <summary>Whether the peer has reported itself as synced (caught up with the cluster) in every message so far.</summary>
     public bool WasSynced { get; private set; } = true;
 
     /// <summary>The contexts in the buckets that differed. In the other buckets, the peer's contexts equal ours.</summary>

@@ -1,8 +1,9 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Decides when to exchange digests, and with which peers. It uses push-pull with random peers, because pull reduces the number of outdated
-/// nodes faster and faster, while push alone slows down (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", 1987).
+/// Decides when to exchange digests (summaries of a node's state, starting with one root hash), and with which peers. It uses push-pull
+/// with random peers, because pull reduces the number of outdated nodes faster and faster, while push alone slows down (Demers et al.,
+/// "Epidemic Algorithms for Replicated Database Maintenance", 1987).
 /// </summary>
 /// <remarks>
 /// Deviation: rounds stop when nothing has changed for a while, so that the traffic of an idle cluster does not depend on the fan-out.
@@ -15,16 +16,17 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     private const double Jitter = 0.2;
 
     /// <summary>
-    /// Rounds are this many times slower over the overlay (our choice). There a change takes several hops, and a broadcast repairs itself
-    /// within half a second on a LAN. Rounds that fast would fetch dots that are already in flight (measured: 80 % more dots).
+    /// Rounds are this many times slower in a large cluster, where each node gossips with a few neighbors (the overlay). There a change
+    /// takes several hops, and a broadcast repairs itself within half a second on a LAN. Rounds that fast would fetch dots that are already
+    /// in flight (measured: 80 % more dots).
     /// </summary>
     public const int OverlaySlowdown = 5;
 
-    // Every tenth round (every 10 s, our choice) also includes a peer that is not a neighbor. This reaches groups of nodes that get no
+    // Every tenth round (every 10 s by default) also includes a peer that is not a neighbor. This reaches groups of nodes that get no
     // broadcasts because they are linked only to each other.
     private const int RoundsPerNonNeighbor = 10;
 
-    // While all pushes are acknowledged, only every fifth round (once a second, our choice) sends digests. It finds changes that were lost
+    // While all pushes are acknowledged, only every fifth round (once a second by default) sends digests. It finds changes that were lost
     // unnoticed, because the link from their sender is broken while other links work.
     private const int RoundsPerRoutineDigest = 5;
 
@@ -142,8 +144,8 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
             || now - _lastLossSignal < state.Options.IdleAfter;
         if (mayBeBehind)
         {
-            // Skip blocked peers: they get a root hash on each beat, and more would only fill the send buffers. A node that is not synced
-            // yet chooses among all peers, not only its neighbors.
+            // Skip peers that are behind with acknowledging pushes: they get a root hash every BeatInterval, and more would only fill the
+            // send buffers. A node that is not synced yet chooses among all peers, not only its neighbors.
             return state.Peers.Choose(state.Options.FanOut, peer =>
                 peer.AcceptsPushes(now) && (state.Peers.IsNeighbor(peer) || !sync.IsSynced)
             );

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>Estimates an upper bound on the wire size of dots. Flow control needs only the order of magnitude.</summary>
+/// <summary>Estimates an upper bound on the wire size of a replication message. Flow control needs only the order of magnitude.</summary>
 internal static class DotsSize
 {
     // The envelope, the range, the incarnation and the message's own number.

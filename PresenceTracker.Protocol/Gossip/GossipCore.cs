@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Decides which pushes, digests and pulls to send to which peers, so that all nodes converge on the same contexts. It knows only contexts.
-/// The shards hold the presences.
+/// Decides what to send to which peers so that all nodes converge: pushes carry new changes, digests summarize a node's state, and pulls
+/// request missing changes. It knows only contexts: how far each replica's operations are applied. The shards hold the presences.
 /// </summary>
 /// <remarks>
 /// Not thread-safe: one actor owns it. Only the membership adds and removes peers and replicas. A message from or about an unknown node
@@ -248,8 +248,8 @@ public sealed class GossipCore
     }
 
     /// <summary>
-    /// Sends a local change to every peer that keeps up. In a full mesh receivers do not forward it. If the overlay has neighbors, it
-    /// broadcasts the change to all nodes instead.
+    /// Sends a local change to every peer that keeps up. In a full mesh receivers do not forward it. In a large cluster, this node instead
+    /// broadcasts the change through its overlay neighbors, which forward it.
     /// </summary>
     private void Push(ImmutableArray<Dots> deltas, MonotonicTime now, List<GossipEffect> effects)
     {

@@ -3,7 +3,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>An action that the gossip core asks its caller to execute.</summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context, dot and epoch.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. A context is the sequence number up to which a node has applied all
+/// of a replica's operations. Nodes compare their contexts by exchanging digests, which start with one root hash over all contexts.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipEffect
 {
@@ -25,11 +28,14 @@ public abstract record GossipEffect
     /// </param>
     public sealed record DeliverDots(Dots Dots, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect;
 
-    /// <summary>Broadcasts this local change over the overlay. Occurs only while the overlay has neighbors.</summary>
+    /// <summary>
+    /// Broadcasts this local change over the overlay, the neighbor links of a large cluster. Occurs only while the overlay has neighbors.
+    /// </summary>
     public sealed record Publish(Dots Dots) : GossipEffect;
 
     /// <summary>
-    /// Asks the shard for its dots beyond the position. It answers with <see cref="GossipInput.PullServed"/>, in at most four parts.
+    /// Asks the shard for the changes that a peer at this position lacks. It answers with <see cref="GossipInput.PullServed"/>, in at most
+    /// four parts.
     /// </summary>
     public sealed record ServePull(NodeId To, ulong Token, ReplicaId Replica, PullPosition Position) : GossipEffect;
 
@@ -49,13 +55,13 @@ public abstract record GossipEffect
     public sealed record BecameSynced(bool Alone) : GossipEffect;
 
     /// <summary>
-    /// Digest rounds have stopped, and probes carry this root hash until the next such effect. A null root hash means that rounds have
-    /// resumed and probes carry no root hash.
+    /// Digest rounds have stopped because nothing changes. The failure detector's probes carry this root hash until the next such effect. A
+    /// null root hash means that rounds have resumed and probes carry no root hash.
     /// </summary>
     public sealed record IdleRootChanged(ulong? Root) : GossipEffect;
 
     /// <summary>
-    /// A digest named an unknown replica of a known peer. A shard of that peer may have begun an epoch that this node has not learned of.
+    /// A digest named an unknown replica of a known peer. A shard of that peer may have restarted without this node learning of it.
     /// </summary>
     public sealed record UnknownReplicaSeen(ReplicaId Replica) : GossipEffect;
 
@@ -71,7 +77,8 @@ public abstract record GossipTimer(ulong Token)
     public sealed record Round(ulong Token) : GossipTimer(Token);
 
     /// <summary>
-    /// Fires every <see cref="GossipOptions.BeatInterval"/>. The core then sends its root hash to each blocked or suspect peer.
+    /// Fires every <see cref="GossipOptions.BeatInterval"/>. The core then sends its root hash to each peer that is suspect or behind with
+    /// acknowledging pushes.
     /// </summary>
     public sealed record Beat(ulong Token) : GossipTimer(Token);
 

@@ -4,7 +4,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>An input of the gossip core.</summary>
-/// <remarks>"Dots" are a range of one replica's changes to its presences.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. "Dots" are a range of its changes. Nodes push new dots, compare
+/// digests (summaries of their state), and pull the dots that they lack.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipInput
 {
@@ -60,7 +63,10 @@ public abstract record GossipInput
     /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier dots are missing.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 
-    /// <summary>A peer's probe, or its response to a probe, carried a root hash that differs from this node's idle root hash.</summary>
+    /// <summary>
+    /// A peer's probe, or its response to a probe, carried a root hash that differs from this node's. The root hash covers a node's whole
+    /// state, and probes carry it while digest rounds are stopped.
+    /// </summary>
     public sealed record RootDiffers(NodeId Peer) : GossipInput;
 
     /// <summary>

@@ -3,7 +3,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>A message between the gossip cores of two nodes. Each subtype is part of the wire format.</summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. "Dots" are a range of its changes. A context is the sequence number
+/// up to which a node has applied all of a replica's operations.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipMessage
 {
@@ -24,7 +27,7 @@ public abstract record GossipMessage
     /// The number of the last push to this peer if an acknowledgement is overdue, else 0. Messages between two nodes stay in order, so the
     /// receiver knows that any missing push up to this number is lost, and acknowledges it. This also repeats a lost acknowledgement.
     /// </param>
-    /// <param name="Synced">Whether the sender is synced.</param>
+    /// <param name="Synced">Whether the sender is synced: it has caught up with the cluster since it started.</param>
     public sealed record DigestRoot(ulong Root, ulong LastPush, bool Synced) : GossipMessage;
 
     /// <summary>The response to an equal root hash: nothing to do.</summary>

@@ -1,7 +1,10 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>The options of the gossip core.</summary>
-/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
+/// <remarks>
+/// Nodes push new changes, compare digests in rounds, and pull what they lack. A digest summarizes a node's contexts: for each replica (one
+/// run of one shard on one node), the sequence number up to which the node has applied all operations.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GossipOptions
 {
@@ -47,8 +50,8 @@ public sealed record GossipOptions
     public TimeSpan PushAgeMax { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Longest wait before handled pushes are acknowledged. Default 250 ms (our choice): a quarter of <see cref="PushAgeMax"/>. At ten
-    /// changes a second, three changes share an acknowledgement. With 50 ms, each change had its own.
+    /// Longest wait before handled pushes are acknowledged. Default 250 ms: a quarter of <see cref="PushAgeMax"/>. At ten changes a second,
+    /// three changes share an acknowledgement. With 50 ms, each change had its own.
     /// </summary>
     public TimeSpan AckDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 
@@ -74,8 +77,9 @@ public sealed record GossipOptions
     public int DigestBytesMax { get; init; } = 56 * 1024;
 
     /// <summary>
-    /// How long nodes that see only unsynced peers wait for more seeds before the oldest declares itself synced. Also how long a joining
-    /// node waits for an unknown replica that a digest names, if the replica's node is not a peer. Default 2 s: two tries of the handshake.
+    /// How long nodes that see only unsynced peers (peers that have not caught up with the cluster yet) wait for more seeds before the
+    /// oldest declares itself synced. Also how long a joining node waits for an unknown replica that a digest names, if the replica's node
+    /// is not a peer. Default 2 s: two tries of the handshake.
     /// </summary>
     public TimeSpan AgreementWait { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -2,8 +2,8 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A pull that was sent and whose response is not fully applied yet.</summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
+/// <summary>A pull (a request for missing changes) that was sent and whose response is not fully applied yet.</summary>
+/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan timeout, MonotonicTime now)
 {
     private Dots? _lastPart;
@@ -36,7 +36,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     }
 
     /// <summary>
-    /// Whether the response is complete and the shard has applied all of it. Pulling again before that would fetch the same dots twice.
+    /// Whether the response is complete and the shard has applied all of it. Pulling again before that would fetch the same changes twice.
     /// </summary>
     public bool IsAppliedAt(PullPosition position)
     {
@@ -45,8 +45,8 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
             return _isAnswered;
         }
 
-        // A delta advances the context. A chunk extends the covered range, but the chunk that completes a catch-up advances the context
-        // past itself instead.
+        // A delta (a range of operations) advances the context. A chunk (a part of a snapshot) extends the covered range, but the chunk
+        // that completes a catch-up advances the context past itself instead.
         return part.IsDelta
             ? position.Context >= part.AsOf
             : position.CoveredTo >= part.To || position.Context >= Math.Max(part.To, from.Context + 1);

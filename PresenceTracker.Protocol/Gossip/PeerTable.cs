@@ -9,7 +9,7 @@ internal sealed class PeerTable(Prng prng)
 
     public int Count => _peers.Count;
 
-    /// <summary>The neighbors in the overlay, or null in a full mesh.</summary>
+    /// <summary>The few peers that this node gossips with in a large cluster, or null if it gossips with all peers.</summary>
     public ImmutableArray<NodeId>? Neighbors { get; set; }
 
     public IEnumerable<Peer> All => _peers.Values;
@@ -33,7 +33,9 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
 
     public bool IsSuspect { get; set; }
 
-    /// <summary>Whether the peer's last digest message said that it is synced. Null if it has sent none yet.</summary>
+    /// <summary>
+    /// Whether the peer's last digest message said that it is synced (caught up with the cluster). Null if it has sent none yet.
+    /// </summary>
     public bool? IsSynced { get; set; }
 
     /// <summary>When the peer last sent its root hash; null if it never has.</summary>
@@ -59,8 +61,8 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     public bool IsFirstDigestRead { get; set; }
 
     /// <summary>
-    /// Whether the peer's contexts are part of this node's sync target. A peer that returns from down is a new object, so this node reads
-    /// it again.
+    /// Whether the peer's contexts are part of the target that this node must reach to be synced. A peer that returns from down is a new
+    /// object, so this node reads it again.
     /// </summary>
     public bool IsInTarget { get; set; }
 

@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>Answers the pulls of peers with dots from the shards.</summary>
+/// <summary>Answers pulls, the requests of peers for changes that they lack, with data from the shards.</summary>
 internal sealed class PullServer(PeerTable peers, ContextTable contexts)
 {
     public void OnPull(Peer peer, GossipMessage.Pull pull, List<GossipEffect> effects)

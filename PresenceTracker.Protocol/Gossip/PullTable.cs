@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Tracks the replicas on which this node lags, and pulls them. Each replica has at most one outstanding pull, and the total is bounded.
-/// The receiver drives the transfer, so it never gets more than it asked for.
+/// Tracks the replicas on which this node lags, and pulls (requests) their missing changes from peers. Each replica has at most one
+/// outstanding pull, and the total is bounded. The receiver drives the transfer, so it never gets more than it asked for.
 /// </summary>
 /// <remarks>
 /// If a small response does not arrive, the node retries soon, with another source if there is one: fetching a few changes twice costs
@@ -165,7 +165,7 @@ internal sealed class PullTable(GossipState state)
         EndPull(replica, wanted, now, effects);
     }
 
-    /// <summary>Drops a source that did not deliver. This node asks it again only after a new offer.</summary>
+    /// <summary>Drops a source that did not deliver. This node asks it again only after it reports once more that it is ahead.</summary>
     private void DropSource(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
     {
         wanted.Remove(wanted.Pull!.Peer);

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The receiver's side of flow control for the pushes from one peer. It cumulatively acknowledges the pushes that the shards have handled.
-/// Shards finish in any order, so the acknowledgement stops before the lowest unhandled push.
+/// The receiver's side of flow control for the pushes (messages with new changes) from one peer. It cumulatively acknowledges the pushes
+/// that the shards have handled. Shards finish in any order, so the acknowledgement stops before the lowest unhandled push.
 /// </summary>
 /// <remarks>
 /// Messages between two nodes stay in order, so a skipped number means that the push is lost. A number that does not increase means that
@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// </remarks>
 internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSource tokens)
 {
-    // More pushes than a window can hold, even if all have the minimum size.
+    // More pushes than the sender's flow control window can hold, even if all have the minimum size.
     private const int UnhandledMax = 8_192;
 
     private readonly SortedDictionary<ulong, int> _unhandled = [];

@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
 /// The sender's side of flow control for the pushes to one peer. Akka.Remote has no flow control and buffers without bound, so a peer that
-/// does not acknowledge gets no more pushes. The digests repair what it misses.
+/// does not acknowledge gets no more pushes. It catches up later, when gossip compares the state of the nodes.
 /// </summary>
 internal sealed class PushWindow(GossipOptions options)
 {
@@ -18,7 +18,7 @@ internal sealed class PushWindow(GossipOptions options)
     /// <summary>Whether <see cref="IsOpen"/> would return false. Has no side effects.</summary>
     public bool IsBlocked(MonotonicTime now) => _isClosed || IsOlder(now, options.PushAgeMax);
 
-    /// <summary>Whether an acknowledgement is more than a round late, so that the acknowledgement or the push may be lost.</summary>
+    /// <summary>Whether an acknowledgement is more than a gossip round late, so that the acknowledgement or the push may be lost.</summary>
     public bool IsOverdue(MonotonicTime now) => IsOlder(now, options.AckDelay + options.RoundInterval);
 
     /// <summary>Returns the number of the last push if the window is closed or an acknowledgement is overdue, else 0.</summary>

@@ -3,7 +3,10 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <summary>
 /// Tracks the replicas for which peers have reported more operations than this node has applied: how many are missing, and since when.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. A context is the sequence number up to which a node has applied all
+/// of a replica's operations.
+/// </remarks>
 internal sealed class ReplicationLag(ContextTable contexts)
 {
     private readonly SortedDictionary<ReplicaId, Missing> _missing = [];
@@ -27,7 +30,7 @@ internal sealed class ReplicationLag(ContextTable contexts)
     /// <summary>The highest context that a peer has reported, or 0 if nothing is known to be missing.</summary>
     public ulong HighestReported(ReplicaId replica) => _missing.TryGetValue(replica, out var missing) ? missing.Reported : 0;
 
-    /// <summary>Records that a shard has applied dots of the replica.</summary>
+    /// <summary>Records that a shard has applied operations of the replica.</summary>
     public void OnApplied(ReplicaId replica, ulong context, MonotonicTime now)
     {
         if (!_missing.TryGetValue(replica, out var known))

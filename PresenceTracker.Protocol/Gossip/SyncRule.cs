@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Decides when this node counts as synced: when it has everything that synced peers had when it joined, when nodes that all start fresh
-/// agree on it, or when it is alone. Once synced, it stays synced.
+/// Decides when this node counts as synced (caught up with the cluster): when it has everything that synced peers had when it joined, when
+/// nodes that all start fresh agree on it, or when it is alone. Once synced, it stays synced.
 /// </summary>
 /// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class SyncRule(GossipState state)
@@ -82,8 +82,8 @@ internal sealed class SyncRule(GossipState state)
     }
 
     /// <summary>
-    /// Removes the replica from the target. If its node is still a peer, a shard has restarted on this node or on that one. This node then
-    /// reads all peers again, because the target lost the context that it had to reach.
+    /// Removes the replica from the target, the contexts that this node must reach. If its node is still a peer, a shard has restarted on
+    /// this node or on that one. This node then reads all peers again, because the target lost the context that it had to reach.
     /// </summary>
     public void ReplicaRemoved(ReplicaId replica)
     {

@@ -6,7 +6,10 @@ namespace PresenceTracker.Protocol.Gossip;
 /// The contexts that a new node must reach before it is synced: the pointwise maximum of the contexts that synced peers had when they were
 /// first read. It ignores their later changes, so that the target does not keep moving.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. A context is the sequence number up to which a node has applied all
+/// of a replica's operations.
+/// </remarks>
 internal sealed class SyncTarget(GossipState state)
 {
     private readonly SortedDictionary<ReplicaId, (ulong Context, MonotonicTime ReadAt)> _missing = [];
@@ -20,9 +23,9 @@ internal sealed class SyncTarget(GossipState state)
     }
 
     /// <summary>
-    /// A message omits a presence that was updated after its range, so a node that loads that range must also reach the message's horizon.
-    /// Messages that begin at or above the target leave it alone. The first range of a replica can arrive before the replica is in the
-    /// target.
+    /// Raises the target to the message's horizon, the highest version of the replica that its sender knew. The message omits presences
+    /// that were updated after its range, so this node also needs those updates. Messages that begin at or above the target leave it alone.
+    /// The first range of a replica can arrive before the replica is in the target.
     /// </summary>
     public void Extend(Dots dots, MonotonicTime now)
     {

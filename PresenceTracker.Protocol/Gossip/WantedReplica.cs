@@ -20,7 +20,8 @@ internal sealed class WantedReplica
     public PullSource? Get(NodeId peer) => Has(peer) ? _sources.Find(source => source.Peer == peer) : null;
 
     /// <summary>
-    /// Records a new or repeated offer. Keeps the peer's timeout count, because its gossip may work while its shard hangs.
+    /// Records an offer: a peer's report that it has reached this context. Keeps the peer's timeout count, because its gossip may work
+    /// while its shard hangs.
     /// </summary>
     public void Add(NodeId peer, ulong context)
     {

@@ -6,8 +6,8 @@ using PresenceTracker.Protocol.Topology;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Starts the parts of a node once its identity is final, forwards membership decisions to them, and lets crashed shards restart in their
-/// next epoch.
+/// Starts the parts (actors) of a node once the handshake has confirmed its id, forwards membership decisions to them, and lets crashed
+/// shards restart. Each run of a shard is called an epoch.
 /// </summary>
 /// <param name="directory">Only this part writes to the directory.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -127,7 +127,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    /// <summary>Restarts every shard in a new epoch, because this node has raised its incarnation.</summary>
+    /// <summary>Restarts every shard in a new epoch, because this node has raised its incarnation and so has a new id.</summary>
     private void Reincarnate(MembershipEffect.IncarnationRaised raised, IPartContext context)
     {
         context.Tell(Part.Heartbeat, raised);

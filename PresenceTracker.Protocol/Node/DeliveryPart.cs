@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Messages;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>Delivers callers' messages to other nodes, and follows the membership to know which nodes are reachable.</summary>
-/// <param id="self">This node, with its initial start counter.</param>
+/// <param name="self">This node, with its initial start counter.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 {

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Runs <see cref="GossipCore"/>, and routes its effects to the shards and the other parts.</summary>
+/// <summary>Runs <see cref="GossipCore"/>, and routes its effects to the shards and the other parts (actors) of the node.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
 {

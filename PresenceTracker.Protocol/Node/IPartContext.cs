@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// A part's only access to the outside. In production the context is an actor, which has its own mailbox and shares the threads of a
-/// dispatcher. In the simulator it is a mailbox on virtual time. A part handles one message at a time, and messages from one part to
-/// another keep their order.
+/// A part is a component of a node, such as a shard. This context is its only access to the outside. In production the context is an actor,
+/// which has its own mailbox and shares the threads of a dispatcher. In the simulator it is a mailbox on virtual time. A part handles one
+/// message at a time, and messages from one part to another keep their order.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPartContext

@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Node;
 /// nodes to this node's shards.
 /// </summary>
 /// <param name="self">This node. Its start counter does not matter.</param>
-/// <param name="nextRef">Returns a ref that no presence has yet.</param>
+/// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount, Func<string> nextRef)
 {

@@ -6,7 +6,8 @@ using PresenceTracker.Protocol.Topology;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Runs <see cref="TopologyCore"/>, reports the current neighbors to gossip and membership, and broadcasts their messages.
+/// Runs <see cref="TopologyCore"/>, reports the current neighbors to gossip and membership, and broadcasts their messages. In a large
+/// cluster, each node gossips with only a few neighbors, and these links form the overlay.
 /// </summary>
 /// <param name="encode">Encodes a broadcast of this node: <see cref="Dots"/> or a <see cref="MembershipMessage.Announcement"/>.</param>
 /// <param name="decode">

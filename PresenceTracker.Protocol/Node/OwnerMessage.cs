@@ -36,7 +36,7 @@ public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operati
 /// this shard.
 /// </summary>
 /// <param name="owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
-/// <param name="isConnectionLost">Whether the owner's presences are held for their leave grace. Otherwise they end immediately.</param>
+/// <param name="isConnectionLost">Whether the owner's presences stay listed for their leave grace. Otherwise they end immediately.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) : ShardRequest([])
 {
@@ -64,7 +64,7 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
         }
         else
         {
-            // OwnersPart already knows every presence that the epoch tracked, and every track that was still pending has failed.
+            // OwnersPart already knows every presence that the epoch tracked, and every track call that was still pending has failed.
             context.Tell(Part.Owners, this);
         }
     }

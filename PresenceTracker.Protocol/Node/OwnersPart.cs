@@ -7,13 +7,13 @@ namespace PresenceTracker.Protocol.Node;
 /// crashed shard its local presences back.
 /// </summary>
 /// <remarks>
-/// The notice of a lost connection passes through each shard, so it arrives after every track that the connection requested. The shard then
-/// holds or ends those presences, but not any that were tracked later.
+/// The notice of a lost connection passes through each shard, so it arrives after every track call of that connection. The shard then ends
+/// those presences or starts their leave grace. Presences that were tracked later are not affected.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OwnersPart(int shardCount)
 {
-    // The shard handles a batch in one batch. A batch is small enough not to delay other messages.
+    // The most operations in one message to a shard. The shard handles them at once, so more would delay its other messages.
     private const int BatchMax = 1_000;
 
     private readonly OwnedPresences _owned = new(shardCount);
@@ -70,7 +70,8 @@ public sealed class OwnersPart(int shardCount)
         {
             // Handle a track call even if the presence did not change, because the call may have renewed a lease.
             case WriteOperation.Track { Actor: { } actor } when result.Presence is { } presence:
-                // Watch on every track. If the actor has stopped meanwhile, ActorStopped arrives again and ends this presence too.
+                // Watch the actor on every track call. If the actor has stopped meanwhile, ActorStopped arrives again and ends this
+                // presence too.
                 context.Watch(actor);
                 _owned.Put(presence, actor);
                 break;
@@ -129,7 +130,7 @@ public sealed class OwnersPart(int shardCount)
         var byIsEnding = _owned.OfShard(shard).ToLookup(owned => owned.IsEnding);
         foreach (var ending in byIsEnding[true])
         {
-            // The shard was asked to end this presence before it crashed, so the next epoch must not list it again.
+            // The shard was asked to end this presence before it crashed, so the restarted shard must not list it again.
             Remove(ending.Presence.Id, context);
         }
 

@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Runs one shard through all its epochs. Passes incoming messages to the replication core, and routes the core's effects to the other
-/// parts.
+/// Runs one shard through all its epochs (each restart begins a new epoch). Passes incoming messages to the replication core, and routes
+/// the core's effects to the other parts.
 /// </summary>
 /// <remarks>
 /// If a shard crashes on a request, that request fails, and the other requests of the batch go to the next epoch. If it crashes after
@@ -167,8 +167,8 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     }
 
     /// <summary>
-    /// Adds the request to the batch, which the shard executes in one batch. The first request puts <see cref="EndOfBatch"/> at the end of
-    /// the mailbox. So the batch collects the requests that have already arrived, and a single request does not wait.
+    /// Adds the request to the next batch. The first request puts <see cref="EndOfBatch"/> at the end of the mailbox. So the batch collects
+    /// the requests that have already arrived, and a single request does not wait.
     /// </summary>
     private void AddToBatch(ShardRequest request, IPartContext context)
     {

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Keeps the requests that this epoch has not answered. Numbers each request for the core, and collects the results that
+/// Keeps the requests that this epoch (run) of the shard has not answered. Numbers each request for the core, and collects the results that
 /// <see cref="OwnersPart"/> needs.
 /// </summary>
 internal sealed class ShardRequests

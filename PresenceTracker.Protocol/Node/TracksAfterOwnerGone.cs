@@ -34,7 +34,7 @@ internal sealed class TracksAfterOwnerGone
         }
     }
 
-    /// <summary>Forgets the tracks of a request that the shard has rejected.</summary>
+    /// <summary>Forgets the track operations of a request that the shard has rejected.</summary>
     public void Reject(ShardRequest request) => ForEachTrack(request, (ids, id) => ids.Remove(id));
 
     /// <summary>Leaves out the presences that callers have tracked since the notice went to <see cref="OwnersPart"/>.</summary>

@@ -84,11 +84,11 @@ public sealed class Presence
         meta.Utf8.Span.CopyTo(_text.AsSpan(MetaStart));
     }
 
-    /// <summary>The replica that wrote it.</summary>
+    /// <summary>The replica (one run of one shard on one node) that wrote the presence.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ReplicaId Replica { get; }
 
-    /// <summary>The replica's sequence number of the track or update that wrote it.</summary>
+    /// <summary>The replica's sequence number of the operation that tracked or last updated the presence.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ulong Dot { get; }
 
@@ -184,7 +184,7 @@ public sealed class Presence
         Topic == other.Topic && Key == other.Key && OwnerUtf8.Span.SequenceEqual(other.OwnerUtf8.Span);
 
     /// <summary>
-    /// Whether both presences look the same to readers. A new epoch of a shard rewrites the dots, but nothing that a reader sees.
+    /// Whether both presences look the same to readers. A restarted shard renumbers its presences, but changes nothing that a reader sees.
     /// </summary>
     internal bool LooksSameToReaders(Presence other) =>
         RefUtf8.Span.SequenceEqual(other.RefUtf8.Span) && HasSameId(other) && Meta.StructurallyEquals(other.Meta);

@@ -1,8 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Computes the flush window that keeps the deltas of all nodes within a budget. Every node receives every delta, so with a fixed window
-/// its message rate would grow with the number of writers.
+/// Computes the flush window: how long a shard collects its changes before it sends them as one message, a delta. The window keeps the
+/// deltas of all nodes within a budget. Every node receives every delta, so with a fixed window its message rate would grow with the number
+/// of writers.
 /// </summary>
 /// <remarks>
 /// As in RTCP (RFC 3550 §6.2), each sender scales its interval with the number of senders that it receives from. With n writers, a window

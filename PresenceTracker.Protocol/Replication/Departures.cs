@@ -17,7 +17,7 @@ internal sealed class Departures
     /// <param name="dot">The latest known dot of the presence: its own, or the dot of an update whose entry has not arrived.</param>
     public void Await(Presence presence, ulong dot, bool isShown) => Add(new Departure(presence, dot, IsAwaited: true, isShown));
 
-    /// <summary>Remembers that every dot of the presence below <paramref name="dot"/> is dead.</summary>
+    /// <summary>Remembers that every dot of the presence below <paramref name="dot"/> is dead (updated or removed).</summary>
     public void MarkDead(Presence presence, ulong dot) => Add(new Departure(presence, dot, IsAwaited: false, IsShown: false));
 
     /// <summary>Whether a later dot of the same id is known.</summary>

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// tracked or last updated a presence. The message carries exactly the entries that were live at V and have a dot in (from, to]. A delta
 /// also carries the removals in that range; a chunk is a part of a snapshot and carries none.
 /// </summary>
-/// <param name="Replica">The replica that wrote the dots.</param>
+/// <param name="Replica">The replica (one run of one shard on one node) that wrote the dots.</param>
 /// <param name="From">Lower end of the range, exclusive.</param>
 /// <param name="To">Upper end of the range, inclusive.</param>
 /// <param name="AsOf">The version V of the replica that the entries show; at least <paramref name="To"/>.</param>

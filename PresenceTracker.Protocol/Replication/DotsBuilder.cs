@@ -1,7 +1,10 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>Makes the messages that bring a peer up to date on one replica, none of them larger than the limit.</summary>
-/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
+/// <remarks>
+/// A delta carries a range of operations, including removals. A chunk is a part of a snapshot. A context is the sequence number up to which
+/// a node has applied all of a replica's operations.
+/// </remarks>
 internal static class DotsBuilder
 {
     // About the number of entries that fit into one message.
@@ -32,7 +35,8 @@ internal static class DotsBuilder
                 return parts.ToImmutable();
             }
 
-            // At the next pull the log may no longer reach back this far, and the chunks sent so far would be wasted.
+            // The deltas do not fit into one response, so continue with chunks. At the next pull the log may no longer reach back this far,
+            // and the chunks sent so far would be wasted.
             parts.Clear();
         }
 

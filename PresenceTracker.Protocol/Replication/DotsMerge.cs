@@ -1,8 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Applies "dots (from, to], as of V" to the stored state of a replica, in O(message). The merge is commutative, associative and
-/// idempotent, because only the replica writes its sequences.
+/// Merges a received message into the stored state of a replica, in O(message). The message describes the dots (operation numbers) in
+/// (from, to] as they were at version V of the replica. The merge is commutative, associative and idempotent, because only the replica
+/// numbers its operations.
 /// </summary>
 /// <remarks>
 /// After "An Optimized Conflict-free Replicated Set" (Bieniusa et al., 2012) and "Delta State Replicated Data Types" (Almeida, Shoker and
@@ -221,9 +222,9 @@ internal static class DotsMerge
     }
 
     /// <summary>
-    /// Runs when every dot up to the horizon is covered as of some version. An entry that was live at the horizon already lay in its range
-    /// when that range was covered, so it is stored. A presence that is not stored has therefore left. The ranges may still differ in age
-    /// and contain entries that have died since, but no update that readers wait for can still arrive.
+    /// Runs when every dot up to the horizon (the replica's highest known version) is covered as of some version. An entry that was live at
+    /// the horizon already lay in its range when that range was covered, so it is stored. A presence that is not stored has therefore left.
+    /// The ranges may still differ in age and contain entries that have died since, but no update that readers wait for can still arrive.
     /// </summary>
     private static void Settle(ReplicaState replica, Listing listing)
     {

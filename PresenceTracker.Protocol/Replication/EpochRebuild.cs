@@ -7,7 +7,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// the remote state that readers saw before. Until then, readers keep the state of the previous epoch, and writes wait, because they
 /// would miss earlier presences.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>
+/// An epoch is one run of a shard, until it restarts. A context is the sequence number up to which a node has applied all of a replica's
+/// operations.
+/// </remarks>
 internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
 {
     private readonly SortedDictionary<ReplicaId, ulong> _targets = [];

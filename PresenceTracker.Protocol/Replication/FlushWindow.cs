@@ -49,7 +49,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
         (set.FlushedTo, _end) = (set.Context, NextEnd(now));
         reports.Report(set.Self, effects);
 
-        // Empty if one window had more writes than the log holds. The peers then catch up through the digests.
+        // Empty if one window had more writes than the log holds. The peers then catch up when gossip next compares their state with ours.
         if (!deltas.IsEmpty)
         {
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.LocalChange(deltas)));

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Presences that are held because their connection broke, their node is gone, or their successor has not arrived yet. They stay listed
-/// until a deadline, or until another presence takes their place.
+/// Presences that are held because their connection broke, their node is gone, or the presence that replaces them has not arrived yet. They
+/// stay listed until a deadline, or until another presence takes their place.
 /// </summary>
 internal sealed class Holds
 {
@@ -80,7 +80,7 @@ internal sealed class Holds
         return true;
     }
 
-    /// <summary>Removes and returns out one hold whose grace is over, with the reason for its leave.</summary>
+    /// <summary>Removes and returns one hold whose grace is over, with the reason for its leave.</summary>
     public bool TryTakeExpired(MonotonicTime now, out Presence presence, out LeaveReason reason)
     {
         foreach (var ((deadline, _), held) in _byDeadline)

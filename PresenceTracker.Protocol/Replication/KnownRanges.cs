@@ -1,15 +1,15 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// What a receiver knows of one replica: disjoint ranges of dots in dot order, each with the version as of which it is known. In the steady
-/// state there is one range, (0, context] as of context. There are more only during a catch-up.
+/// What a receiver knows of one replica: disjoint ranges of dots (operation numbers) in dot order, each with the version as of which it is
+/// known. In the steady state there is one range, (0, context] as of context. There are more only during a catch-up.
 /// </summary>
 /// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
 internal sealed class KnownRanges
 {
     /// <summary>
-    /// Chunks come in order from one peer, so a catch-up has a handful of ranges. At this limit the receiver accepts only messages that
-    /// begin within the contiguous known dots. Pulls ask for exactly those messages, and they fill the gaps.
+    /// Snapshot chunks come in order from one peer, so a catch-up has a handful of ranges. At this limit the receiver accepts only messages
+    /// that begin within the contiguous known dots. Pulls ask for exactly those messages, and they fill the gaps.
     /// </summary>
     public const int RangesMax = 1_024;
 

@@ -10,8 +10,9 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="untrackOwn">Untracks a local presence that ends without a caller's request, so that the peers learn of the end.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)
 {
-    // A presence waits for its successor for its leave grace, within these bounds. We estimate that the minimum covers a busy node, and
-    // the maximum a lost push. A longer wait would list users who have left, because the successor may have ended unseen.
+    // A presence waits for its successor (the presence that replaces it) for its leave grace, within these bounds. We estimate that the
+    // minimum covers a busy node, and the maximum a lost push. A longer wait would list users who have left, because the successor may have
+    // ended unseen.
     private static readonly TimeSpan SuccessorWaitMin = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SuccessorWaitMax = TimeSpan.FromSeconds(2);
 
@@ -100,7 +101,10 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         ResolveLeaseConflict(presence);
     }
 
-    /// <summary>Returns the highest lease term for this id, or 0 if no lease with this id is known.</summary>
+    /// <summary>
+    /// Returns the highest lease term for this id, or 0 if no lease with this id is known. The term rises each time another node takes the
+    /// lease over.
+    /// </summary>
     public int HighestTermOf(PresenceId id)
     {
         var highest = 0;
@@ -128,7 +132,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             Leave(presence, hidden.Reason);
             if (presence.Term > 0 && _superseded.Count > 0 && NewestOf(presence) is { } newest)
             {
-                // The holder of the newest remaining presence may never have learned of the presence that just left.
+                // The newest remaining presence no longer counts as superseded. Its node may never have learned of the presence that just
+                // left, and would then never end its own.
                 _superseded.Remove(newest);
             }
         }

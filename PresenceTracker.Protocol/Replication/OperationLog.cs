@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The removals of one replica with a sequence in (<see cref="Start"/>, context], without a gap. A node serves deltas only from where its
-/// log begins. For older positions it serves chunks.
+/// The removals of one replica with a sequence number in (<see cref="Start"/>, context], without a gap. A node can send a peer the
+/// operations that it lacks (deltas) only from where the log begins. A peer that is further behind gets a snapshot in chunks.
 /// </summary>
 /// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class OperationLog(LogBudget budget)

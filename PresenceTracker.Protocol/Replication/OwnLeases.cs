@@ -20,7 +20,8 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     public void Forget(PresenceId id) => _renewedAt.Remove(id);
 
     /// <summary>
-    /// Tracks or renews a lease. A renewal keeps the term. A lease that is new on this node gets a term above all its known terms.
+    /// Tracks or renews a lease. The lease's term is a number that decides which node keeps it if several hold it: the highest wins. A
+    /// renewal keeps the term. A lease that is new on this node gets a term above all its known terms.
     /// </summary>
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {

@@ -20,7 +20,9 @@ public sealed class PresenceSet
     private readonly LogBudget _budget = new();
     private readonly List<PresenceId> _ownEnded = [];
 
-    /// <param name="version">The initial version of the topic views: the last version of the previous epoch, if there was one.</param>
+    /// <param name="version">
+    /// The initial version of the topic views: the last version of the shard's previous epoch (run), if there was one.
+    /// </param>
     public PresenceSet(ReplicaId self, PresenceSetOptions options, ulong version = 0)
     {
         _options = options;
@@ -84,7 +86,7 @@ public sealed class PresenceSet
 
     /// <summary>
     /// Returns the term for a lease that this node takes. It is above every known term of the same topic, key and owner, including hidden
-    /// presences.
+    /// presences. If several nodes hold a lease, the highest term wins.
     /// </summary>
     public int NextTerm(PresenceId id)
     {
@@ -252,8 +254,8 @@ public sealed class PresenceSet
     public void NodeDown(NodeId node, MonotonicTime now) => _replicas.Hide(node, LeaveReason.NodeDown, isPurge: false, now);
 
     /// <summary>
-    /// Handles a node that was down and is alive again. It is shown once this set has caught up with its first digest, or when
-    /// <see cref="ShowReturned"/> is called.
+    /// Handles a node that was down and is alive again. It is shown once this set has caught up with its first digest (summary of its
+    /// state), or when <see cref="ShowReturned"/> is called.
     /// </summary>
     public void NodeReturned(NodeRecord node) => _replicas.NodeReturned(node);
 

@@ -4,7 +4,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// The state that readers of a shard see, which is kept across epochs. A new epoch reads it until its first
 /// <see cref="ReplicationEffect.Publish"/>. Nothing else changes it meanwhile.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>
+/// An epoch is one run of a shard, until it restarts. A context is the sequence number up to which a node has applied all of a replica's
+/// operations.
+/// </remarks>
 /// <param name="Version">The version of the last batch that was published.</param>
 /// <param name="Topics">Every topic with a presence in it.</param>
 /// <param name="Contexts">The context up to which readers see each replica.</param>
@@ -24,7 +27,7 @@ public sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics
 public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
 {
     /// <summary>
-    /// Local presences that ended in this batch without a caller's request, because their hold ended or their lease moved to another
+    /// Local presences that ended in this batch without a caller's request, because their leave grace ended or their lease moved to another
     /// node.
     /// </summary>
     public ImmutableArray<PresenceId> OwnEnded { get; init; } = [];

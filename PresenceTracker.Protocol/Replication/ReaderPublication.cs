@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Publishes what each batch of a shard changed. While publishing is held back, readers keep the state that the previous epoch published.
-/// The release replaces that state, with one diff per topic.
+/// Publishes what each batch of a shard changed. While a restarted shard recovers, publishing is held back, and readers keep the state from
+/// before the restart. Releasing it replaces that state, with one diff per topic.
 /// </summary>
 internal sealed class ReaderPublication(PublishedState before)
 {

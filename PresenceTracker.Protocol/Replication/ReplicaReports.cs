@@ -3,7 +3,10 @@ using PresenceTracker.Protocol.Gossip;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>Tells the gossip core and the readers which replicas a shard stores, and how much of each it has.</summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>
+/// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). Its context is the sequence number up
+/// to which this node has applied all of its operations.
+/// </remarks>
 internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publication)
 {
     private readonly SortedDictionary<ReplicaId, PullPosition> _reported = [];
@@ -42,7 +45,8 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
     }
 
     /// <summary>
-    /// Call this after one replica has changed. It skips the replica of a node that is down or removed, because digests leave that out.
+    /// Call this after one replica has changed. It skips the replica of a node that is down or removed, because gossip does not compare
+    /// such replicas.
     /// </summary>
     public void Report(ReplicaId replica, List<ReplicationEffect> effects)
     {

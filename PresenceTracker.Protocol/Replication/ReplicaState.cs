@@ -1,7 +1,10 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>What a shard stores of one replica: its live entries by dot, the known ranges, and the recent operations.</summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. A dot is the sequence number of the operation that last wrote a
+/// presence. A context is the sequence number up to which a node has applied all of a replica's operations.
+/// </remarks>
 internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 {
     private readonly EntriesByDot _entries = new();
@@ -44,8 +47,9 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     public bool IsCaughtUp => Context >= Horizon;
 
     /// <summary>
-    /// Whether every entry that was live at the horizon is stored. Until then a presence may be missing although the context is past its
-    /// track. A chunk or a split delta lacks the entries that were updated later, and those updates arrive in another message.
+    /// Whether every entry that was live at the horizon is stored. Until then a presence may be missing although the context is past the
+    /// operation that tracked it. That is because a partial transfer (a chunk or a split delta) lacks the entries that were updated later,
+    /// and those updates arrive in another message.
     /// </summary>
     public bool IsSettled => Known.ContiguousTo >= Horizon;
 

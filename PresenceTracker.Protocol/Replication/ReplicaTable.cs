@@ -6,7 +6,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// The replicas of one shard. Only membership decisions create, hide, show or remove a replica. The table's size and cost depend on the
 /// live nodes, never on the number of past restarts.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>
+/// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). A walk shows or hides a replica's
+/// entries in slices. A context is the sequence number up to which a node has applied all of a replica's operations.
+/// </remarks>
 internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget)
 {
     private readonly SortedDictionary<ReplicaId, ReplicaState> _replicas = new() { [self.Id] = self };
@@ -45,7 +48,10 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public ReplicaState? Get(ReplicaId id) => _replicas.TryGetValue(id, out var replica) ? replica : null;
 
-    /// <summary>Returns the highest lease term for this id, or 0 if no lease with this id is known.</summary>
+    /// <summary>
+    /// Returns the highest lease term for this id, or 0 if no lease with this id is known. The term rises each time another node takes the
+    /// lease over.
+    /// </summary>
     public int HighestTermOf(PresenceId id)
     {
         var highest = 0;
@@ -137,7 +143,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         if (PredecessorOf(replica) is { } old)
         {
             // If nothing of the old replica ever arrived, there is nothing to keep visible, so replace it now. This covers a process that
-            // raised its counter before its shards started: it never announces when the new replica is complete.
+            // raised its start counter before its shards started: it never announces when the new replica is complete.
             var isDue = replica.HasAllSince(visibility.CompleteAt) || old.Horizon == 0;
             if (isDue && _liveNodes.Contains(replica.Id.Node))
             {

@@ -221,7 +221,7 @@ public sealed class ReplicationCore
             _leases.Replay(presence, renewedAt);
         }
 
-        // Disconnects come last, because tracking a presence would replace a held presence of the same key.
+        // Disconnects come last, because tracking a presence would replace a disconnected presence of the same key.
         foreach (var (presence, _, _) in replayed.Presences.Where(one => one.IsDisconnected))
         {
             if (_set.Disconnect(presence.Id, now).Status != TrackStatus.Tracked)
@@ -305,7 +305,8 @@ public sealed class ReplicationCore
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
             _flush.PeerFlushed(delivery.Dots, delivery.IsBroadcast, now);
 
-        // If the sender has more than this push, the next push brings the rest. If no push comes, a digest reveals the rest.
+        // Report a gap only if operations before this push are missing. Later operations come with the next push, or gossip finds them when
+        // it compares digests.
         if (verdict == ApplyVerdict.Incomplete && _set.PositionOf(delivery.Dots.Replica)?.Context < delivery.Dots.To)
         {
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.GapFound(delivery.Dots.Replica, delivery.From)));

@@ -5,7 +5,9 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>An action that the replication core asks <see cref="Node.ShardPart"/> to execute. Effects are executed in order.</summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context, dot and epoch.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. An epoch is one run of a shard, until it restarts.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationEffect
 {
@@ -14,7 +16,7 @@ public abstract record ReplicationEffect
     /// <summary>Publishes the new topic views to readers, atomically for each topic, and then sends the diffs to subscribers.</summary>
     public sealed record Publish(ChangeBatch Batch) : ReplicationEffect;
 
-    /// <summary>Readers see this replica up to that context.</summary>
+    /// <summary>Readers see this replica up to that context (the sequence number up to which all its operations are applied).</summary>
     public sealed record PublishContext(ReplicaId Replica, ulong Context) : ReplicationEffect;
 
     /// <summary>Readers see nothing of this replica any more.</summary>
@@ -27,10 +29,12 @@ public abstract record ReplicationEffect
     /// <param name="Results">In the order of its operations.</param>
     public sealed record Written(ulong Token, ImmutableArray<WriteResult> Results) : ReplicationEffect;
 
-    /// <summary>A write was rejected, because too many operations already wait for the epoch's rebuild. Nothing changed.</summary>
+    /// <summary>A write was rejected, because too many operations already wait for the shard to recover. Nothing changed.</summary>
     public sealed record WriteRejected(ulong Token) : ReplicationEffect;
 
-    /// <summary>A local presence ended without a caller's request, because its hold ended or its lease moved to another node.</summary>
+    /// <summary>
+    /// A local presence ended without a caller's request, because its leave grace ended or its lease moved to another node.
+    /// </summary>
     public sealed record OwnEnded(PresenceId Id) : ReplicationEffect;
 
     /// <summary>
@@ -41,7 +45,7 @@ public abstract record ReplicationEffect
     /// <summary>Count this many lease ends as forgotten early, because more arrived than the shard can remember.</summary>
     public sealed record ReportEndsForgotten(int Count) : ReplicationEffect;
 
-    /// <summary>Count the outcome of a message of dots that the gossip delivered.</summary>
+    /// <summary>Count the outcome of a replication message that the gossip delivered.</summary>
     public sealed record ReportDots(ApplyVerdict Verdict, int EntryCount) : ReplicationEffect;
 
     /// <summary>
@@ -53,7 +57,7 @@ public abstract record ReplicationEffect
     /// <summary>Send the local presences of the previous epoch as <see cref="ReplicationInput.Replayed"/>.</summary>
     public sealed record RequestReplay(int Epoch) : ReplicationEffect;
 
-    /// <summary>Announce every node that is up, and then send <see cref="ReplicationInput.Introduced"/>.</summary>
+    /// <summary>Notify this shard of every node that is up, and then send <see cref="ReplicationInput.Introduced"/>.</summary>
     public sealed record RequestIntroduction : ReplicationEffect;
 
     /// <summary>

@@ -16,7 +16,7 @@ public abstract record ReplicationInput
 
     /// <summary>
     /// The last input, sent even after the core has thrown: the epoch has crashed or ended permanently. The gossip must stop advertising
-    /// this shard's replicas. Readers keep what they have.
+    /// this shard's data to peers. Readers keep what they have.
     /// </summary>
     public sealed record Ended : ReplicationInput;
 
@@ -50,7 +50,8 @@ public abstract record ReplicationInput
     public sealed record Introduced : ReplicationInput;
 
     /// <summary>
-    /// An effect of the gossip core for the shard: received changes, a pull to serve, or how far to catch up with a node that returned.
+    /// An effect of the gossip core for the shard: received changes, a peer's request for changes, or how far to catch up with a node that
+    /// returned.
     /// </summary>
     public sealed record FromGossip(GossipEffect Effect) : ReplicationInput;
 

@@ -14,9 +14,10 @@ public sealed record ReplicationOptions
     public TimeSpan FlushWindow { get; init; } = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// How many deltas per second all nodes together aim to stay within, by batching for longer than <see cref="FlushWindow"/>; null for a
-    /// fixed window. Each shard gets an equal share, but at least an eighth. Broadcast deltas get two fifths of it, because nodes forward
-    /// them. Default 5,000 (our choice): 100 busy nodes then batch for 400 ms at most, and up to four nodes never for longer than 5 ms.
+    /// How many deltas (messages with changes) per second all nodes together aim to stay within, by batching for longer than
+    /// <see cref="FlushWindow"/>; null for a fixed window. Each shard gets an equal share, but at least an eighth. Broadcast deltas get two
+    /// fifths of it, because nodes forward them. Default 5,000 (our choice): 100 busy nodes then batch for 400 ms at most, and up to four
+    /// nodes never for longer than 5 ms.
     /// </summary>
     public int? DeltasPerSecondMax { get; init; } = 5_000;
 
@@ -26,14 +27,14 @@ public sealed record ReplicationOptions
     public TimeSpan ShowReturnedAfter { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long a new epoch may catch up after its replay. Meanwhile readers keep the state that the crashed epoch published, and writes
-    /// wait. Default 2 s, because a lost pull is retried after 1 s.
+    /// How long a new epoch may catch up with its peers after it has restored its local presences. Meanwhile readers keep the state that
+    /// the crashed epoch published, and writes wait. Default 2 s, because a lost pull is retried after 1 s.
     /// </summary>
     public TimeSpan RebuildMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How many operations of callers may wait for a rebuild. The shard rejects any more. Default 10,000: that is 5,000 a second for
-    /// <see cref="RebuildMax"/>, and at most 40 MB with metas of 4 KB.
+    /// How many operations of callers may wait for a restarted shard to recover. The shard rejects any more. Default 10,000: that is 5,000
+    /// a second for <see cref="RebuildMax"/>, and at most 40 MB with metas of 4 KB.
     /// </summary>
     public int WaitingOperationsMax { get; init; } = 10_000;
 
@@ -49,7 +50,10 @@ public sealed record ReplicationOptions
     /// <summary>How long the shard remembers a lease end. Default 20 min: as long as a silent node is kept.</summary>
     public TimeSpan EndedLeasesKeptFor { get; init; } = TimeSpan.FromMinutes(20);
 
-    /// <summary>The most parts in the response to one pull. Default 4: that many chunks of 64 KB each may be outstanding.</summary>
+    /// <summary>
+    /// The most parts in the response to one pull (a peer's request for missing changes). Default 4: that many chunks of 64 KB each may be
+    /// outstanding.
+    /// </summary>
     public int PullPartsMax { get; init; } = 4;
 }
 

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>The result of a track, update or untrack call.</summary>
-/// <param name="Ref">The current ref of the presence; null if the presence does not exist.</param>
+/// <param name="Ref">The current ref of the presence (an id that changes with each update); null if the presence does not exist.</param>
 public readonly record struct TrackResult(TrackStatus Status, string? Ref);
 
 /// <summary>The outcome of a track, update or untrack call. The numeric values are part of the wire format.</summary>

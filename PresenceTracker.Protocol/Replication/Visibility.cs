@@ -4,7 +4,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// Tracks which entries of a replica are in the readable state. A walk shows or hides them in slices. All entries up to one dot are shown,
 /// so a walk can reverse from its current position.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
+/// <remarks>
+/// A replica is the data that one run of one shard on one node writes. A dot is the sequence number of the operation that last wrote a
+/// presence. A context is the sequence number up to which a node has applied all of a replica's operations.
+/// </remarks>
 internal sealed class Visibility(bool isShown)
 {
     // The new dots of shown entries that were updated during a walk. They lie above the walk's position.

@@ -1,8 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Shows, hides and replaces replicas. A walk visits a replica's entries in slices, so that a large replica does not block the shard.
-/// Each slice changes the list, the counts and the diff together, so applying the diffs always yields the list.
+/// Shows, hides and replaces replicas (the presences that one shard of one node has written). A walk visits a replica's entries in slices,
+/// so that a large replica does not block the shard. Each slice changes the list, the counts and the diff together, so applying the diffs
+/// always yields the list.
 /// </summary>
 internal static class VisibilityWalk
 {
@@ -17,8 +18,8 @@ internal static class VisibilityWalk
             : HideSlice(replica, listing, entriesMax, now);
 
     /// <summary>
-    /// Unlists a presence that its owner has ended. A held presence of a returned node stays until the replica is shown, because a user who
-    /// reloaded the page meanwhile has a new connection that is not listed yet.
+    /// Unlists a presence that its owner has ended. If the presence is held (in its leave grace) and its node has returned, it stays until
+    /// the replica is shown, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
     /// </summary>
     public static void Leave(ReplicaState replica, Listing listing, Presence presence, LeaveReason reason, string? text = null)
     {
@@ -50,7 +51,9 @@ internal static class VisibilityWalk
         replica.HeldAtReturn = [];
     }
 
-    /// <summary>Hides the presences whose dot is dead but which readers still see, because their replica is being hidden.</summary>
+    /// <summary>
+    /// Hides the presences whose entries were removed but which readers still see, because their replica is being hidden.
+    /// </summary>
     public static void HideDepartures(ReplicaState replica, Listing listing, MonotonicTime now)
     {
         EndLeaving(replica, listing);

@@ -15,7 +15,7 @@ public abstract record WriteOperation(PresenceId Id)
     public static WriteOperation EndOf(PresenceId id, RemovalCause cause = RemovalCause.Untracked, string? text = null) =>
         id.Owner.StartsWith(LeasePrefix, StringComparison.Ordinal) ? new EndLease(id, text) : new Untrack(id, cause, text);
 
-    /// <param name="Ref">The ref that the new or updated presence gets.</param>
+    /// <param name="Ref">The ref (unique version id) that the new or updated presence gets.</param>
     /// <param name="OrUpdate">Whether a presence that is tracked already gets the meta.</param>
     /// <param name="Lease">How long the lease keeps the presence without a renewal; zero for other owners.</param>
     /// <param name="Since">As <see cref="Presence.SinceUnixSeconds"/>, for a presence that is new.</param>
@@ -31,7 +31,9 @@ public abstract record WriteOperation(PresenceId Id)
         object? Actor = null
     ) : WriteOperation(Id)
     {
-        /// <summary>Whether another node may take the presence over. Such a presence gets a term.</summary>
+        /// <summary>
+        /// Whether another node may take the presence over. Such a presence gets a term, a number that rises with each takeover.
+        /// </summary>
         public bool IsLease => Lease > TimeSpan.Zero;
     }
 

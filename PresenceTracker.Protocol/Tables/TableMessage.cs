@@ -3,7 +3,9 @@ using PresenceTracker.Protocol.LastSeen;
 
 namespace PresenceTracker.Protocol.Tables;
 
-/// <summary>A message between the copies of a replicated table on two nodes. Each subtype is part of the wire format.</summary>
+/// <summary>
+/// A message between the copies of a replicated table (bans or last-seen times) on two nodes. Each subtype is part of the wire format.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TableMessage
 {

@@ -91,7 +91,8 @@ internal sealed class TableSync<TKey, TValue>(
 
         context.Execute(new SendTableMessage(peer.Node, new TableMessage.PageAck(page.Number)));
 
-        // Two nodes admit each other at slightly different times, so the first page of one of them usually arrives too early.
+        // Two nodes admit each other at slightly different times, so the peer may have ignored our first page. Its own first page shows
+        // that it knows this node now, so resend ours.
         if (!peer.HasSentPage && peer.Page is { } first)
             context.Execute(new SendTableMessage(peer.Node, wrap(first)));
         peer.HasSentPage = true;

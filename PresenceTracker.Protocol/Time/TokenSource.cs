@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Time;
 
-/// <summary>Numbers timers and requests, so that the core can distinguish a late one from the pending one.</summary>
+/// <summary>Numbers timers and requests, so that a stale timer or a late response can be distinguished from the awaited one.</summary>
 /// <param name="last">The first token is this number plus one.</param>
 internal sealed class TokenSource(ulong last = 0)
 {
