@@ -13,6 +13,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// nodes write leases without a stamp, and copy the meta unchanged when they take a lease over.
 /// </summary>
 /// <param name="Value">Its stamp is 0 if the lease has none.</param>
+/// <remarks>A register is the ban table's entry for one key and topic. Its stamp is the timestamp that orders bans and unbans.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
 {

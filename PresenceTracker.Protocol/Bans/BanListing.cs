@@ -36,7 +36,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         change is { LeaveReason: LeaveReason.Untracked or LeaveReason.Removed or LeaveReason.OwnerDied or LeaveReason.ConnectionLost }
         && change.ReasonText != Superseded;
 
-    /// <summary>Lists a decision that was made on this node.</summary>
+    /// <summary>Writes a ban or unban that was made on this node to the bans topic.</summary>
     public void OnLocalDecision(BanKey key, KeyPresences listed, long now, IPartContext context)
     {
         // The view may not show this node's last write yet, so the write does not depend on it.
@@ -95,7 +95,8 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         return isMissing || stale.Count > 0;
     }
 
-    // Untrack, and not EndLease: the shard would remember that end and repeat it after a partition, when the lease may list a later ban.
+    // Use Untrack instead of EndLease. The shard would remember an EndLease and repeat it after a partition, when the same lease may
+    // already represent a later ban.
     private void Write(BanKey key, BanValue value, long now) =>
         _writes.Add(
             (value.Until > now ? BanLease.Track(key, value, now, nextRef()) : null)

@@ -23,7 +23,7 @@ public abstract class BanRequest(BanKey key, long until, string reason, KeyPrese
     public abstract void Reject();
 }
 
-/// <summary>The effect that publishes a register for readers.</summary>
+/// <summary>The effect that publishes a register (the latest ban or unban of one key and topic) for readers.</summary>
 /// <param name="Value"><see cref="BanValue.None"/> if the register was removed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanPublished(BanKey Key, BanValue Value);

@@ -8,6 +8,9 @@ namespace PresenceTracker.Protocol.Bans;
 /// from other nodes, because both sides of a network partition may have filled their tables. Unbans and expired bans get the same limit
 /// again, and the oldest of them are evicted first.
 /// </summary>
+/// <remarks>
+/// A register holds the latest decision (a ban or an unban) for one key and topic. Its stamp is the time of that decision.
+/// </remarks>
 internal sealed class BanTable(BanOptions options)
 {
     // The objects and table slots of one register, here and in the copy that readers use.

@@ -60,7 +60,7 @@ public sealed class BansPart
             _unacknowledged.Dequeue().Request.Complete();
         }
 
-        // Until the node is synced, a missing lease may simply not have arrived yet.
+        // Until this node has received its peers' presences, a missing lease may simply not have arrived yet.
         if (_isSynced && _listing.Differs)
             Schedule(ref _isRepairScheduled, new RepairDue(), RepairAfter, context);
         if (_table.Bytes > 0)

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// Serves the lazy links of Plumtree. Announcements are not urgent, so this class batches them, as the paper allows. It sends nothing while
-/// there is nothing to announce.
+/// Serves the lazy links of Plumtree, which carry only the ids of broadcasts instead of their payloads. These announcements are not urgent,
+/// so this class batches them, as the paper allows. It sends nothing while there is nothing to announce.
 /// </summary>
 internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
 {

@@ -2,11 +2,12 @@ namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
 /// Spreads broadcasts to every node over the links of the overlay: Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007). Payloads travel
-/// along a self-organizing tree. The other links carry announcements, so that each node notices missing payloads and requests them.
+/// along a self-organizing tree of <em>eager</em> links. The other, <em>lazy</em> links only announce the ids of broadcasts, so that each
+/// node notices missing payloads and requests them.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. It can repair only broadcasts that the neighbors still store. The digests repair the rest,
-/// including everything that nodes missed during a partition.
+/// Not thread-safe: one actor owns it. It can repair only broadcasts that the neighbors still store. Digests (the state summaries that
+/// nodes compare periodically) repair the rest, including everything that nodes missed during a partition.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BroadcastCore
@@ -14,8 +15,8 @@ public sealed class BroadcastCore
     // No path through any cluster is this long, so a higher hop count is invalid.
     private const int HopsMax = 1_000;
 
-    // The longest gap whose payloads are requested one by one (a heuristic). A longer gap follows a partition or a pause, and one pull per
-    // replica repairs that with fewer messages.
+    // The longest gap whose payloads are requested one by one (a heuristic). A longer gap follows a partition or a pause, and gossip
+    // repairs it with fewer messages by fetching the missing changes in bulk.
     private const ulong SkippedMax = 16;
 
     // How far back broadcasts are announced to a new neighbor (a heuristic). Connections to dead nodes close sooner than this, and the

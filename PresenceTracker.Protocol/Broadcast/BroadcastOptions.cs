@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>The options of the broadcast, Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007).</summary>
+/// <remarks>
+/// An eager link carries payloads, and a lazy link only announces their ids. Digests are the state summaries that nodes compare
+/// periodically. The defaults are compared with iroh and partisan, two other implementations of Plumtree.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BroadcastOptions
 {

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// The origin whose broadcasts shape the tree: the origin with the lowest address. If it is silent for more than 10 s, the next origin to
-/// publish takes its place, until an origin with a lower address publishes.
+/// The origin (publishing node) whose broadcasts decide which links are eager, that is, carry payloads. It is the origin with the lowest
+/// address. If it is silent for more than 10 s, the next origin to publish takes its place, until an origin with a lower address publishes.
 /// </summary>
 /// <remarks>
 /// Deviation from Plumtree, where the broadcasts of every origin shape the tree. Here all origins share one tree. Concurrent broadcasts

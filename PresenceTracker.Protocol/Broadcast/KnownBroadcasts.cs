@@ -1,6 +1,8 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
-/// <summary>Remembers which broadcasts have arrived, for a bounded number of origins. Evicts the least recently seen origin.</summary>
+/// <summary>
+/// Remembers which broadcasts have arrived, for a bounded number of origins (publishing nodes). Evicts the least recently seen origin.
+/// </summary>
 internal sealed class KnownBroadcasts(int originsMax)
 {
     private readonly LookupTable<NodeId, LinkedListNode<(NodeId Origin, SequenceWindow Window)>> _byOrigin = new();

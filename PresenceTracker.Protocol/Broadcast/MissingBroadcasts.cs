@@ -4,6 +4,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// Plumtree, tree repair: an announced payload may still arrive along the tree. If it does not arrive in time, this node requests it from
 /// the first announcer and makes that link eager. It then tries the other announcers in turn, until the payload arrives.
 /// </summary>
+/// <remarks>An eager link carries payloads; the other links only announce their ids. The request is called a graft.</remarks>
 internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
 {
     private readonly SortedDictionary<BroadcastId, MissingBroadcast> _byId = [];
@@ -60,7 +61,7 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
             }
         }
 
-        // No announcer is left. This node still accepts the payload if it arrives. Otherwise the digests repair the loss.
+        // No announcer is left. This node still accepts the payload if it arrives. Otherwise periodic gossip repairs the loss.
         _byId.Remove(id);
     }
 

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// Remembers which sequences of one origin have arrived, with one bit for each of the last <see cref="Width"/>, like the anti-replay window
-/// of IPsec (RFC 4303 §3.4.3). An older sequence counts as received, so the window needs constant memory.
+/// Remembers which broadcasts of one node have arrived, with one bit for each of the last <see cref="Width"/> sequence numbers, like the
+/// anti-replay window of IPsec (RFC 4303 §3.4.3). An older number counts as received, so the window needs constant memory.
 /// </summary>
 internal sealed class SequenceWindow
 {

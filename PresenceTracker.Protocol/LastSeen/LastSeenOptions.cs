@@ -9,7 +9,7 @@ public sealed record LastSeenOptions
     /// <summary>The table keeps at least this many of the latest keys, and at most twice as many. Default 100,000.</summary>
     public int KeysMin { get; init; } = 100_000;
 
-    /// <summary>How long changes are collected before they are sent. Default 250 ms, so a busy link carries four pages a second.</summary>
+    /// <summary>How long changes are batched before they are sent. Default 250 ms, so a busy link carries four batches a second.</summary>
     public TimeSpan FlushInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
@@ -21,7 +21,10 @@ public sealed record LastSeenOptions
     /// <summary>How long a node may have been silent before its presences leave. Default 1 min: twice the maximum on a LAN.</summary>
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a synced node waits for its neighbours' tables before it becomes ready without them. Default 5 s.</summary>
+    /// <summary>
+    /// How long a starting node that has received the presences waits for its neighbours' last-seen tables before it becomes ready without
+    /// them. Default 5 s.
+    /// </summary>
     public TimeSpan TransferTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     public PageLimits Pages { get; init; } = new();

@@ -8,8 +8,8 @@ namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>
 /// Keeps the last sign of life of each key that has left, as a per-key maximum that merges between nodes. A node reports the leaves of its
-/// own presences, and infers those of a node that is gone or runs release 0.2. Other leaves reach it late if it is slow or partitioned, so
-/// it shares their times only if no report arrives.
+/// own presences, and infers those of a node that is gone or runs release 0.2. A slow or partitioned node sees all other leaves late, so a
+/// node shares the times that it observed for them only if the user's own node sends no report.
 /// </summary>
 /// <remarks>Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -16,8 +16,9 @@ public readonly record struct LastSeenValue(long Rank, long At)
         (one.Rank, one.At).CompareTo((other.Rank, other.At)) >= 0 ? one : other;
 
     /// <summary>
-    /// Whether this departure outranks a reported one with a later sign of life, which its writer did not know yet. A writer that
-    /// deliberately overrides a time from a fast clock raises the rank by only a tick.
+    /// Whether this departure outranks the other one, although the other was reported by the user's own node and has a later sign of life.
+    /// That happens when this value's writer had not received the other value yet. A tiny difference in rank does not count, because a
+    /// writer that deliberately overrides a time from a fast clock raises the rank by only a tick.
     /// </summary>
     internal bool Hides(LastSeenValue other) => other.At > At && other.Rank >= other.At && Rank - other.Rank > TimeSpan.TicksPerMillisecond;
 }

@@ -4,7 +4,9 @@ namespace PresenceTracker.Protocol.Leases;
 /// The leases that were recently ended through this node. A paused or disconnected holder misses the end and returns with the presence.
 /// This node must then tell the holder about the end.
 /// </summary>
-/// <remarks>A lease's term rises each time another node takes the lease over.</remarks>
+/// <remarks>
+/// The holder is the node that tracks the lease. The term is a counter that rises each time another node takes the lease over.
+/// </remarks>
 internal sealed class EndedLeases(int max, TimeSpan keptFor)
 {
     private readonly Queue<LeaseEnd> _inOrder = [];

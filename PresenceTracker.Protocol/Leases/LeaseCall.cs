@@ -16,6 +16,9 @@ namespace PresenceTracker.Protocol.Leases;
 /// if the deadline would overflow.
 /// </param>
 /// <param name="IsUpdate">Whether the call only sets the meta and keeps the lease's expiry time. Older nodes treat it as a renewal.</param>
+/// <remarks>
+/// The holder is the node that tracks the presence. An end is repeated if the holder has missed it, for example during a partition.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseCall(
     PresenceId Id,
@@ -40,7 +43,7 @@ public sealed record LeaseCall(
         + (Meta?.Utf8.Length ?? 0);
 
     /// <summary>Returns the operation that the holder carries out for the call.</summary>
-    /// <param name="nextRef">Returns a ref that no presence has yet.</param>
+    /// <param name="nextRef">Returns an unused ref, the id of one version of a presence.</param>
     public WriteOperation ToOperation(Func<string> nextRef) =>
         this switch
         {

@@ -168,7 +168,8 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
         else if (calls.FirstOrDefault(call => !call.IsEnd) is { } renewal)
         {
-            // The holder's clock is unknown, so first send a repeated end that cannot end anything. The answer carries the holder's clock.
+            // A renewal needs a deadline on the holder's clock, which is still unknown. So first send a call that has no effect (an end
+            // that applies only to leases last renewed before time zero). Its answer carries the holder's clock.
             (sent, next) = ([LeaseCall.EndAgain(renewal.Id, default)], calls);
         }
 

@@ -29,7 +29,9 @@ public abstract record LeaseEffect
     /// <param name="Results">In the order of the calls if they were answered; default otherwise.</param>
     public sealed record Settle(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
 
-    /// <summary>Notify the shards that a holder has tracked or renewed these leases since they were ended.</summary>
+    /// <summary>
+    /// Notify the shards that another node has tracked or renewed these leases since they were ended, so the ends are obsolete.
+    /// </summary>
     public sealed record ForgetEnds(ImmutableArray<LeaseEnd> Ends) : LeaseEffect;
 
     /// <summary>Count these ends as dropped. The core does not resend them, because too many requests already wait for an answer.</summary>

@@ -3,6 +3,7 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>An input to the lease core. The set of subtypes is closed.</summary>
+/// <remarks>The holder of a lease is the node that tracks its presence.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseInput
 {

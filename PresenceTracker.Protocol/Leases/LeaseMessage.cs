@@ -8,12 +8,13 @@ public abstract record LeaseMessage
 {
     private LeaseMessage() { }
 
-    /// <summary>Asks the holder of these leases to renew, update or end them.</summary>
+    /// <summary>Asks the holder of these leases (the node that tracks them) to renew, update or end them.</summary>
     /// <param name="Token">Repeated in the answer.</param>
     public sealed record LeaseRequest(ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseMessage;
 
     /// <summary>
-    /// Asks the holder of these presences to end them or to republish them under new refs. The reply is also a <see cref="LeaseAnswer"/>.
+    /// Asks the holder of these presences to end them, or to give them new refs (version ids) so that subscribers receive an update. The
+    /// reply is also a <see cref="LeaseAnswer"/>.
     /// </summary>
     /// <param name="Token">Repeated in the answer.</param>
     public sealed record HolderRequest(ulong Token, HolderCall Call) : LeaseMessage;

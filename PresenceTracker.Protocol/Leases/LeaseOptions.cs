@@ -17,8 +17,8 @@ public sealed record LeaseOptions
     public int OutstandingMax { get; init; } = 1_024;
 
     /// <summary>
-    /// The most requests with repeated ends that may wait for an answer at once, in addition to callers' requests. Default 256: one per
-    /// shard at the highest shard count. Our guess.
+    /// The most unanswered requests that resend lease ends to nodes that missed them. Callers' requests are counted separately. Default 256
+    /// (an estimate): one per shard at the highest shard count.
     /// </summary>
     public int RepeatedMax { get; init; } = 256;
 

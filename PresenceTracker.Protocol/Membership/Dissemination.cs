@@ -15,8 +15,8 @@ internal sealed class Dissemination(MembershipState state)
 {
     private const int ReceiversMax = 3;
 
-    // The interval is that of memberlist for a LAN, and grows in proportion for longer periods. It does not grow when poor local health
-    // slows the probes.
+    // The interval is that of HashiCorp's memberlist library for a LAN, and grows in proportion for longer protocol periods. It does not
+    // grow when this node slows its probes because it considers itself unhealthy.
     private const double IntervalShare = 0.2;
 
     private ulong? _timer;

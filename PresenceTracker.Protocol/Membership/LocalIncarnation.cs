@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>This node itself: its identity, refutation and epochs, and how often another process has made it raise its counter.</summary>
+/// <remarks>
+/// The counter orders the runs of processes at one address. The refutation is a number that the node raises to show that it is alive. An
+/// epoch is one run of a shard, until the shard crashes.
+/// </remarks>
 internal sealed class LocalIncarnation
 {
     // A dead process cannot answer a raise with a higher counter. So a process that does this repeatedly within a minute is alive at our

@@ -63,16 +63,16 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MemberState
 {
-    /// <summary>Visible.</summary>
+    /// <summary>The node's presences are visible.</summary>
     Up = 0,
 
-    /// <summary>Visible, but suspected of having failed.</summary>
+    /// <summary>The node is suspected of having failed, but its presences are still visible.</summary>
     Suspect = 1,
 
-    /// <summary>Hidden. Its state is kept, so it comes back without a transfer.</summary>
+    /// <summary>The node's presences are hidden but kept, so they need not be transferred again if it returns.</summary>
     Down = 2,
 
-    /// <summary>Purged. Only a removal record remains.</summary>
+    /// <summary>The node's presences are purged. Only a record of its removal remains.</summary>
     Removed = 3,
 }
 

@@ -8,6 +8,10 @@ namespace PresenceTracker.Protocol.Membership;
 /// Holds the current members and the removed ones. Only this class decides which record of a node wins. It turns each change into an
 /// effect, and into an update for other nodes.
 /// </summary>
+/// <remarks>
+/// An incarnation is one run of a process at an address, ordered by its start counter. The refutation is a number that a node raises to
+/// show that it is alive; the SWIM paper calls it the incarnation number.
+/// </remarks>
 internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates)
 {
     private readonly AddressTable<Member> _members = new();

@@ -10,7 +10,7 @@ public abstract record MembershipEffect
 {
     private MembershipEffect() { }
 
-    /// <summary>Sends the message to the monitor at that address. The protocol recovers from a lost message.</summary>
+    /// <summary>Sends the message to the membership core at that address. The protocol recovers from a lost message.</summary>
     public sealed record SendMessage(string Address, MembershipMessage Message) : MembershipEffect;
 
     /// <summary>
@@ -47,7 +47,9 @@ public abstract record MembershipEffect
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>
     public sealed record NodeRemoved(NodeId Node, LeaveReason Reason) : MembershipEffect;
 
-    /// <summary>The same process now has a higher counter. The new id replaces the old one, and no presence leaves.</summary>
+    /// <summary>
+    /// The same process has raised the start counter in its node id. The new id replaces the old one, and no presence leaves.
+    /// </summary>
     public sealed record NodeRenamed(NodeId Old, NodeRecord Node) : MembershipEffect;
 
     /// <summary>A shard of a known node is in a new epoch.</summary>
@@ -69,7 +71,9 @@ public abstract record MembershipEffect
     /// </summary>
     public sealed record SeedsContacted(ImmutableArray<string> Unanswered) : MembershipEffect;
 
-    /// <summary>A member's probe or acknowledgement carried a root hash that differs from this node's stable root hash.</summary>
+    /// <summary>
+    /// A member's probe or acknowledgement carried a hash of the replicated state that differs from this idle node's hash.
+    /// </summary>
     public sealed record RootDiffers(NodeId Node) : MembershipEffect;
 
     /// <summary>

@@ -12,13 +12,13 @@ public abstract record MembershipInput
     /// </summary>
     public sealed record IdleRootChanged(ulong? Root) : MembershipInput;
 
-    /// <summary>Another node holds this replica, which this node may not know yet.</summary>
+    /// <summary>Another node holds this replica (the data of one run of one node's shard), which this node may not know yet.</summary>
     public sealed record UnknownReplicaSeen(ReplicaId Replica) : MembershipInput;
 
     /// <summary>The node's endpoint is listening. This must be the first input, and must come only once.</summary>
     public sealed record Started : MembershipInput;
 
-    /// <summary>The monitor of another node has sent a message.</summary>
+    /// <summary>The membership core of another node has sent a message.</summary>
     /// <param name="From">The advertised address of the sender. It is used only to answer messages that do not name their sender.</param>
     public sealed record MessageReceived(string From, MembershipMessage Message) : MembershipInput;
 
@@ -41,7 +41,7 @@ public abstract record MembershipInput
     /// <param name="Neighbors">The neighbors; null for all members.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : MembershipInput;
 
-    /// <summary>A shard of this node has crashed, and has restored all local presences in its new epoch.</summary>
+    /// <summary>A shard of this node has crashed, and has restored all local presences in its next run (epoch).</summary>
     public sealed record ShardEpochCompleted(ShardEpoch Epoch) : MembershipInput;
 
     /// <summary>The node stops gracefully. Afterwards the core emits nothing and ignores all inputs.</summary>

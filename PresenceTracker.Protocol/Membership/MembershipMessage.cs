@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>A message between the monitors of two nodes. Each subtype is part of the wire format.</summary>
+/// <summary>A message between the membership cores of two nodes. Each subtype is part of the wire format.</summary>
+/// <remarks>
+/// An incarnation is one run of a process at an address, ordered by its start counter. The refutation is a number that a node raises to
+/// show that it is alive.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipMessage
 {

@@ -70,7 +70,7 @@ public sealed record MembershipOptions
 
     /// <summary>
     /// All addresses that have been lost for longer share one contact attempt per this interval, with no time limit. Default 10 s (our
-    /// choice; foca announces itself every 65 s, but to two down members).
+    /// choice; the SWIM library foca announces itself every 65 s, but to two down members).
     /// </summary>
     public TimeSpan SlowContactInterval { get; init; } = TimeSpan.FromSeconds(10);
 

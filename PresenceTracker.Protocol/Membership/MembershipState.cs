@@ -45,8 +45,8 @@ internal sealed class MembershipState
     public ImmutableArray<string>? Neighbors { get; set; }
 
     /// <summary>
-    /// The root hash of the gossip. Probes carry it while nothing changes, so two nodes that probe each other learn at no extra cost that
-    /// their states differ. Null while the state is changing, because the gossip then compares the hash often enough itself.
+    /// One hash of the whole replicated state. Probes carry it while nothing changes, so two nodes that probe each other learn at no extra
+    /// cost that their states differ. Null while the state is changing, because the gossip then compares the hash often enough itself.
     /// </summary>
     public ulong? Root { get; set; }
 

@@ -17,7 +17,7 @@ public sealed class NodeDirectory(NodeId self)
         Volatile.Read(ref _nodes).Values.Select(entry => (entry.Record, entry.State));
 
     /// <summary>
-    /// The effects that introduce the known nodes to a shard that begins an epoch: one for each node that is up or suspect.
+    /// The effects that introduce the known nodes to a shard that starts or restarts: one for each node that is up or suspect.
     /// </summary>
     public IEnumerable<MembershipEffect.NodeUp> Introductions =>
         Nodes.Where(node => node.State != MemberState.Down).Select(node => new MembershipEffect.NodeUp(node.Record));

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>The record in which a node describes itself to others.</summary>
-/// <param name="Node">Address and incarnation.</param>
+/// <param name="Node">The address and the incarnation, which identifies one run of a process at that address.</param>
 /// <param name="Refutation">
 /// The incarnation number of the SWIM paper. It starts at 1. Only the node itself raises it, to show that it is alive after it was
 /// suspected or removed. Precedence is (incarnation, refutation, state). Only a new incarnation supersedes an incarnation.
 /// </param>
-/// <param name="Epochs">The shards that are past epoch 0, in shard order.</param>
+/// <param name="Epochs">The shards that are past epoch 0, in shard order. A shard begins a new epoch each time it crashes.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<ShardEpoch> Epochs)
 {
@@ -18,7 +18,7 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
     /// <summary>Whether the node replicates the tables of bans and last-seen times. Nodes of release 0.2 and earlier do not.</summary>
     public bool ReplicatesTables { get; init; }
 
-    /// <summary>The replica that this node's shard writes now.</summary>
+    /// <summary>Returns the id under which the node's shard replicates its presences in its current epoch.</summary>
     public ReplicaId ReplicaOf(int shard) => new(Node, shard, EpochOf(shard).Epoch);
 
     /// <summary>Returns the shard's current epoch.</summary>
@@ -47,7 +47,8 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
 /// <param name="Shard">The shard, from 0.</param>
 /// <param name="Epoch">The current epoch; at least 1, because epoch 0 is implicit.</param>
 /// <param name="CompleteAt">
-/// The context at which the new epoch has all local presences again. Peers show the old epoch until they reach this context.
+/// The sequence number of the operation at which the new epoch has all local presences again. Peers show the old epoch until they have
+/// applied all operations up to this one.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardEpoch(int Shard, int Epoch, ulong CompleteAt);

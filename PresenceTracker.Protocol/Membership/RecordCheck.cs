@@ -6,8 +6,8 @@ internal static class RecordCheck
     public const int ShardsMax = 256;
 
     /// <summary>
-    /// The limit for counters. Unix seconds and raises never reach it, and it is far enough below the largest number that a higher counter
-    /// always exists.
+    /// The limit for the start counter in a node id. A counter begins at the Unix time in seconds and rises in small steps, so it never
+    /// reaches the limit. The limit is far enough below the largest number that a higher counter always exists.
     /// </summary>
     public const ulong CounterMax = long.MaxValue;
 

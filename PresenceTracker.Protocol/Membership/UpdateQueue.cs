@@ -99,7 +99,10 @@ internal sealed class UpdateQueue(MembershipOptions options)
 
 /// <summary>A change in the state of a node, piggybacked on messages between other nodes (SWIM §4.1).</summary>
 /// <param name="Node">The incarnation that the update is about. It says nothing of another incarnation at the same address.</param>
-/// <param name="Refutation">The refutation at which the node was suspected or declared down, or that a live node has reached.</param>
+/// <param name="Refutation">
+/// The number that the node raises to refute a suspicion: its value when the node was suspected or declared down, or the value that a live
+/// node has reached.
+/// </param>
 /// <param name="Accuser">The address of the node whose own probe failed; null unless it is a suspicion.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MemberUpdate(NodeId Node, ulong Refutation, UpdateKind Kind, string? Accuser = null);

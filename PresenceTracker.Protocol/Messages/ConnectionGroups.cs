@@ -12,7 +12,7 @@ public sealed class ConnectionGroups
 
     private readonly SortedDictionary<string, long> _members = new(StringComparer.Ordinal);
 
-    // By hash, so that the memory does not depend on the length of the names.
+    // Removals store a hash of the group name, so that their memory does not depend on the length of the names.
     private readonly List<(ulong Group, long Stamp)> _removals = [];
     private long _forgottenStamp;
 
@@ -20,7 +20,7 @@ public sealed class ConnectionGroups
 
     public bool Contains(string group) => _members.ContainsKey(group);
 
-    /// <summary>Returns the stamp that a change of this group must exceed.</summary>
+    /// <summary>Returns the timestamp that a change of this group must exceed.</summary>
     public long StampOf(string group) =>
         _members.TryGetValue(group, out var stamp) ? stamp
         : IndexOfRemoval(group) is >= 0 and var index ? _removals[index].Stamp

@@ -6,7 +6,10 @@ namespace PresenceTracker.Protocol.Messages;
 /// other traffic on the connection.
 /// </summary>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
-/// <param name="lastStream">Stream numbers start after this number.</param>
+/// <param name="lastStream">
+/// Stream numbers start after this number. A stream is a sequence of frames to one peer; a new one begins when this node gives up on the
+/// frames in flight.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 {
@@ -281,7 +284,8 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         switch (message)
         {
             case DeliveryMessage.Frame when peer.Queue.IsLinkBroken:
-                // It may have waited in a TCP buffer for minutes. If it is still wanted, the peer resends it once the link works.
+                // Ignore the frame, which may have waited in a TCP buffer for minutes. If it is still wanted, the peer resends it once the
+                // link works.
                 break;
             case DeliveryMessage.Frame frame:
                 if (HasRoom)

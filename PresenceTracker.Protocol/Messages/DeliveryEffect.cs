@@ -36,7 +36,9 @@ public abstract record DeliveryEffect
     /// <summary>The link to a peer that is not down has broken, or works again.</summary>
     public sealed record LinkChanged(NodeId Peer, bool IsBroken) : DeliveryEffect;
 
-    /// <summary>The drain has ended before the peer acknowledged these messages. They are also reported as dropped.</summary>
+    /// <summary>
+    /// This node is stopping, and no longer waits for the peer to acknowledge these messages. They are also reported as dropped.
+    /// </summary>
     public sealed record Abandoned(NodeId Peer, int Count) : DeliveryEffect;
 
     /// <summary>Pass <see cref="DeliveryInput.Beat"/> to the core after this delay.</summary>

@@ -21,7 +21,10 @@ public abstract record DeliveryInput
     /// </param>
     public sealed record PeerGone(NodeId Peer, bool MayReturn) : DeliveryInput;
 
-    /// <summary>This node has raised its incarnation. Its peers have no streams for the new node id, so all streams restart.</summary>
+    /// <summary>
+    /// This node has raised its incarnation, which changes its node id. Its peers have no streams (numbered sequences of frames) for the
+    /// new id, so all streams restart.
+    /// </summary>
     public sealed record SelfRenamed : DeliveryInput;
 
     /// <summary>

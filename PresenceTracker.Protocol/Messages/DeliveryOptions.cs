@@ -15,8 +15,8 @@ public sealed record DeliveryOptions
     public int FrameBytesMax { get; init; } = 60_000;
 
     /// <summary>
-    /// The limit on bytes in flight to a peer. These bytes delay a probe on the same connection. Default 256 KiB, as for pushes: 20 ms at
-    /// 100 Mbit/s.
+    /// The limit on bytes in flight to a peer. These bytes delay the failure detector's probes on the same connection. Default 256 KiB, as
+    /// for presence replication: 20 ms at 100 Mbit/s.
     /// </summary>
     public int WindowBytesMax { get; init; } = 256 * 1024;
 
@@ -39,7 +39,9 @@ public sealed record DeliveryOptions
     /// </summary>
     public TimeSpan ReadWaitMax { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often the core sends pending acknowledgements and checks for overdue ones. Default 250 ms, as for pushes.</summary>
+    /// <summary>
+    /// How often the core sends pending acknowledgements and checks for overdue ones. Default 250 ms, as for presence replication.
+    /// </summary>
     public TimeSpan Beat { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>

@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>Keeps the position in the stream of one peer, and the parts of an incomplete message.</summary>
+/// <remarks>A stream is a numbered sequence of frames. The peer begins a new stream when it gives up on the frames in flight.</remarks>
 internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 {
     private readonly List<ReadOnlyMemory<byte>> _parts = [];

@@ -7,7 +7,7 @@ public sealed record StampedGroupChange(string Connection, string Group, bool Is
 {
     /// <summary>
     /// A hybrid logical clock (Kulkarni et al., 2014): the wall clock in UTC ticks, or one tick above the known stamp if that is later.
-    /// Deviation: each register has its own clock, so a node with a wrong clock affects only the registers that it writes.
+    /// Deviation: each pair of connection and group has its own clock, so a node with a wrong clock affects only the pairs it changes.
     /// </summary>
     internal static long Next(long now, long known) => Math.Max(now, known + 1);
 }

@@ -6,7 +6,8 @@ namespace PresenceTracker.Protocol.Overlay;
 /// flight or was lost. After a loss, <see cref="OverlayMessage.KeepLink"/> closes the one-sided link.
 /// </summary>
 /// <remarks>
-/// Messages between two nodes stay in order, so a node's latest message wins. Only the requester needs to tell its requests apart.
+/// The passive view holds the known nodes that can replace a neighbor. Messages between two nodes stay in order, so a node's latest message
+/// wins. Only the requester needs to tell its requests apart.
 /// </remarks>
 internal sealed class Neighborhood
 {

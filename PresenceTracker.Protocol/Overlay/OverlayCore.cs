@@ -2,7 +2,8 @@ namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>
 /// Chooses the neighbors of this node in a cluster that is too large for a full mesh: HyParView (Leitão, Pereira, Rodrigues, DSN 2007).
-/// Each node has symmetric links to a few neighbors, and remembers more nodes to replace neighbors that fail.
+/// Each node has symmetric links to a few neighbors (its active view), and remembers more nodes (its passive view) to replace neighbors
+/// that fail. A periodic shuffle exchanges some of these nodes with a random peer.
 /// </summary>
 /// <remarks>
 /// Not thread-safe: one actor owns it. It does not detect failures itself: the membership reports them. A node is an address and an
@@ -172,8 +173,8 @@ public sealed class OverlayCore
 
     /// <summary>
     /// HyParView, join mechanism: a walk ends when no hops are left or there is no next node. The last node becomes a neighbor of the
-    /// newcomer. The node with PRWL hops to go adds the newcomer to its passive view. Deviation: the last node asks the newcomer first,
-    /// so that the link is symmetric.
+    /// newcomer. The node with <c>PassiveWalkLength</c> hops to go adds the newcomer to its passive view. Deviation: the last node asks the
+    /// newcomer first, so that the link is symmetric.
     /// </summary>
     private void OnForwardJoin(NodeId from, OverlayMessage.ForwardJoin walk, OverlayStep step)
     {

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>An action that the overlay core asks its caller to execute.</summary>
+/// <remarks>
+/// The overlay (HyParView) links each node to a few neighbors. In a shuffle, two nodes exchange candidates for new neighbors.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayEffect
 {

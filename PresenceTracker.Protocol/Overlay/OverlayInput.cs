@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>An input of the overlay core.</summary>
+/// <remarks>
+/// The overlay follows the HyParView paper: each node links to a few neighbors, and keeps replacements in its passive view.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayInput
 {

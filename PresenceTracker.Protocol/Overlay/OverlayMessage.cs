@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>A message between the overlay cores of two nodes. Each subtype is part of the wire format.</summary>
+/// <remarks>
+/// The protocol is HyParView: a node's active view holds its neighbors, and its passive view holds possible replacements.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayMessage
 {

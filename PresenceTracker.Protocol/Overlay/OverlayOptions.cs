@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>The options of the overlay, HyParView (Leitão, Pereira, Rodrigues, DSN 2007).</summary>
+/// <remarks>
+/// The passive view holds the nodes that can replace a neighbor. A shuffle refreshes it by exchanging nodes with a random peer.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OverlayOptions
 {

@@ -56,7 +56,7 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
         active.At(node.Address) is { } neighbor && neighbor.Incarnation >= node.Incarnation
         || _nodes.At(node.Address) is { } known && known.Incarnation >= node.Incarnation;
 
-    // As in the paper, evict the nodes that were sent in the shuffle first, because the receiver now remembers them.
+    // As in the HyParView paper, first evict the nodes that this node has just sent to a peer, because that peer now remembers them.
     private NodeId ChooseEvicted(ImmutableArray<NodeId> evictFirst)
     {
         foreach (var node in evictFirst)

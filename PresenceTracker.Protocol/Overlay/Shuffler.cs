@@ -4,14 +4,15 @@ namespace PresenceTracker.Protocol.Overlay;
 /// Keeps the passive view fresh: passive view management of HyParView, after Cyclon. A node exchanges known nodes with the node at the end
 /// of a random walk. So passive views become a random sample of all nodes, and dead nodes drop out of them.
 /// </summary>
+/// <remarks>The passive view holds the nodes that can replace a neighbor. One exchange is called a shuffle.</remarks>
 internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood neighborhood, TokenSource tokens)
 {
     private ulong? _pendingToken;
     private ImmutableArray<NodeId> _sent = [];
 
     /// <summary>
-    /// The exchange list has the node itself, k_a of its neighbors and k_p nodes of its passive view. Deviation: the list omits the first
-    /// receiver.
+    /// Starts a shuffle with a list of this node, some of its neighbors and some nodes of its passive view. Deviation from the paper: the
+    /// list omits the first receiver.
     /// </summary>
     public void Begin(OverlayStep step)
     {

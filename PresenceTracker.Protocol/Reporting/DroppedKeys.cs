@@ -1,7 +1,8 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// The keys of one shard whose events were dropped. Their current state is offered to the receiver until it accepts them.
+/// The keys of one shard whose events were dropped after delivery failed. Their current state is resent until the receiver (a webhook or
+/// event handler) accepts it.
 /// </summary>
 internal sealed class DroppedKeys
 {

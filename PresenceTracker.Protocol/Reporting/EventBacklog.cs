@@ -46,7 +46,9 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withFreshId, Unstabl
         );
     }
 
-    /// <summary>Merges the diff into the net change of its topic. Every later diff of the topic must follow, until that is sent.</summary>
+    /// <summary>
+    /// Merges the diff into its topic's net change. Until that net change is sent, every later diff of the topic must be merged too.
+    /// </summary>
     public void Coalesce(TopicDiff diff, long at, MonotonicTime now)
     {
         if (!_coalescing.TryGet(diff.Topic, out var node))

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>Queues this node's reports by shard, forms batches, and retries the keys of dropped batches.</summary>
+/// <summary>
+/// Queues this node's events for the receiver (a webhook or event handler) by shard, forms batches, and retries the keys of batches that
+/// could not be delivered.
+/// </summary>
 internal sealed class EventDispatch
 {
     private readonly ReportingOptions _options;
@@ -113,7 +116,8 @@ internal sealed class EventDispatch
         List<KeyEvent> events = [];
         for (var keys = Math.Min(lane.Dropped.Count, countMax); keys > 0 && events.Count < countMax; keys--)
         {
-            // A net change that is still open would not undo a state that was reported in between.
+            // Postpone the key while its topic's diffs are being merged into one net change. That net change compares only the first and
+            // the last state, so it would not undo a state that was reported in between.
             var dropped = lane.Dropped.Take();
             if (lane.Backlog.IsCoalescing(dropped.Presence.Topic))
                 lane.Dropped.Add(dropped);

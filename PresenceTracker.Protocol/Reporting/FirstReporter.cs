@@ -3,8 +3,9 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// A reporter that finds no other one sends a reset. Of nodes that start together, only the oldest should, so the others wait for its
-/// registration before they start their <see cref="ReportingCore"/>.
+/// A reporter is a node that sends events to a shared webhook or handler. If it finds no other reporter, it sends a reset, which voids
+/// earlier reports. Of nodes that start together, only the oldest should do so. The others therefore wait for its registration before they
+/// start their <see cref="ReportingCore"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class FirstReporter

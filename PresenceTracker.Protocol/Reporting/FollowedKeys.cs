@@ -1,14 +1,14 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// The keys that this node has reported and whose last change is not stable yet. The node stays responsible for them, whichever node owns
-/// their topic, because only it knows what it has sent.
+/// The keys that this node has reported and whose last change is not yet stable (seen by every reporting node). This node keeps reporting
+/// them, whichever node their topic is assigned to, because only this node knows what it has sent.
 /// </summary>
 /// <remarks>
 /// The receiver skips an event whose id it has already seen. All nodes derive the same <em>shared</em> id for a change, whereas a
 /// <em>fresh</em> id is unique. A key is <em>disputed</em> once another node may have reported it too. The two may see its next changes in
 /// different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those changes therefore get
-/// fresh ids.
+/// fresh ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current state.
 /// </remarks>
 /// <param name="evicted">
 /// Called when a key is forgotten early for lack of memory, with its topic, whether it needed a correction, and whether it was disputed.
@@ -178,7 +178,8 @@ internal sealed class FollowedKeys(
 
     public void ForgetStable(Stability stability, MemberHistory members, ReporterTable reporters)
     {
-        // The leave grace of an ended node runs out at a different time on each node, so the owner may have reported that leave already.
+        // The leave grace of an ended node's presence runs out at a different time on each node, so the topic's reporter may have reported
+        // that leave already. Keep following a disputed key while it has such a presence.
         var stable = _byAge
             .TakeWhile(key => stability.Covers(key.ChangedAt))
             .Where(key =>

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Checks that this node has seen the changes that a stopped reporter reported last. A change that was reported but never replicated would
-/// otherwise stay in the receiver's records forever.
+/// Checks that this node has seen the last changes that a stopped node reported to the receiver (a webhook or event handler). A change that
+/// was reported but never replicated would otherwise stay in the receiver's records forever.
 /// </summary>
 internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IReadOnlyDictionary<string, TopicView> topics)
 {
@@ -12,7 +12,7 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
     /// <summary>Until when the missing changes may still arrive.</summary>
     public MonotonicTime Deadline { get; private set; }
 
-    /// <summary>Call this before the reporter's standby copies are taken over.</summary>
+    /// <summary>Call this before the takeover removes this node's copies of the reporter's events, which the check reads.</summary>
     public void Begin(Reporter reporter, MonotonicTime deadline)
     {
         Deadline = deadline;

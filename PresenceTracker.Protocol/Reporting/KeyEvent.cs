@@ -23,7 +23,8 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
     internal bool IsInferred => Change.LeaveReason is LeaveReason.NodeDown or LeaveReason.Unobserved;
 
     /// <summary>
-    /// Whether another node may see this as a key change. All nodes replace a presence in the step in which its successor joins.
+    /// Whether another node may see this event as the key's first join or last leave. The leave of a replaced presence is never the last,
+    /// because every node applies it together with the join of its successor.
     /// </summary>
     internal bool MayChangeKey => ChangesKey || (Change.Kind != PresenceEventKind.Updated && Change.LeaveReason != LeaveReason.Replaced);
 
@@ -48,7 +49,9 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
         return events;
     }
 
-    /// <summary>Returns a join for each selected presence. A key comes only if all its presences are selected.</summary>
+    /// <summary>
+    /// Returns a join for each selected presence. A key's first join changes the key only if all its presences are selected.
+    /// </summary>
     public static IEnumerable<KeyEvent> Joins(TopicView topic, Func<Presence, bool> isSelected, long at) =>
         from key in topic.Keys
         let presences = topic.GetByKey(key)

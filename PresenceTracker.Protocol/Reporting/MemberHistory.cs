@@ -7,6 +7,9 @@ namespace PresenceTracker.Protocol.Reporting;
 /// that it has met, and each node decides for itself when a member is down. Two reporters therefore see the same changes only while they
 /// agree on the members.
 /// </summary>
+/// <remarks>
+/// A reporter is a node that sends events to a shared webhook or handler. It announces itself with a presence, its registration.
+/// </remarks>
 internal sealed class MemberHistory(NodeDirectory directory)
 {
     // Longer than any sensible leave grace.
@@ -26,7 +29,7 @@ internal sealed class MemberHistory(NodeDirectory directory)
     /// <returns>The members that have just gone down or failed, and that may have been reporting without this node's knowledge.</returns>
     public List<NodeId> Update(MonotonicTime now)
     {
-        // The failures are read first, so that none of them is still among the nodes.
+        // Read the failures before the nodes, so that a node that fails between the two reads is not seen as both failed and alive.
         var failures = directory.RecentFailures;
         List<Member> alive = [];
         List<NodeId> failed = [];

@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>The periods after a fault or a reset during which a node reports more cautiously than usual.</summary>
+/// <remarks>
+/// A reporter is a node that sends events to a shared webhook or handler. During a repair, it corrects the events that it sent while
+/// another reporter was unreachable.
+/// </remarks>
 internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock clock, Stability stability, FollowedKeys keys)
 {
     private MonotonicTime _unsettledUntil;

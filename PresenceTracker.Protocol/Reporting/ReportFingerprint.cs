@@ -5,7 +5,9 @@ namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>Hashes that identify a reported join or leave in 12 bytes. They are part of the wire contract.</summary>
 /// <param name="Key">The hash of the topic in the upper half, and that of the key in the lower half.</param>
-/// <param name="Event">The hash of the ref, followed by one bit for a leave and one for the key's last leave.</param>
+/// <param name="Event">
+/// The hash of the presence's ref (version id), followed by one bit for a leave and one for the key's last leave.
+/// </param>
 internal readonly record struct ReportFingerprint(ulong Key, uint Event)
 {
     private const int Bytes = sizeof(ulong) + sizeof(uint);

@@ -1,11 +1,11 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>What this node knows about another node that reports to the same receiver.</summary>
+/// <summary>What this node knows about another node that sends events to the same receiver (a webhook or event handler).</summary>
 internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus status)
 {
     public NodeId Node { get; } = node;
 
-    /// <summary>In Unix milliseconds.</summary>
+    /// <summary>When the reporter started, in Unix milliseconds.</summary>
     public long StartedAt { get; } = startedAt;
 
     public ReporterStatus Status { get; set; } = status;
@@ -27,7 +27,10 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>The earliest time from which it may have undelivered events; null if it keeps up.</summary>
     public MonotonicTime? BacklogSince { get; set; }
 
-    /// <summary>When this node learned that it is stopping, and the stable time then. It may withhold events from after that.</summary>
+    /// <summary>
+    /// When this node learned that the reporter is stopping, and the time up to which all reporters had then seen every change. The
+    /// reporter may leave later events unsent.
+    /// </summary>
     public (MonotonicTime Since, MonotonicTime? StableTime)? Stopping { get; set; }
 
     /// <summary>Since when it has been suspected or missing.</summary>
@@ -36,7 +39,7 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>Whether its port is closed or it is no longer a member.</summary>
     public bool HasExited { get; set; }
 
-    /// <summary>False for the leaves that the end of its own node causes.</summary>
+    /// <summary>Whether the reporter may have seen the event. It cannot have seen the leaves that the end of its own node causes.</summary>
     public bool MayHaveSeen(KeyEvent seen) =>
         seen.Change.LeaveReason is not (LeaveReason.NodeLeft or LeaveReason.NodeDown)
         || seen.Presence.Node.Incarnation.ProcessId != Node.Incarnation.ProcessId;
@@ -50,7 +53,7 @@ internal enum ReporterState
     /// <summary>It has crashed, or it is still reporting from the other side of a partition.</summary>
     Missing,
 
-    /// <summary>It has been missing for so long that a reset has replaced the corrections.</summary>
+    /// <summary>It has been missing for so long that this node plans a reset instead of waiting for it to correct its reports.</summary>
     WrittenOff,
 
     /// <summary>Its process has ended.</summary>

@@ -4,12 +4,17 @@ using System.Text.Json;
 
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>The meta of a registration: what the other reporters must do if this one ends. Times are Unix milliseconds.</summary>
+/// <summary>
+/// The status of a reporter: a node that sends events to a shared webhook or handler. It is the meta of the presence with which the
+/// reporter registers, and tells the other reporters what to do if this one ends. Times are Unix milliseconds.
+/// </summary>
 /// <param name="BehindSeconds">
 /// An upper bound of the age of its oldest undelivered event; 0 if it keeps up, null while it is new.
 /// </param>
 /// <param name="StartedAt">Since when it reports. Null for release 0.2.0.</param>
-/// <param name="ResetBefore">Since when it owes a reset, and the joins that follow one.</param>
+/// <param name="ResetBefore">
+/// Since when it has had to send a reset, which voids earlier reports, or the joins that follow the reset.
+/// </param>
 /// <param name="IsRepairing">Whether the receiver may need corrections that only this reporter knows.</param>
 internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long? ResetBefore, bool IsRepairing)
 {

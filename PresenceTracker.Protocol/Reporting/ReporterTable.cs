@@ -6,6 +6,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <summary>
 /// Tracks the other reporters, assigns each event to one reporter, and decides what it means when a reporter disappears.
 /// </summary>
+/// <remarks>
+/// A reporter is a node that sends events to a shared webhook or handler. It announces itself with a presence, its registration. The owner
+/// of a topic is the reporter that rendezvous hashing ranks first for that topic.
+/// </remarks>
 internal sealed class ReporterTable(
     ReportingOptions options,
     NodeDirectory directory,
@@ -171,8 +175,9 @@ internal sealed class ReporterTable(
     }
 
     /// <summary>
-    /// Each node ends the presences of a departed member by itself. The reporter may never have met that member, or may have reported the
-    /// leaves before this node reported everyone. Only an agreement on the member since then rules out both.
+    /// Whether the reporter can be relied on for a leave that the end of a node causes. Each node derives those leaves by itself. The
+    /// reporter may never have met the departed member, or may have sent the leaves before this node last reported every key. Both are
+    /// ruled out only if all reporters have listed that member since the reporter joined and since that full report.
     /// </summary>
     private bool SeesEndOfNode(Reporter reporter, KeyEvent seen) =>
         seen.Change.LeaveReason is not (LeaveReason.NodeDown or LeaveReason.NodeLeft)
@@ -252,8 +257,8 @@ internal sealed class ReporterTable(
         var view = StableHash.Of(others ^ self, members.Checksum ^ self);
         stability.Advance(view, listed.ConvertAll(reporter => reporter.Status), now);
 
-        // An older reporter may not have this node's registration yet, or not even have this node as a member. It has then not seen this
-        // node's clock either, so the two must be synchronized.
+        // An older reporter may not have this node's registration yet, or not even have this node as a member. It has then not adjusted to
+        // this node's clock either, so it counts as agreeing only if its clock does not lag by more than the tolerance.
         ulong?[] withoutSelf = [null, StableHash.Of(others, members.Checksum ^ self), StableHash.Of(others, members.Checksum)];
         _hasAgreedWithOlder |= listed.Exists(reporter =>
             reporter is { JoinedAt: null, Status: var status }
@@ -344,7 +349,7 @@ internal sealed class ReporterTable(
         if (status.IsStopping)
             reporter.Stopping ??= (now, stability.Time);
 
-        // A node of release 0.2.0 takes its share once it has announced how far it is behind.
+        // A node of release 0.2.0 is assigned topics only once it has announced the age of its backlog.
         if (status.StartedAt is not null || status.BehindSeconds is not null)
             reporter.ActiveSince ??= activeSince;
     }

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>The time of the current input. Its wall-clock time follows the fastest clock among the reporters.</summary>
+/// <summary>
+/// The time of the current input. Its wall-clock time follows the fastest clock among the reporters (the nodes that send events to one
+/// webhook or handler), because the receiver orders their events by time.
+/// </summary>
 /// <remarks>
 /// Each registration carries a reading of this clock, and a reporter that receives a later time sets its own clock forward (Lamport, "Time,
 /// Clocks, and the Ordering of Events in a Distributed System", 1978, rule IR2'). Deviation: the lead over the system clock is limited and
@@ -51,7 +54,8 @@ internal sealed class ReportingClock
     }
 
     /// <summary>
-    /// Reduces the lead by a millisecond. Call it once per tick while the reporters exchange readings, which restore a lead that is needed.
+    /// Reduces the lead over the system clock by a millisecond. Call it once per tick, but only while the reporters exchange clock
+    /// readings: if another clock is still ahead, its next reading restores the lead.
     /// </summary>
     public void Decay() => _lead = Math.Max(0, _lead - 1);
 

@@ -8,11 +8,12 @@ namespace PresenceTracker.Protocol.Reporting;
 /// The receiver skips known ids and keeps the latest <c>came</c> or <c>went</c> of each key. It must end up with the cluster's list.
 /// </summary>
 /// <remarks>
-/// <para>Each topic has one reporter, which sends each change under an id that all nodes share. The others keep copies, and the next in
-/// line sends them if that reporter disappears.</para>
-/// <para>Views can differ, so a node that has reported a key keeps reporting it until its last change is stable. The last report of every
-/// node is then true, whichever of them is the latest. If the affected keys are unknown, one node sends a reset and then a join for
-/// every presence.</para>
+/// <para>Each topic has one reporting node, its <em>reporter</em> or owner, which sends each change under a <em>shared</em> id that all
+/// nodes derive. The other nodes keep standby copies, and the next in line sends them if that reporter disappears. An event that the
+/// receiver must not skip gets a unique, <em>fresh</em> id.</para>
+/// <para>Views can differ, so a node that has reported a key <em>follows</em> it: the node keeps reporting the key until its last change is
+/// <em>stable</em>, that is, seen by every reporter. The last report of every node is then true, whichever of them is the latest. If the
+/// affected keys are unknown, one node sends a <em>reset</em>, which voids earlier reports, and then a join for every presence.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReportingCore : IReporterChanges
@@ -149,7 +150,8 @@ public sealed class ReportingCore : IReporterChanges
         if (previous is not null || (!isNew && _clock.Age(reporter.StartedAt) > _options.SettleTime))
             _recovery.BeginRepair();
 
-        // A reset closes the sessions on both sides, but the joins that follow it cover only one.
+        // A reset makes the receiver drop the users on both sides of a partition, but the joins that follow it restore only the users on
+        // the sender's side.
         var missedReset = previous is null ? reporter.StartedAt < _reset.Latest : _clock.Age(_reset.Latest) < Now - reporter.SuspectedSince;
         if (missedReset || previous is ReporterState.WrittenOff or ReporterState.Ended)
             PlanReset(ResetCause.ClustersMerged);
@@ -279,7 +281,8 @@ public sealed class ReportingCore : IReporterChanges
                 _reporters.ReporterOf(seen with { ChangesKey = true }, owner, Now) is null && _reporters.IsContested(seen, before, owner);
             _keys.RecordPossibleKeyChange(seen, isContested);
 
-            // The new owner may have had this presence from its start, and then it has reported no later join as the first one.
+            // The topic's new reporter may have had this presence in its first snapshot. It has then reported no later join as the key's
+            // first join, so the key needs a correction.
             if (isContested && owner is not null && !seen.IsLeave)
                 _keys.MarkUncertain(seen);
         }
@@ -362,7 +365,8 @@ public sealed class ReportingCore : IReporterChanges
 
     private void CompleteBatch(int shard, bool isDelivered, List<ReportingEffect> effects)
     {
-        // A join that was delivered after a reset reopens its session, and the reset may have replaced the leave.
+        // A join that is delivered after a reset puts its key online again at the receiver. The matching leave may never be sent, because
+        // the reset took its place.
         var reopened = _dispatch
             .InFlightOf(shard)
             .Where(sent => sent.At < _reset.Latest && sent is { ChangesKey: true, IsLeave: false } && !_keys.IsListed(sent.Presence));
@@ -403,7 +407,8 @@ public sealed class ReportingCore : IReporterChanges
         var age = (ulong)(Now - oldest ?? TimeSpan.Zero).TotalSeconds;
         var behind = age < (_reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
 
-        // Nodes of release 0.2.0 keep reporting this node's share until it has this field, including the leaves that only they see.
+        // Nodes of release 0.2.0 keep reporting this node's topics until this node publishes BehindSeconds. Delay that field, so that they
+        // still report the leaves that only they see.
         var isNew = !_hasTicked || (Now < default(MonotonicTime) + _options.SettleTime && _reporters.HasLegacyReporter);
         var hasCorrections = _status is { IsRepairing: true } && oldest <= _recovery.RepairEndsAt;
         var status = new ReporterStatus(

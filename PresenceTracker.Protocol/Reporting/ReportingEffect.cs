@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>An action that the caller of <see cref="ReportingCore"/> must execute. The set of subtypes is closed.</summary>
+/// <remarks>A reporter is a node that sends events to the receiver, a webhook or handler that the cluster shares.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReportingEffect
 {
@@ -11,11 +12,11 @@ public abstract record ReportingEffect
     public sealed record Send(int Shard, IReadOnlyList<KeyEvent> Events, bool IsRetry) : ReportingEffect;
 
     /// <summary>Deliver a reset, and answer with <see cref="ReportingInput.ResetCompleted"/>.</summary>
-    /// <param name="Before">In Unix milliseconds.</param>
+    /// <param name="Before">The reset voids the reports from before this time, in Unix milliseconds.</param>
     /// <param name="IsRetry">Whether it replaces a dropped reset. Such a reset gets one attempt.</param>
     public sealed record SendReset(long Before, ResetCause Cause, bool IsRetry) : ReportingEffect;
 
-    /// <summary>Track or update this node's registration with this meta. Only the latest one matters.</summary>
+    /// <summary>Track or update the presence that registers this node as a reporter. Only the latest meta matters.</summary>
     public sealed record Register(Meta Meta) : ReportingEffect;
 
     /// <summary>

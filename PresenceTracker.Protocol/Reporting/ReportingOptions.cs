@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>The settings of a <see cref="ReportingCore"/>.</summary>
-/// <param name="Name">The key under which the reporters of one receiver register.</param>
+/// <param name="Name">The key under which the reporters (the nodes that send events to one webhook or handler) register.</param>
 /// <param name="Owner">The owner of each registration. No client can have it, so no client can pose as a reporter.</param>
 /// <param name="ShardCount">Each shard has its own queue, with one batch in flight.</param>
 /// <param name="ProtocolPeriod">The period of the failure detector, from which the time windows are derived.</param>
@@ -26,7 +26,9 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// <summary>How many earlier reporters of this process have failed with an exception.</summary>
     public int Restarts { get; init; }
 
-    /// <summary>The limit for each of: undelivered events, standby copies, followed keys, and keys to retry.</summary>
+    /// <summary>
+    /// The memory limit for each of: undelivered events, copies of other reporters' events, recently reported keys, and keys to retry.
+    /// </summary>
     public long BytesMax { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>How long a reporter may be unreachable before the others stop waiting for it to correct its own reports.</summary>
@@ -38,7 +40,10 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// <summary>The time in which a change reaches every node of a healthy cluster, with a wide margin.</summary>
     internal TimeSpan LagMax => 3 * Period;
 
-    /// <summary>The longest window that is measured in stable time. With the delay of stability, it is about the settle time.</summary>
+    /// <summary>
+    /// The longest wait that is measured in stable time: the time up to which all reporters have seen every change. Stable time lags behind
+    /// the clock, so the wait really lasts about as long as the settle time.
+    /// </summary>
     internal TimeSpan StableWindow => SettleTime - LagMax;
 
     /// <summary>A reset waits until a stopping node has sent its last event, and until the nodes have agreed which one sends it.</summary>

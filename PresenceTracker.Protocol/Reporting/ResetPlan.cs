@@ -1,6 +1,7 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>The reset that this node owes: first planned, then in flight, and owed until the joins that follow it are delivered.</summary>
+/// <remarks>A reset tells the webhook or handler to discard earlier reports. A join for every current presence follows it.</remarks>
 internal sealed class ResetPlan
 {
     private (MonotonicTime Due, ResetCause Cause, bool IsRetry)? _planned;

@@ -9,7 +9,7 @@ internal sealed class ReturningPresences
     // A join normally reaches every node within milliseconds, and its time is rounded down to a second.
     private const int LateJoinSeconds = 3;
 
-    // The listed refs whose leave has been reported before, under its shared id.
+    // The refs (version ids) of listed presences whose leave has been reported before, under its shared id.
     private readonly LookupTable<string, bool> _returned = new();
 
     // The refs that may return, each with whether the shared id of its leave is used.

@@ -5,9 +5,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// members. A node forgets only what is stable, so a stall of replication delays the forgetting, however long it lasts.
 /// </summary>
 /// <remarks>
-/// The reporters count rounds in their registrations, as in the alpha synchronizer (Awerbuch, 1985): a reporter enters the next round only
-/// when all have reached its own. Three rounds make a barrier. Deviation: the registrations travel in one shard, and nodes that do not
-/// report take no part, so a barrier takes effect only after <see cref="ReportingOptions.LagMax"/>.
+/// The reporters (the nodes that send events to one webhook or handler) publish round numbers in their registrations, as in the alpha
+/// synchronizer (Awerbuch, 1985): a reporter enters the next round only when all have reached its own. Three rounds make a
+/// <em>barrier</em>, after which every reporter has received what the others had written when it began. Deviation: the registrations travel
+/// in one shard, and nodes that do not report take no part, so a barrier takes effect only after <see cref="ReportingOptions.LagMax"/>.
 /// </remarks>
 internal sealed class Stability(ReportingOptions options)
 {
@@ -47,7 +48,9 @@ internal sealed class Stability(ReportingOptions options)
 
     public bool Covers(MonotonicTime time) => time <= Time;
 
-    /// <summary>Keeps the barriers going until every window that begins now has ended. An idle cluster has none.</summary>
+    /// <summary>
+    /// Keeps barriers running until every wait for stable time that begins now has ended. An idle cluster runs no barriers.
+    /// </summary>
     public void KeepBarriersRunning(MonotonicTime now) => _neededUntil = now + options.StableWindow;
 
     public void Advance(ulong view, IReadOnlyList<ReporterStatus> listed, MonotonicTime now)

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>Copies of the events that other reporters send, kept until they must have been delivered.</summary>
+/// <summary>
+/// Copies of the events that other reporting nodes send, so that this node can resend them if such a node disappears. A copy is kept until
+/// its event must have been delivered.
+/// </summary>
 internal sealed class StandbyLog(ReportingOptions options)
 {
     // A queue per reporter, because one that is behind must not keep the copies of the others alive.

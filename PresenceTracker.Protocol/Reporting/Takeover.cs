@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>Sends this node's standby copies of the events that a stopped or failed reporter may not have delivered.</summary>
+/// <summary>
+/// Sends this node's copies of the events that a stopped or failed reporter (another node with the same webhook or handler) may not have
+/// delivered.
+/// </summary>
 internal sealed class Takeover(
     ReportingOptions options,
     ReportingClock clock,
@@ -59,7 +62,8 @@ internal sealed class Takeover(
             return isFresh ? dispatch.WithFreshId(copy) : copy;
         }
 
-        // If the receiver lacks this event, it is only moments old. It must be later than all that the reporter has sent.
+        // The reporter had no backlog, so if the receiver lacks this event, the event is only moments old. Give it the current time, so
+        // that the receiver orders it after everything that the reporter has sent.
         if (isHandedOver && keys.IsCurrent(copy))
             copy = copy with { At = clock.UnixNow };
         if (copy.MayChangeKey)

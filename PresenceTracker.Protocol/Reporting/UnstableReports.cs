@@ -6,7 +6,8 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 internal sealed class UnstableReports(ReportingClock clock)
 {
-    // The most that fit into a registration of 4 KiB. A link delivers in order, so the changes that it loses at a stop are the latest.
+    // The most fingerprints that fit into the 4 KiB meta in which they are published. The latest ones are kept, because a link delivers in
+    // order and so loses only the last changes when a node stops.
     private const int CountMax = 200;
 
     private readonly Queue<(ReportFingerprint Report, long At, MonotonicTime AddedAt)> _reports = [];

@@ -9,8 +9,8 @@ namespace PresenceTracker.Protocol.Topology;
 /// the overlay, and the broadcast over its links.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. Nodes need not switch at the same time. A node in full-mesh mode may miss a broadcast, and its
-/// digests repair that. After it returns to the full mesh, it still forwards the broadcasts of others for a while.
+/// Not thread-safe: one actor owns it. Nodes need not switch at the same time. A node in full-mesh mode may miss a broadcast, and periodic
+/// gossip repairs that. After a node returns to the full mesh, it still forwards the broadcasts of others for a while.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TopologyCore
@@ -122,9 +122,10 @@ public sealed class TopologyCore
     }
 
     /// <summary>
-    /// Adds a member that has joined or returned, and sometimes joins the overlay through it. After a partition, both overlays have full
-    /// active views, so HyParView alone would never merge them. The probability is chosen so that the member gets about as many requests
-    /// as it can have neighbors, at any cluster size. Each node sends at most one such request per shuffle period.
+    /// Adds a member that has joined or returned, and sometimes joins the overlay through it. After a partition, the nodes on both sides
+    /// have all the neighbors they need, so the overlay protocol (HyParView) alone would never merge the sides. The probability is chosen
+    /// so that the member gets about as many requests as it can have neighbors, at any cluster size. Each node sends at most one such
+    /// request per shuffle period.
     /// </summary>
     private void AddMember(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
     {

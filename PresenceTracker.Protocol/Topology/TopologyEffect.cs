@@ -52,7 +52,10 @@ public abstract record TopologyTimer
     /// <summary>Like <see cref="OfOverlay"/>, for the broadcast core.</summary>
     public sealed record OfBroadcast(ulong Counter, BroadcastTimer Timer) : TopologyTimer;
 
-    /// <summary>The settle time is over. The core ignores this timer if the node was without neighbors at any time meanwhile.</summary>
+    /// <summary>
+    /// This node has had neighbors for long enough to talk only to them. The core ignores this timer if the node was without neighbors at
+    /// any time meanwhile.
+    /// </summary>
     public sealed record SettleDue(ulong Token) : TopologyTimer;
 
     /// <summary>It is time to leave the overlay. The core ignores this timer if the cluster has grown again meanwhile.</summary>

@@ -11,7 +11,8 @@ public abstract record TopologyInput
     private TopologyInput() { }
 
     /// <summary>
-    /// A decision of the membership core. The topology core uses only changes of a node's state or incarnation, and unequal root hashes.
+    /// A decision of the membership core. The topology core uses only changes of a node's state or incarnation, and reports that a peer's
+    /// hash of the replicated state differs from this node's.
     /// </summary>
     public sealed record FromMembership(MembershipEffect Effect) : TopologyInput;
 

@@ -17,7 +17,7 @@ public sealed record TopologyOptions
 
     /// <summary>
     /// How long a node must have had neighbors before it talks only to them. Default 2 s (our choice): by then the other nodes have seen
-    /// the same cluster size and have neighbors too. Digests still update the nodes that have none.
+    /// the same cluster size and have neighbors too. Periodic gossip still updates the nodes that have no neighbors.
     /// </summary>
     public TimeSpan SettleTime { get; init; } = TimeSpan.FromSeconds(2);
 

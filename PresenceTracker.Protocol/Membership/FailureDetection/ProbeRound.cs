@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
-/// <summary>One probe: its target, its helpers, and their responses.</summary>
+/// <summary>One probe: its target, its helpers (the members asked to probe the target for this node), and their responses.</summary>
 internal sealed class ProbeRound(ulong token, NodeId target)
 {
     private readonly SortedSet<string> _helpers = new(StringComparer.Ordinal);
@@ -15,7 +15,7 @@ internal sealed class ProbeRound(ulong token, NodeId target)
 
     public bool HasHelpers => _helpers.Count > 0;
 
-    /// <summary>How many helpers have sent no nack.</summary>
+    /// <summary>How many helpers have sent no nack, the reply that says that the target has not answered them either.</summary>
     public int MissedNacks => _helpers.Count - _nacks.Count;
 
     public void AddHelper(string address) => _helpers.Add(address);

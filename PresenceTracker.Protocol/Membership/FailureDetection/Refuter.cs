@@ -3,6 +3,10 @@ using PresenceTracker.Protocol.Membership.Join;
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>Refutes reports that this node is suspect, down or removed, or that a later incarnation has its address.</summary>
+/// <remarks>
+/// An incarnation is one run of a process at an address, ordered by its start counter. SWIM's "incarnation number" is a different value,
+/// which this code calls the refutation.
+/// </remarks>
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, PeerContacts contacts)
 {
     private MonotonicTime? _supplantedAt;
@@ -134,9 +138,9 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
             contacts.SendHello(from, step);
     }
 
-    // A higher incarnation that is reported at startup is an earlier run of this node, and the handshake raises our counter above it. One
-    // that is reported later is either dead and remembered by partitioned nodes, so that one raise is enough, or a live process, which
-    // keeps raising its own counter.
+    // A higher incarnation that is reported at startup is an earlier run of this node, and the handshake raises our counter above it. An
+    // incarnation that is reported later may be a dead process that partitioned nodes still remember; one raise then suffices. Or it is a
+    // live process, which keeps raising its own counter; this node then stops.
     private bool TryRaiseCounterAbove(NodeId rival, MembershipStep step)
     {
         var isOther = rival.Incarnation.ProcessId != state.Self.Node.Incarnation.ProcessId;

@@ -8,6 +8,7 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// <param name="max">The timeout without confirmations.</param>
 /// <param name="confirmationsMax">The most confirmations that shorten the timeout.</param>
 /// <param name="accuser">The address of the first accuser.</param>
+/// <remarks>An accuser is a node whose own probe of the member failed. Each accuser after the first is a confirmation.</remarks>
 internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax, string accuser, MonotonicTime since)
 {
     private readonly SortedSet<string> _accusers = new(StringComparer.Ordinal) { accuser };

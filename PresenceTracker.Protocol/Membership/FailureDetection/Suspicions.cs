@@ -4,6 +4,9 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// SWIM §4.2: a member that does not answer is first suspected, and all nodes are notified. This node declares the member down only if
 /// the member does not refute the suspicion in time. <see cref="Suspicion"/> computes the timeout.
 /// </summary>
+/// <remarks>
+/// An accuser is a node whose own probe of the member failed. The member refutes a suspicion by raising its refutation number.
+/// </remarks>
 internal sealed class Suspicions(MembershipState state, Dissemination dissemination)
 {
     /// <summary>The members that are down, the latest first.</summary>

@@ -6,6 +6,9 @@ namespace PresenceTracker.Protocol.Membership.Join;
 /// <summary>
 /// Exchanges the first messages between two nodes. They show that the settings agree, and which incarnation of each node is the latest.
 /// </summary>
+/// <remarks>
+/// A node sends a hello, and the response is a welcome. An incarnation is one run of a process, ordered by its start counter.
+/// </remarks>
 internal sealed class Handshake(MembershipState state, PeerContacts contacts, Refuter refuter, UpdateReceiver receiver)
 {
     // This is below the message limit of 64 KB, with room for the rest of the welcome.
