@@ -107,8 +107,10 @@ export class PresenceClient {
      * Gets a new token now, for example because the user's permissions have changed, and retries rejected subscriptions. Reconnects if the
      * open connection cannot accept the token. Rejects if the token callback fails, or the server rejects the token.
      */
-    renewToken() {
-        return this.#tokens.renew({ includingCookie: true });
+    async renewToken() {
+        await this.#tokens.renew({ includingCookie: true });
+        // Permissions can change while the token stays the same.
+        this.reconciler.retryAll();
     }
     /** Calls the token callback, and uses its token if that is a new one. The status reports a failure. @internal */
     checkForNewToken() {

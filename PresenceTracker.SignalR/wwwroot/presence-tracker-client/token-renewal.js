@@ -41,6 +41,10 @@ export class TokenRenewal {
     wrap(callback) {
         this.#callback = callback;
         return async () => {
+            // SignalR also needs tokens for HTTP requests and stateful reconnects. The next renewal must still send such a token.
+            if (this.#connection.session) {
+                return this.#fetch(this.#connection.phase);
+            }
             this.#isOutdated = false;
             return (this.#current = this.#prefetched ?? (await this.#fetch(this.#connection.phase)));
         };
