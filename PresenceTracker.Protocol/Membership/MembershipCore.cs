@@ -320,6 +320,10 @@ public sealed class MembershipCore
         }
     }
 
+    /// <summary>
+    /// Reports a member whose root hash (the hash of all its replicated state) differs from ours. A node has a root hash here only while
+    /// its gossip is idle.
+    /// </summary>
     private void CompareRoot(NodeId member, ulong? root, MembershipStep step)
     {
         if (root is not null && _state.Root is not null && root != _state.Root)

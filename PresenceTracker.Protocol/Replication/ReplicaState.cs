@@ -24,12 +24,14 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     public Visibility Visibility { get; } = new(isShown);
 
     /// <summary>
-    /// The presences of this process that were in their leave grace when it returned. If one is still held after the replica is complete
-    /// and shown, it left while the node was away.
+    /// The presences of the replica's node that were in their leave grace when that node became reachable again. If one is still in its
+    /// leave grace once the replica is complete and visible to readers, it left while the node was unreachable.
     /// </summary>
     public ImmutableArray<Presence> HeldAtReturn { get; set; } = [];
 
-    /// <summary>Presences that have left but stay listed until the replica is shown. All replicas of a process share one list.</summary>
+    /// <summary>
+    /// Presences that have left but stay listed until the replica is visible to readers. All replicas of a process share one list.
+    /// </summary>
     public List<(Presence Presence, LeaveReason Reason, string? Text)> Leaving { get; init; } = [];
 
     /// <summary>

@@ -33,7 +33,10 @@ internal static class VisibilityWalk
         }
     }
 
-    /// <summary>Once the whole replica is shown, ends the held presences of its process that are known to have left meanwhile.</summary>
+    /// <summary>
+    /// Once the whole replica is visible to readers, ends the leave grace of the presences that are known to have left while its node was
+    /// unreachable.
+    /// </summary>
     public static void EndHeld(ReplicaState replica, Listing listing)
     {
         if (!replica.Visibility.IsAllShown)

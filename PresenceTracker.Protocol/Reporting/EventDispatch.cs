@@ -12,6 +12,7 @@ internal sealed class EventDispatch
     private readonly Lane[] _lanes;
     private long _lastId;
 
+    /// <param name="unstable">Records the reported changes that may not have been replicated to the other reporting nodes yet.</param>
     public EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
     {
         (_options, _process, _unstable) = (options, process, unstable);
@@ -52,6 +53,9 @@ internal sealed class EventDispatch
             HasFreshId = true,
         };
 
+    /// <summary>
+    /// Treats all queued events as waiting since this time or earlier. Call it before appending older events taken over from another node.
+    /// </summary>
     public void Backdate(MonotonicTime since) => Array.ForEach(_lanes, lane => lane.Backlog.Backdate(since));
 
     /// <summary>Sends the next batch of each idle shard.</summary>

@@ -12,10 +12,15 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
     /// <summary>Until when the missing changes may still arrive.</summary>
     public MonotonicTime Deadline { get; private set; }
 
-    /// <summary>Call this before the takeover removes this node's copies of the reporter's events, which the check reads.</summary>
+    /// <summary>
+    /// Starts the check for a stopped node. Call it before this node takes over that node's reporting, because that removes the copies of
+    /// its events from the standby log, and the check reads them.
+    /// </summary>
     public void Begin(Reporter reporter, MonotonicTime deadline)
     {
         Deadline = deadline;
+
+        // A report is unstable if its change may not have been replicated to the other reporting nodes.
         foreach (var report in ReportFingerprint.Decode(reporter.Status.Unstable))
         {
             // If two stopped reporters disagree about a key, the receiver may have it online.

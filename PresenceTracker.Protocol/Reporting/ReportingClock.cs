@@ -5,13 +5,16 @@ namespace PresenceTracker.Protocol.Reporting;
 /// webhook or handler), because the receiver orders their events by time.
 /// </summary>
 /// <remarks>
-/// Each registration carries a reading of this clock, and a reporter that receives a later time sets its own clock forward (Lamport, "Time,
-/// Clocks, and the Ordering of Events in a Distributed System", 1978, rule IR2'). Deviation: the lead over the system clock is limited and
-/// decays, so that one wrong clock does not affect the cluster forever.
+/// Each reporter announces itself with a presence that carries a reading of this clock. A reporter that receives a later time sets its own
+/// clock forward (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", 1978, rule IR2'). Deviation: the lead over
+/// the system clock is limited and decays, so that one wrong clock does not affect the cluster forever.
 /// </remarks>
 internal sealed class ReportingClock
 {
-    /// <summary>Clocks that differ by less count as synchronized. A cluster takes longer than this to restart.</summary>
+    /// <summary>
+    /// Clocks that differ by less count as synchronized. A cluster takes longer than this to restart, so such a difference cannot make the
+    /// events after a restart look older than those before it.
+    /// </summary>
     public const long ToleranceMilliseconds = 500;
 
     private const long LeadMaxMilliseconds = 5 * 60_000;
@@ -22,7 +25,9 @@ internal sealed class ReportingClock
     private long _systemTime;
     private long _lead;
 
-    /// <summary>How long the reporter has been running. It omits pauses, so that no window ends while the node observes nothing.</summary>
+    /// <summary>
+    /// How long the reporter has been running. It omits process pauses, so that no timeout expires while the node observes nothing.
+    /// </summary>
     public MonotonicTime Now { get; private set; }
 
     /// <summary>The time that events get, in Unix milliseconds.</summary>

@@ -33,10 +33,10 @@ public sealed class SwarmTests(ITestOutputHelper output)
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
 
     [Fact]
-    public void Key_that_a_net_change_omits_is_corrected_by_the_node_that_reported_it() => Run(from: 41000244, seeds: 1);
+    public void Node_corrects_a_key_it_reported_to_a_webhook_when_another_nodes_merged_events_omit_it() => Run(from: 41000244, seeds: 1);
 
     [Fact]
-    public void First_reporter_does_not_reuse_the_leave_ids_of_its_predecessor() => Run(from: 42002191, seeds: 1);
+    public void Node_that_restarts_webhook_reporting_does_not_reuse_an_earlier_nodes_leave_event_ids() => Run(from: 42002191, seeds: 1);
 
     private static SwarmSummary Run(ulong from, int seeds) =>
         Run(SwarmSummary.OfSimulations(), seed => PresenceTracker.Simulator.Simulation.Run(seed), from, seeds);

@@ -17,7 +17,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     // An upper bound for the counter, process id, tags and lengths of one node.
     private const int NodeOverheadBytesMax = 32;
 
-    // A node that has never had a member has not shown that its settings match the cluster's, however long it has waited for its seeds.
+    // Until a node has admitted a peer, nothing shows that its settings match the cluster's, however long it has waited for its seeds.
     private bool IsJoiner => !state.Members.HasHadMembers && contacts.AwaitsAnswer;
 
     /// <summary>
@@ -50,8 +50,8 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
     // Deviation: SWIM §3 lets a joiner broadcast to the group or ask a static coordinator. Here a node becomes a member only through its
     // own message, so late gossip cannot revive a dead node. The joiner contacts each member that a welcome lists. The receiver of a
-    // hello also sends its own hello, so both nodes get each other's member list after they were admitted. Of any two members of a node,
-    // the later one therefore learns of the earlier one, even if they joined on different sides of a partition.
+    // hello also sends its own hello, so both nodes get each other's member list after they were admitted. If a node admits two peers, the
+    // second therefore learns of the first, even if they joined on different sides of a partition.
     public void OnHello(MembershipMessage.Hello hello, MembershipStep step)
     {
         var joiner = hello.Self.Node;
@@ -149,8 +149,8 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     }
 
     /// <summary>
-    /// Stops this node if it is a joiner. A node that has had members has shown that its settings are right, so the rejecting node's are
-    /// wrong.
+    /// Stops this node if it is still joining. If it has ever admitted a peer, its settings match the cluster's, so the rejecting node is
+    /// the misconfigured one.
     /// </summary>
     public void OnRefused(MembershipMessage.Refused refused, string from, MembershipStep step)
     {

@@ -10,6 +10,7 @@ internal sealed class NodeCommands : IAsyncDisposable
 
     private static readonly TimeSpan FoldTimeout = TimeSpan.FromSeconds(5);
 
+    // The subscriptions, by topic. Each checks its diffs by folding them (applying them in order) into a list.
     private readonly Dictionary<string, FoldedTopic> _folds = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<NodeReply.SeenEvent> _news = [];
     private PresenceNode? _node;

@@ -33,6 +33,8 @@ public sealed class PausedServerTests : EdgeTest
         await using var flood = await first.Tracker.OpenChannelAsync("flood");
         for (var i = 0; i < 8; i++)
             await flood.SendAsync(new byte[1_000_000], second.Tracker.Self);
+
+        // The result is irrelevant: the reply shows that the delivery actor has handled the sends above.
         await flood.FindAsync("whoever");
         using var probe = new MeterProbe(first.Tracker.Self.Address);
         var dropped = client.InvokeAsync<string>("Name", CancellationToken.None);
