@@ -6,7 +6,10 @@ using PresenceTracker.Tests.Protocol.Presences;
 
 namespace PresenceTracker.Tests.Simulator;
 
-/// <summary>Verifies that the simulator's checkers detect violations.</summary>
+/// <summary>
+/// Verifies that the simulator's checkers detect violations. A replica is the data that one shard of one node writes, and a node's context
+/// for it is the sequence number up to which the node has applied it.
+/// </summary>
 public sealed class CheckerTests
 {
     private static readonly TopicView Empty = TopicView.Empty("room");

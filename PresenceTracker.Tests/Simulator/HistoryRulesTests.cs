@@ -2,7 +2,11 @@ using PresenceTracker.Simulator.Histories;
 
 namespace PresenceTracker.Tests.Simulator;
 
-/// <summary>The history rules detect lost and ghost presences, and exempt only what an injected fault explains.</summary>
+/// <summary>
+/// The history rules detect lost and ghost presences, and exempt only what an injected fault explains. A history records what clients
+/// requested and saw. A ghost is listed although it should not be. The holder is the node that tracks a presence, and the viewer is the
+/// node from which it is read.
+/// </summary>
 public sealed class HistoryRulesTests
 {
     private const string Topic = "room";

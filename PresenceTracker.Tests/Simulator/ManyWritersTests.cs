@@ -3,7 +3,10 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Tests.Simulator;
 
-/// <summary>A small form of <c>measure many-writers</c>.</summary>
+/// <summary>
+/// A small form of <c>measure many-writers</c>. Nodes batch their changes into deltas, and the budget is the target number of deltas per
+/// second.
+/// </summary>
 public sealed class ManyWritersTests
 {
     [Fact]

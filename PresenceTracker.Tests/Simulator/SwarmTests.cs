@@ -32,9 +32,11 @@ public sealed class SwarmTests(ITestOutputHelper output)
     [Fact]
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
 
+    // A full webhook backlog merges a topic's events into one net change. In this seed, that omitted a key which another node had reported.
     [Fact]
     public void Node_corrects_a_key_it_reported_to_a_webhook_when_another_nodes_merged_events_omit_it() => Run(from: 41000244, seeds: 1);
 
+    // A reporter is a node that sends webhook events. It counts as the first if it finds no other, even though one may have run before it.
     [Fact]
     public void Node_that_restarts_webhook_reporting_does_not_reuse_an_earlier_nodes_leave_event_ids() => Run(from: 42002191, seeds: 1);
 

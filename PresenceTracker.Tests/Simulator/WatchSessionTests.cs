@@ -3,7 +3,9 @@ using PresenceTracker.Simulator.Histories;
 
 namespace PresenceTracker.Tests.Simulator;
 
-/// <summary>Tests how an event stream is recorded in a history.</summary>
+/// <summary>
+/// Tests how an event stream is recorded in a history. A history is the record of what clients requested and saw during a run.
+/// </summary>
 public sealed class WatchSessionTests
 {
     private static readonly TimeSpan Begin = TimeSpan.Zero;

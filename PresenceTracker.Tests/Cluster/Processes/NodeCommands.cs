@@ -1,7 +1,8 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// The commands that a test can run in a node's process with <c>NodeProcess.AskAsync</c>. Times are Stopwatch timestamps.
+/// The commands that a test can run in a node's process with <c>NodeProcess.AskAsync</c>. Times are Stopwatch timestamps. To fold a topic
+/// is to rebuild its list from its diffs, in order to check them.
 /// </summary>
 internal sealed class NodeCommands : IAsyncDisposable
 {

@@ -6,7 +6,10 @@ using PresenceTracker.Tests.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Protocol.Bans;
 
-/// <summary>The moderator's latest decision wins after a network partition.</summary>
+/// <summary>
+/// The moderator's latest decision wins after a network partition. A legacy ban lease is a ban stored as a leased presence, as in release
+/// 0.2.
+/// </summary>
 public sealed class BanPartitionTests
 {
     private static readonly BanKey Bob = new("bob", Topic: null);

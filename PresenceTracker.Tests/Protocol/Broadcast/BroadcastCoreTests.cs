@@ -3,7 +3,9 @@ using static PresenceTracker.Tests.Protocol.Broadcast.BroadcastDriver;
 namespace PresenceTracker.Tests.Protocol.Broadcast;
 
 /// <summary>
-/// Tests how Plumtree builds and repairs its tree. Eager links carry payloads, and lazy links carry only announcements.
+/// Tests how Plumtree builds and repairs its tree. Eager links carry payloads, and lazy links carry only announcements. A graft requests a
+/// missing payload, and an origin is the node that published it. A violation is invalid input from a peer, which the node counts instead of
+/// throwing.
 /// </summary>
 public sealed class BroadcastCoreTests
 {

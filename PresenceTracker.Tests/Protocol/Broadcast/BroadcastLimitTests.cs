@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Broadcast.BroadcastDriver;
 
 namespace PresenceTracker.Tests.Protocol.Broadcast;
 
-/// <summary>Tests the limits on the memory and the message sizes of the broadcast core.</summary>
+/// <summary>
+/// Tests the limits on the memory and the message sizes of the broadcast core. An origin is the node that published a payload. An
+/// announcement names a payload without carrying it, and a lazy link carries only announcements.
+/// </summary>
 public sealed class BroadcastLimitTests
 {
     private static readonly NodeId Ann = Node("ann");

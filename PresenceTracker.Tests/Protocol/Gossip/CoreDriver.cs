@@ -1,6 +1,10 @@
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>Runs one <see cref="GossipCore"/> on virtual time, and builds the messages of fake peers.</summary>
+/// <summary>
+/// Runs one <see cref="GossipCore"/> on virtual time, and builds the messages of fake peers. A replica is the data that one shard of one
+/// node writes, and a node's context for it is the sequence number up to which the node has applied it. A node is synced once it has caught
+/// up with the cluster after startup.
+/// </summary>
 internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<GossipInput, GossipEffect>
 {
     private readonly GossipCore _core = new(options ?? new GossipOptions(), Self, new Prng(1));

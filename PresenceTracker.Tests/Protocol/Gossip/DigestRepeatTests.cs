@@ -2,7 +2,11 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>Tests the retries of a digest exchange when the peer does not respond with its contexts.</summary>
+/// <summary>
+/// Tests the retries of a digest exchange when the peer does not respond with its contexts. A replica is the data that one shard of one
+/// node writes, and a node's context for it is the sequence number up to which the node has applied it. A digest exchange compares the
+/// contexts of two nodes: first one root hash, then a hash per bucket, then the contexts in unequal buckets.
+/// </summary>
 public sealed class DigestRepeatTests
 {
     // The minimum retry timeout: a tenth of the round interval.

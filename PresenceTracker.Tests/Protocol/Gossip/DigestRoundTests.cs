@@ -2,6 +2,10 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
+/// <summary>
+/// Tests when a node sends its root hash, a digest of all its contexts, to peers in periodic rounds. A replica is the data that one shard
+/// of one node writes, and a node's context for it is the sequence number up to which the node has applied it.
+/// </summary>
 public sealed class DigestRoundTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

@@ -2,7 +2,12 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>How nodes compare their state. See "Terms" in docs/internals/protocol.md for replica, context and incarnation.</summary>
+/// <summary>
+/// Tests how nodes compare their state. A replica is the data that one shard of one node writes, and a node's context for it is the
+/// sequence number up to which the node has applied it. A digest exchange compares the contexts of two nodes: first one root hash, then a
+/// hash per bucket, then the contexts in unequal buckets. An incarnation identifies one run of a process; a node raises its incarnation to
+/// supersede earlier runs at its address.
+/// </summary>
 public sealed class DigestTests
 {
     private const int ShardCount = 8;

@@ -4,7 +4,10 @@ using GossipEnvelope = PresenceTracker.Simulator.Nodes.GossipEnvelope;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>A simulated cluster for gossip tests, with a message log and fault injection. The seed determines the whole run.</summary>
+/// <summary>
+/// A simulated cluster for gossip tests, with a message log and fault injection. The seed determines the whole run. A replica is the data
+/// that one shard of one node writes, and a node's context for it is the sequence number up to which the node has applied it.
+/// </summary>
 internal sealed class GossipCluster
 {
     private static readonly TimeSpan DelayMin = TimeSpan.FromMilliseconds(0.2);

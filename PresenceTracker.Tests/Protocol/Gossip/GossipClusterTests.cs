@@ -2,6 +2,10 @@ using PresenceTracker.Simulator.Nodes;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
+/// <summary>
+/// Tests replication in a simulated cluster. Nodes push their changes, compare digests of their progress in periodic rounds, and pull what
+/// they missed. A chunk is a part of a snapshot. A node is synced once it has caught up with the cluster after startup.
+/// </summary>
 public sealed class GossipClusterTests
 {
     [Theory]

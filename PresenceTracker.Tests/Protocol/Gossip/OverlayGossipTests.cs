@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>Tests gossip in a large cluster, where digests go to overlay neighbors and changes are broadcast.</summary>
+/// <summary>
+/// Tests gossip in a large cluster, where digests go to overlay neighbors and changes are broadcast. A digest summarizes how much a node
+/// has replicated. A replica is the data that one shard of one node writes.
+/// </summary>
 public sealed class OverlayGossipTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

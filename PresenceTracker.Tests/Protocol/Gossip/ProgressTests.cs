@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>Tests the replication lag and flow control figures that the gossip core reports for monitoring.</summary>
+/// <summary>
+/// Tests the replication lag and flow control figures that the gossip core reports for monitoring. A digest summarizes how much a node has
+/// replicated. A replica is the data that one shard of one node writes.
+/// </summary>
 public sealed class ProgressTests
 {
     [Fact]

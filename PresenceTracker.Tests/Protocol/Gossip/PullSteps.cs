@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>Shared steps for the pull tests, in which a node is behind on one replica.</summary>
+/// <summary>
+/// Shared steps for the pull tests, in which a node is behind on one replica. A replica is the data that one shard of one node writes, and
+/// a node's context for it is the sequence number up to which the node has applied it.
+/// </summary>
 internal static class PullSteps
 {
     // A context so far ahead that the response counts as large, which disables fast retries.

@@ -3,6 +3,11 @@ using static PresenceTracker.Tests.Protocol.Gossip.PullSteps;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
+/// <summary>
+/// Tests pulls, which request missing changes from a peer. A replica is the data that one shard of one node writes, and a node's context
+/// for it is the sequence number up to which the node has applied it. A violation is invalid input from a peer, which the node counts
+/// instead of throwing.
+/// </summary>
 public sealed class PullTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

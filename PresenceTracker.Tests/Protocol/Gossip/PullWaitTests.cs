@@ -3,7 +3,10 @@ using static PresenceTracker.Tests.Protocol.Gossip.PullSteps;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-/// <summary>Tests the timeouts of a pull, and the choice of the peer for a retry.</summary>
+/// <summary>
+/// Tests the timeouts of a pull, and the choice of the peer for a retry. A pull requests missing changes from a peer, its source. A digest
+/// summarizes how much a node has replicated. A chunk is a part of a snapshot.
+/// </summary>
 public sealed class PullWaitTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

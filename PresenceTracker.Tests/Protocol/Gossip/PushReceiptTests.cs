@@ -2,6 +2,11 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
+/// <summary>
+/// Tests how a node acknowledges pushes, the numbered messages that carry a peer's latest changes. A digest summarizes how much a node has
+/// replicated. A replica is the data that one shard of one node writes. A violation is invalid input from a peer, which the node counts
+/// instead of throwing.
+/// </summary>
 public sealed class PushReceiptTests
 {
     private static readonly TimeSpan AckDelay = TimeSpan.FromMilliseconds(250);

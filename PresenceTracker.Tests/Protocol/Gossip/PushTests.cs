@@ -2,6 +2,10 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
+/// <summary>
+/// Tests how a node pushes its changes to peers. The window limits the unacknowledged bytes per peer. A digest summarizes how much a node
+/// has replicated.
+/// </summary>
 public sealed class PushTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

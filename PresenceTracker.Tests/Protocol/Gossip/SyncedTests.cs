@@ -2,6 +2,12 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
+/// <summary>
+/// Tests when a starting node is synced, that is, has caught up with its peers. A replica is the data that one shard of one node writes,
+/// and a node's context for it is the sequence number up to which the node has applied it. A digest exchange compares the contexts of two
+/// nodes: first one root hash, then a hash per bucket, then the contexts in unequal buckets. The sync target is the set of contexts that
+/// the node must reach.
+/// </summary>
 public sealed partial class SyncedTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

@@ -3,7 +3,10 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Protocol.LastSeen;
 
-/// <summary>Which time wins when a node sees a leave late, or sees one that its own node will never report.</summary>
+/// <summary>
+/// Which time wins when a node sees a leave late, or sees one that its own node will never report. A report is a last-seen time received
+/// from a peer.
+/// </summary>
 public sealed class LastSeenPartTests : IPartContext
 {
     private const long Start = UtcTicks.UnixEpoch + TimeSpan.TicksPerDay;

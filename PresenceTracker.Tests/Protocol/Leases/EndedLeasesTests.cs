@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Leases;
 
-/// <summary>Which ends of leases are remembered, and for how long.</summary>
+/// <summary>
+/// Which ends of leases are remembered, and for how long. An end is an untrack of a lease. It is remembered in case the node that tracks
+/// the lease missed it. In a takeover, another node starts tracking the lease.
+/// </summary>
 public sealed class EndedLeasesTests
 {
     private static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(20);

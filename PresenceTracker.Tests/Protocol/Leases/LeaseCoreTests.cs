@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Leases;
 
-/// <summary>The effects that the lease core returns for each input.</summary>
+/// <summary>
+/// The effects that the lease core returns for each input. A lease's holder is the node that tracks its presence, and an end is an untrack
+/// of the lease. An incarnation identifies one run of a process at an address.
+/// </summary>
 public sealed class LeaseCoreTests
 {
     private const ulong FirstToken = 70;

@@ -2,7 +2,8 @@ namespace PresenceTracker.Tests.Protocol.Leases;
 
 /// <summary>
 /// Which node holds a lease after faults. An ended lease stays ended even if its holder missed the end, unless it is renewed later.
-/// <see cref="RandomLeaseTests"/> checks the same with random faults.
+/// <see cref="RandomLeaseTests"/> checks the same with random faults. A lease's holder is the node that tracks its presence, and an end is
+/// an untrack of the lease.
 /// </summary>
 /// <remarks>A lease's term rises each time another node takes the lease over. The holder with the lower term yields.</remarks>
 public sealed class LeaseMovesTests

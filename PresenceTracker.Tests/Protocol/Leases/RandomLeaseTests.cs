@@ -2,7 +2,10 @@ using PresenceTracker.Tests.Simulator;
 
 namespace PresenceTracker.Tests.Protocol.Leases;
 
-/// <summary>Renews or ends one lease through random nodes, during partitions and shard crashes.</summary>
+/// <summary>
+/// Renews or ends one lease through random nodes, during partitions and shard crashes. The holder is the node that tracks the lease. It
+/// yields (removes its presence) when it learns of a newer holder.
+/// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class RandomLeaseTests(ITestOutputHelper output)
 {

@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Tests a node whose discovery is still searching for seeds. It must not conclude that it is alone.</summary>
+/// <summary>
+/// Tests a node whose discovery is still searching for seeds. It must not conclude that it is alone. A node confirms its identity (its node
+/// id) before it announces presences. A joiner is a starting node that has never had a peer.
+/// </summary>
 public sealed class AwaitedSeedsTests
 {
     private static readonly MembershipOptions Awaiting = Options() with { AwaitsMoreSeeds = true };

@@ -3,7 +3,9 @@ using static PresenceTracker.Tests.Protocol.Membership.VirtualCluster;
 namespace PresenceTracker.Tests.Protocol.Membership;
 
 /// <summary>
-/// Tests membership inside an Akka.Cluster, which decides which nodes may be peers. Cluster events are simulated on virtual time.
+/// Tests membership inside an Akka.Cluster, which decides which nodes may be peers. Cluster events are simulated on virtual time. An
+/// incarnation identifies one run of a process at an address. A violation is invalid input from a peer, which the node counts instead of
+/// throwing.
 /// </summary>
 public sealed class ClusterPeersTests
 {

@@ -2,7 +2,9 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Tests the gossip of membership updates between probes (Lifeguard §III).</summary>
+/// <summary>
+/// Tests the gossip of membership updates between probes (Lifeguard §III). A refutation is a suspected node's proof that it is alive.
+/// </summary>
 public sealed class DisseminationTests
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);

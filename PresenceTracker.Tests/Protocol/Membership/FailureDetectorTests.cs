@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Tests the order and timing of probes (SWIM §3.1 and §4.3), and local health (Lifeguard §IV-A).</summary>
+/// <summary>
+/// Tests the order and timing of probes (SWIM §3.1 and §4.3), and local health (Lifeguard §IV-A). A helper probes a target on this node's
+/// behalf, and sends a nack if it gets no response.
+/// </summary>
 public sealed class FailureDetectorTests
 {
     [Fact]

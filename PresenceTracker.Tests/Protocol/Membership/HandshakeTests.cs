@@ -2,6 +2,12 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
+/// <summary>
+/// Tests the handshake, a hello answered by a welcome, which adds a peer to a node's member list. A joiner is a starting node that has
+/// never had a peer. An incarnation identifies one run of a process; a node raises its incarnation to supersede earlier runs at its
+/// address. A node confirms that identity before it announces presences. A violation is invalid input from a peer, which the node counts
+/// instead of throwing.
+/// </summary>
 public sealed class HandshakeTests
 {
     private static readonly MembershipMessage.Refused Refused = new("cluster name", "theirs", "ours");

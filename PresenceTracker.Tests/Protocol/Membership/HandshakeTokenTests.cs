@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>A cluster with a token admits only nodes that have it, and never reveals it.</summary>
+/// <summary>
+/// A cluster with a token admits only nodes that have it, and never reveals it. The handshake messages, hello and welcome, carry a proof:
+/// an HMAC keyed with the token.
+/// </summary>
 public sealed class HandshakeTokenTests
 {
     private const string Secret = "a secret of the cluster";

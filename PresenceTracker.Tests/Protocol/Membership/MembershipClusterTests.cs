@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Tests several membership cores together, on virtual time.</summary>
+/// <summary>
+/// Tests several membership cores together, on virtual time. An incarnation identifies one run of a process at an address. A shard starts a
+/// new epoch each time it restarts.
+/// </summary>
 public sealed class MembershipClusterTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

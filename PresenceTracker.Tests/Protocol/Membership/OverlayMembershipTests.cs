@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Tests failure detection in a large cluster, where overlay neighbors probe each other and broadcast the results.</summary>
+/// <summary>
+/// Tests failure detection in a large cluster, where overlay neighbors probe each other and broadcast the results. An accuser is a node
+/// whose own probe of a member has failed. A refutation is a suspected node's proof that it is alive.
+/// </summary>
 public sealed class OverlayMembershipTests
 {
     private static readonly NodeId[] All = [B, C, D, E, F];

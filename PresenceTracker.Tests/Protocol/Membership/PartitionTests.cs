@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Tests membership during and after network partitions and process pauses.</summary>
+/// <summary>
+/// Tests membership during and after network partitions and process pauses. An incarnation identifies one run of a process at an address. A
+/// node refutes a suspicion or removal by announcing a higher refutation number.
+/// </summary>
 public sealed class PartitionTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

@@ -2,6 +2,10 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
+/// <summary>
+/// Tests how often a node sends a hello (a handshake request) to addresses that do not respond. Addresses in the slow rotation share one
+/// periodic hello. An incarnation identifies one run of a process at an address. A shard starts a new epoch each time it restarts.
+/// </summary>
 public sealed class PeerContactTests
 {
     private static readonly TimeSpan Tick = TimeSpan.FromTicks(1);

@@ -2,6 +2,10 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
+/// <summary>
+/// Tests the validation of membership messages and of the records in them, each of which describes one node. A violation is invalid input
+/// from a peer, which the node counts instead of throwing.
+/// </summary>
 public sealed class RecordCheckTests
 {
     public static TheoryData<NodeRecord> MalformedRecords() =>

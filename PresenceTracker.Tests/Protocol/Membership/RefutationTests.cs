@@ -2,6 +2,11 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
+/// <summary>
+/// Tests how a node responds to reports about itself. A node refutes a suspicion or removal by announcing a higher refutation number. An
+/// incarnation identifies one run of a process; a node raises its incarnation to supersede earlier runs at its address. A violation is
+/// invalid input from a peer, which the node counts instead of throwing.
+/// </summary>
 public sealed class RefutationTests
 {
     [Fact]

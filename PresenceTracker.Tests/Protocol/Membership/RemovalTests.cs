@@ -2,6 +2,10 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
+/// <summary>
+/// Tests removal records, which keep late messages from restoring a removed node. An incarnation identifies one run of a process at an
+/// address. A node refutes a suspicion or removal by announcing a higher refutation number.
+/// </summary>
 public sealed class RemovalTests
 {
     [Fact]

@@ -2,7 +2,11 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Tests the timeout and the dissemination of suspicions (SWIM §4.1 and §4.2, Lifeguard §IV-B).</summary>
+/// <summary>
+/// Tests the timeout and the dissemination of suspicions (SWIM §4.1 and §4.2, Lifeguard §IV-B). An accuser is a node whose own probe of the
+/// suspect has failed, and further accusers count as confirmations. A node refutes a suspicion or removal by announcing a higher refutation
+/// number.
+/// </summary>
 public sealed class SuspicionTests
 {
     private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);

@@ -2,6 +2,11 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
+/// <summary>
+/// Tests how a node applies membership updates from peers. An incarnation identifies one run of a process at an address. A node refutes a
+/// suspicion or removal by announcing a higher refutation number. A shard starts a new epoch each time it restarts. A root hash summarizes
+/// how much a node has replicated.
+/// </summary>
 public sealed class UpdateReceiverTests
 {
     [Fact]

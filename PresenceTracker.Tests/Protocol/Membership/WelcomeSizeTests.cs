@@ -1,5 +1,6 @@
 namespace PresenceTracker.Tests.Protocol.Membership;
 
+/// <summary>Tests the size of a welcome, the handshake response that lists the other nodes.</summary>
 public sealed class WelcomeSizeTests
 {
     [Fact]

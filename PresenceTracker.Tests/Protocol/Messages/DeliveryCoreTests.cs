@@ -1,5 +1,8 @@
 namespace PresenceTracker.Tests.Protocol.Messages;
 
+/// <summary>
+/// Tests the delivery of application messages between nodes. A join here adds a member to a message group, not a presence to a topic.
+/// </summary>
 public sealed class DeliveryCoreTests
 {
     // With heavy loss, several queries in a row can go unanswered by chance.

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Messages;
 
-/// <summary>The delivery core when its node stops, and when a peer that is up does not respond. On virtual time.</summary>
+/// <summary>
+/// The delivery core when its node stops, and when a peer that is up does not respond. On virtual time. A drain waits for peers to
+/// acknowledge all messages before a graceful shutdown.
+/// </summary>
 public sealed class DrainAndBrokenLinkTests
 {
     [Fact]

@@ -3,7 +3,11 @@ using PresenceTracker.Protocol;
 
 namespace PresenceTracker.Tests.Protocol.NodeParts;
 
-/// <summary>Tests individual parts of a node against a fake context. The simulator tests them together.</summary>
+/// <summary>
+/// Tests individual parts of a node against a fake context. The simulator tests them together. A part passes messages to a core (a protocol
+/// state machine) and runs its effects. An incarnation identifies one run of a process; a node raises its incarnation to supersede earlier
+/// runs at its address.
+/// </summary>
 public sealed class PartTests : IPartContext
 {
     private static readonly NodeId Self = new("self:1", new Incarnation(1, 2));

@@ -2,7 +2,11 @@ using static PresenceTracker.Tests.Protocol.Overlay.OverlayDriver;
 
 namespace PresenceTracker.Tests.Protocol.Overlay;
 
-/// <summary>Tests how the overlay (HyParView) adds and removes neighbors.</summary>
+/// <summary>
+/// Tests how the overlay (HyParView) adds and removes neighbors. The active view holds a node's neighbors, and the passive view holds
+/// possible replacements, which nodes exchange in periodic shuffles. KeepLink checks that both ends agree on a link, and a contact is the
+/// node through which another joins.
+/// </summary>
 public sealed class NeighborTests
 {
     private static readonly NodeId Ann = Node("ann");

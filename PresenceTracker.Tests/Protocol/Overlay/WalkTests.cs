@@ -2,7 +2,11 @@ using static PresenceTracker.Tests.Protocol.Overlay.OverlayDriver;
 
 namespace PresenceTracker.Tests.Protocol.Overlay;
 
-/// <summary>Tests the overlay's random walks for joins and shuffles, and its handling of invalid messages.</summary>
+/// <summary>
+/// Tests the overlay's random walks for joins and shuffles, and its handling of invalid messages. The active view holds a node's neighbors,
+/// and the passive view holds possible replacements, which nodes exchange in periodic shuffles. An incarnation identifies one run of a
+/// process at an address.
+/// </summary>
 public sealed class WalkTests
 {
     private static readonly NodeId Ann = Node("ann");

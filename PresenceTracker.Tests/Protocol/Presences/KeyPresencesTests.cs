@@ -3,6 +3,9 @@ using PresenceTracker.Protocol;
 
 namespace PresenceTracker.Tests.Protocol.Presences;
 
+/// <summary>
+/// Tests the sorted presences of one key. A dot is the sequence number of the operation that tracked or last updated a presence.
+/// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class KeyPresencesTests
 {

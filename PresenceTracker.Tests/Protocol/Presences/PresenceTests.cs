@@ -1,5 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Presences;
 
+/// <summary>
+/// Tests the presence types. A ref identifies one version of a presence, and a term is a number that rises when another node takes over a
+/// lease.
+/// </summary>
 public sealed class PresenceTests
 {
     private static readonly ReplicaId Replica = new(new NodeId("a:1", new Incarnation(1, 1)), 0, 0);

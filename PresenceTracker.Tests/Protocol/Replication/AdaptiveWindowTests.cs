@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Replication;
 
-/// <summary>How long a shard batches its changes, depending on what the other nodes write.</summary>
+/// <summary>
+/// How long a shard batches its changes, depending on what the other nodes write. That time is the flush window, each batch is a delta, and
+/// the budget is the target number of deltas per second.
+/// </summary>
 public sealed class AdaptiveWindowTests
 {
     // 200 deltas per period of 400 ms, or 80 if they are broadcast.

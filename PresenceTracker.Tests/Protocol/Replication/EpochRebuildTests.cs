@@ -2,7 +2,9 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Replication;
 
-/// <summary>Tests the writes that are queued while a shard rebuilds its state after a crash.</summary>
+/// <summary>
+/// Tests the writes that are queued while a shard rebuilds its state after a crash. A shard starts a new epoch each time it restarts.
+/// </summary>
 public sealed class EpochRebuildTests
 {
     private static readonly ReplicationOptions Options = new() { WaitingOperationsMax = 4, WaitingOperationsPerBatch = 2 };

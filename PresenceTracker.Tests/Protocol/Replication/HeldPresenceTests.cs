@@ -3,7 +3,8 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Protocol.Replication;
 
 /// <summary>
-/// Tests held presences, which stay listed for their leave grace while their node is down. Each test starts with Ann and Bob held.
+/// Tests held presences, which stay listed for their leave grace while their node is down. Each test starts with Ann and Bob held. A node
+/// returns when it is up again, and is shown when its current presences become visible to readers.
 /// </summary>
 /// <remarks>See "Terms" in docs/internals/protocol.md for dot, epoch and incarnation.</remarks>
 public sealed class HeldPresenceTests

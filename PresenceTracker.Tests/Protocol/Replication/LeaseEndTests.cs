@@ -3,7 +3,9 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Protocol.Replication;
 
 /// <summary>
-/// Tests the races between a lease's expiry timer and its renewals, and the resending of a lease end to a holder that may have missed it.
+/// Tests the races between a lease's expiry timer and its renewals, and the resending of a lease end to a holder that may have missed it. A
+/// lease's holder is the node that tracks its presence, and an end is an untrack of the lease. An incarnation identifies one run of a
+/// process; a node raises its incarnation to supersede earlier runs at its address.
 /// </summary>
 public sealed class LeaseEndTests
 {

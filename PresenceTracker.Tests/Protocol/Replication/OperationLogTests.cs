@@ -1,5 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Replication;
 
+/// <summary>
+/// Tests the log of recent removals, from which peers catch up. The budget limits its memory. A dot is the sequence number of the operation
+/// that tracked or last updated a presence.
+/// </summary>
 public sealed class OperationLogTests
 {
     private const int Many = 10_000;

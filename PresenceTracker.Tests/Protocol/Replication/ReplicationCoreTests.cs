@@ -2,6 +2,12 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Replication;
 
+/// <summary>
+/// Tests the replication of one shard. A peer is shown or hidden as its presences become visible or invisible to readers, and a held
+/// presence stays listed for its leave grace. A replica is the data that one shard of one node writes, and a node's context for it is the
+/// sequence number up to which the node has applied it. A shard starts a new epoch each time it restarts. An incarnation identifies one run
+/// of a process; a node raises its incarnation to supersede earlier runs at its address.
+/// </summary>
 public sealed class ReplicationCoreTests
 {
     private static readonly TimeSpan Window = TimeSpan.FromMilliseconds(5);

@@ -2,7 +2,10 @@ using PresenceTracker.Protocol.Reporting;
 
 namespace PresenceTracker.Tests.Protocol.Reporting;
 
-/// <summary>Event times when the nodes' clocks differ.</summary>
+/// <summary>
+/// Event times when the nodes' clocks differ. The events go to one receiver, such as a webhook. A reset makes the receiver discard its
+/// earlier state, after which all current presences are reported again.
+/// </summary>
 public sealed class ClockSkewTests
 {
     [Theory]

@@ -2,7 +2,12 @@ using PresenceTracker.Protocol.Reporting;
 
 namespace PresenceTracker.Tests.Protocol.Reporting;
 
-/// <summary>One reporter, input by input. Its first reset is in flight when a test begins.</summary>
+/// <summary>
+/// One reporter, input by input. Its first reset is in flight when a test begins. A reporter is a node that sends events to the cluster's
+/// shared receiver, such as a webhook. A reset makes the receiver discard its earlier state, after which all current presences are reported
+/// again. Every node derives the same shared id for an event, so the receiver skips duplicates; a correction sends a key's current state
+/// under a fresh id. See docs/internals/reporting.md for registrations, standby copies and followed keys.
+/// </summary>
 public sealed class ReportingCoreTests
 {
     private static readonly ReportingOptions Options = new("receiver", "connection:reporter", 1, TimeSpan.FromSeconds(1))

@@ -7,7 +7,10 @@ using PresenceTracker.Simulator.Reporting;
 
 namespace PresenceTracker.Tests.Protocol.Reporting;
 
-/// <summary>A simulated cluster with default settings whose nodes report to one receiver, driven step by step.</summary>
+/// <summary>
+/// A simulated cluster with default settings whose nodes report to one receiver, driven step by step. A reset makes the receiver discard
+/// its earlier state, after which all current presences are reported again.
+/// </summary>
 internal sealed class ReportingScenario : Checker
 {
     // So many rooms that every node reports some of them.

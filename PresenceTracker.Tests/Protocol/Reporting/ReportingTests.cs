@@ -4,7 +4,11 @@ using static PresenceTracker.Tests.Protocol.Reporting.ReportingScenario;
 
 namespace PresenceTracker.Tests.Protocol.Reporting;
 
-/// <summary>What the receiver of a simulated cluster gets in normal operation and after each kind of fault.</summary>
+/// <summary>
+/// What the receiver of a simulated cluster gets in normal operation and after each kind of fault. The receiver stands for a webhook. It
+/// skips duplicates by their shared id, which every node derives in the same way. A reset makes the receiver discard its earlier state,
+/// after which all current presences are reported again.
+/// </summary>
 public sealed class ReportingTests
 {
     [Fact]

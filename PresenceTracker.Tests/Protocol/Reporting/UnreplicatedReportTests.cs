@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Reporting;
 
-/// <summary>A node reports a change, and ends before any other node has received that change.</summary>
+/// <summary>
+/// A node reports a change, and ends before any other node has received that change. Reports go to one receiver, such as a webhook. A reset
+/// makes the receiver discard its earlier state, after which all current presences are reported again.
+/// </summary>
 public sealed class UnreplicatedReportTests
 {
     [Theory]

@@ -3,7 +3,9 @@ using static PresenceTracker.Tests.Protocol.Topology.TopologyDriver;
 namespace PresenceTracker.Tests.Protocol.Topology;
 
 /// <summary>
-/// Tests when a node switches between the full mesh and the overlay. "The limit" is <see cref="TopologyOptions.FullMeshLimit"/>.
+/// Tests when a node switches between the full mesh and the overlay. "The limit" is <see cref="TopologyOptions.FullMeshLimit"/>. In the
+/// full mesh a node sends changes to all peers, and in the overlay only to a few neighbors, which forward them. A root hash summarizes how
+/// much a node has replicated.
 /// </summary>
 public sealed class TopologyCoreTests
 {

@@ -2,6 +2,9 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
+/// <summary>
+/// Tests the ranges that record, for each dot (an operation's sequence number), as of which version of the writer's data a node knows it.
+/// </summary>
 public sealed class KnownRangesLaws(ITestOutputHelper output)
 {
     private const int DotsMax = 12;

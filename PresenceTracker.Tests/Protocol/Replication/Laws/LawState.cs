@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
-/// <summary>A read-only copy of several replicas, used as an operand in the tests of the merge properties.</summary>
+/// <summary>
+/// A read-only copy of several replicas, used as an operand in the tests of the merge properties. A replica is the data that one shard of
+/// one node writes, and a node's context for it is the sequence number up to which the node has applied it.
+/// </summary>
 internal sealed class LawState
 {
     private readonly LawReader _reader;

@@ -2,7 +2,8 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
 /// A small simulated cluster of presence sets for property tests, driven by the steps of a scenario. It checks every message, every diff
-/// and every caught-up replica against <see cref="ReplicaHistory"/>, the reference model.
+/// and every caught-up replica against <see cref="ReplicaHistory"/>, the reference model. A replica is the data that one shard of one node
+/// writes.
 /// </summary>
 internal sealed class LawWorld
 {

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
-/// <summary>The reference model for property tests: a plain list of all operations of one replica.</summary>
+/// <summary>
+/// The reference model for property tests: a plain list of all operations of one replica. A replica is the data that one shard of one node
+/// writes. A dot is the sequence number of the operation that tracked or last updated a presence.
+/// </summary>
 internal sealed class ReplicaHistory(ReplicaId replica)
 {
     private readonly List<Written> _written = [];
