@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks removed entries during a catch-up, when it is not yet known whether the presence was updated or has left. The presence stays
-/// listed until a later dot (sequence number) of the same topic, key and owner shows an update, or until the catch-up ends, which means a
-/// leave. This class also keeps late messages from restoring older dots. It is empty outside a catch-up.
+/// Tracks removed entries while this node catches up with another node's changes, and does not yet know whether the presence was updated or
+/// has left. The presence stays listed until a later dot (sequence number) of the same id (topic, key and owner) shows an update, or until
+/// the catch-up ends, which means a leave. This class also keeps late messages from restoring older dots. It is empty outside a catch-up.
 /// </summary>
 internal sealed class Departures
 {
@@ -76,5 +76,5 @@ internal sealed class Departures
 /// <param name="IsAwaited">
 /// Whether we still wait to learn if the presence was updated or left. If false, the departure only marks older dots as dead.
 /// </param>
-/// <param name="IsShown">Whether the presence is in the readable state.</param>
+/// <param name="IsShown">Whether readers still see the presence.</param>
 internal sealed record Departure(Presence Presence, ulong Dot, bool IsAwaited, bool IsShown);

@@ -108,7 +108,7 @@ public enum ApplyVerdict
     Stale,
 
     /// <summary>
-    /// Membership has not announced the replica, or is hiding or purging it. The message is dropped, and the next round repairs the loss.
+    /// The replica's node is unknown, or its presences are being unlisted. The message is dropped, and gossip repairs the loss.
     /// </summary>
     UnknownReplica,
 

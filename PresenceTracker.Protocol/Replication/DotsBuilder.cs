@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Makes the messages that bring a peer up to date on one replica, none of them larger than the limit.</summary>
+/// <summary>Builds size-limited messages that bring a peer up to date on one replica (the data of one shard of one node).</summary>
 /// <remarks>
 /// A delta carries a range of operations, including removals. A chunk is a part of a snapshot. A context is the sequence number up to which
 /// a node has applied all of a replica's operations.

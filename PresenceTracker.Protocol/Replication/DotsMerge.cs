@@ -119,7 +119,7 @@ internal static class DotsMerge
         {
             if (stored.Dot > entry.Dot)
             {
-                // An id has one live dot at a time, so a dot below the stored dot is dead.
+                // A presence has one dot at a time, so an entry with a lower dot than the stored one is outdated.
                 return;
             }
 
@@ -160,8 +160,8 @@ internal static class DotsMerge
     }
 
     /// <summary>
-    /// A chunk lists the entries that are live as of V. A stored entry in its range that it omits is dead, but stays readable until we
-    /// learn whether it was updated or left.
+    /// A snapshot chunk lists the entries that exist at version V. A stored entry in its range that it omits is outdated, but stays
+    /// readable until we learn whether it was updated or left.
     /// </summary>
     private static void DropMissing(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh)
     {

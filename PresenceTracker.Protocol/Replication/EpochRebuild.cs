@@ -43,8 +43,8 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     }
 
     /// <summary>
-    /// Notes the current record of a node that is up. If its shard has begun a new epoch since readers saw it, the rebuild must reach at
-    /// least the context with which that epoch was announced.
+    /// Notes the current record of a node that is up. If its shard has restarted since readers saw it, the rebuild must also wait for the
+    /// operations with which that shard restored its presences.
     /// </summary>
     public void OnNodeUp(NodeRecord node)
     {

@@ -28,7 +28,7 @@ internal sealed class Holds
     public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason) =>
         Add(presence, new Hold((deadline, ++_order), reason, Hidden: null));
 
-    /// <param name="hidden">The visibility of the replica whose node is gone. It supplies the leave reason at the deadline.</param>
+    /// <param name="hidden">Tracks the unlisting of a departed node's presences. It supplies the leave reason at the deadline.</param>
     public void Add(Presence presence, MonotonicTime deadline, Visibility hidden) =>
         Add(presence, new Hold((deadline, ++_order), hidden.Reason, hidden));
 

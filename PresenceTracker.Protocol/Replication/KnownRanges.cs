@@ -9,7 +9,7 @@ internal sealed class KnownRanges
 {
     /// <summary>
     /// Snapshot chunks come in order from one peer, so a catch-up has a handful of ranges. At this limit the receiver accepts only messages
-    /// that begin within the contiguous known dots. Pulls ask for exactly those messages, and they fill the gaps.
+    /// that begin within the contiguous known dots. It requests exactly those messages, and they fill the gaps.
     /// </summary>
     public const int RangesMax = 1_024;
 

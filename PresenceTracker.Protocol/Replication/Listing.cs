@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// is lost. If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
 /// </summary>
 /// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
-/// <param name="self">The local replica.</param>
+/// <param name="self">Identifies the presences that this run of the local shard writes.</param>
 /// <param name="version">The initial version of the topic views.</param>
 /// <param name="untrackOwn">Untracks a local presence that ends without a caller's request, so that the peers learn of the end.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)

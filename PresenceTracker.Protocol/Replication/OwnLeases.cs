@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// Tracks, renews and ends the leases that one epoch of a shard holds. Also remembers which leases of other nodes were ended through this
-/// node, so that a holder that missed the end learns of it when it returns.
+/// node, so that a node that was unreachable at the time can be notified later.
 /// </summary>
 /// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
@@ -104,7 +104,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     {
         if (!_ended.IsEmpty)
         {
-            // A presence that replaces another holder's held presence appears as an update.
+            // A presence that replaces one of another node during its leave grace appears as an update.
             var listed = batch
                 .Diffs.SelectMany(diff => diff.Events)
                 .Where(change =>

@@ -41,7 +41,7 @@ public sealed class PresenceSet
     /// <summary>The sequence of the last local operation that was sent to the peers; null for a set that sends nothing.</summary>
     internal ulong? FlushedTo { get; set; }
 
-    /// <summary>When <see cref="ExpireHolds"/> is due next; null if nothing is held.</summary>
+    /// <summary>When <see cref="ExpireHolds"/> is due next; null if no presence is waiting to be unlisted.</summary>
     public MonotonicTime? NextHoldDeadline => _listing.NextHoldDeadline;
 
     /// <summary>
@@ -52,13 +52,13 @@ public sealed class PresenceSet
     /// <summary>The bytes that the logs of all replicas take.</summary>
     internal long LogBytes => _budget.Bytes;
 
-    /// <summary>The replicas of nodes that are up, including the local replica, sorted by id. Only these take part in digests.</summary>
+    /// <summary>The replicas of nodes that are up, including the local replica, sorted by id. Gossip compares only these.</summary>
     public IEnumerable<ReplicaId> LiveReplicas => _replicas.LiveIds;
 
     /// <summary>The version of the readable state after the last batch.</summary>
     public ulong Version => _listing.Version;
 
-    /// <summary>Whether a node's presences are still being shown or hidden. See <see cref="RunWalks"/>.</summary>
+    /// <summary>Whether a node's presences are still being added to or removed from what readers see. See <see cref="RunWalks"/>.</summary>
     public bool HasWalks => _replicas.HasWalks;
 
     public bool IsLive(ReplicaId replica) => _replicas.IsLive(replica);
@@ -119,8 +119,8 @@ public sealed class PresenceSet
     }
 
     /// <summary>
-    /// Gives a presence of this node a new meta and ref. A structurally equal meta changes nothing, unless the leave grace differs. A held
-    /// presence stays held, because the update may have been in flight when its connection broke.
+    /// Gives a presence of this node a new meta and ref (version id). A structurally equal meta changes nothing, unless the leave grace
+    /// differs. A running leave grace continues, because the update may have been in flight when the connection broke.
     /// </summary>
     /// <param name="expectedRef">If not null, the ref that the presence must still have.</param>
     /// <param name="leaveGrace">If not null, the new leave grace.</param>
@@ -190,7 +190,7 @@ public sealed class PresenceSet
         return new TrackResult(TrackStatus.Tracked, existing.Ref);
     }
 
-    /// <summary>Ends the holds whose grace is over.</summary>
+    /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
     public void ExpireHolds(MonotonicTime now) => _listing.ExpireHolds(now);
 
     /// <summary>Applies a message with another node's dots.</summary>
@@ -269,8 +269,8 @@ public sealed class PresenceSet
     public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => _replicas.Hide(node, reason, isPurge: true, now);
 
     /// <summary>
-    /// Handles a process that raised its own incarnation. Its shard then begins a new epoch, and the old replica stays visible until that
-    /// epoch is complete.
+    /// Handles a process that raised its own incarnation. Its shard then writes a new replica, and the old one stays visible until the new
+    /// one has caught up.
     /// </summary>
     public void NodeRenamed(NodeId old, NodeRecord node) => _replicas.NodeRenamed(old, node);
 

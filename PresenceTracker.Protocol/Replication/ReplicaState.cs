@@ -24,13 +24,14 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     public Visibility Visibility { get; } = new(isShown);
 
     /// <summary>
-    /// The presences of the replica's node that were in their leave grace when that node became reachable again. If one is still in its
-    /// leave grace once the replica is complete and visible to readers, it left while the node was unreachable.
+    /// The presences of this replica's node that were in their leave grace when that node became reachable again. If one is still in its
+    /// grace after the replica has caught up and is visible to readers, it left while the node was unreachable.
     /// </summary>
     public ImmutableArray<Presence> HeldAtReturn { get; set; } = [];
 
     /// <summary>
-    /// Presences that have left but stay listed until the replica is visible to readers. All replicas of a process share one list.
+    /// Presences that have left but stay listed until readers see all of this replica's entries, which may include the same user's new
+    /// connection. All replicas of a process share one list.
     /// </summary>
     public List<(Presence Presence, LeaveReason Reason, string? Text)> Leaving { get; init; } = [];
 
@@ -40,7 +41,8 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     public ulong Horizon { get; set; }
 
     /// <summary>
-    /// Every entry that was live at this version is stored. So a dot up to here that is not stored is dead, whatever an older message says.
+    /// Every entry that was live at this version is stored. So a dot up to here that is not stored was removed, even if an old message has
+    /// it.
     /// </summary>
     public ulong SettledAt { get; set; }
 

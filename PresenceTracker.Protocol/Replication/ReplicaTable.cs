@@ -82,7 +82,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void ShowWhenCaughtUp(ReplicaId id, ulong context)
     {
-        // A digest may arrive after its node was declared down or removed. It must not bring the node back.
+        // The target comes from a gossip message, which may arrive after its node is down or removed. It must not bring the node back.
         if (Get(id) is { } replica && _liveNodes.Contains(id.Node))
         {
             replica.Visibility.ShowAt = context;
@@ -129,7 +129,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void EpochRaised(NodeId node, ShardEpoch epoch)
     {
-        // A node that is away reports its epochs when it returns.
+        // An unreachable node reports its epochs when it reconnects.
         if (epoch.Shard == self.Id.Shard && _liveNodes.Contains(node) && OfNode(node).LastOrDefault() is { } latest)
         {
             AddSuccessor(latest, new NodeRecord(node, 0, [epoch]));
@@ -143,7 +143,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         if (PredecessorOf(replica) is { } old)
         {
             // If nothing of the old replica ever arrived, there is nothing to keep visible, so replace it now. This covers a process that
-            // raised its start counter before its shards started: it never announces when the new replica is complete.
+            // raised its incarnation before its shards started: it never announces when the new replica is complete.
             var isDue = replica.HasAllSince(visibility.CompleteAt) || old.Horizon == 0;
             if (isDue && _liveNodes.Contains(replica.Id.Node))
             {
@@ -179,7 +179,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// While the logs together take too much memory, the longest log drops its older half. If that half of the local log may hold
     /// operations that are not flushed yet, all other logs go first, because the flush builds its deltas from the log.
     /// </summary>
-    /// <param name="unflushed">How many of the latest local operations are not flushed yet.</param>
+    /// <param name="unflushed">How many of the latest local operations are not sent to the peers yet.</param>
     public void TrimLogs(int bytesMax, ulong unflushed)
     {
         while (budget.Bytes > bytesMax)

@@ -38,7 +38,7 @@ public abstract record ReplicationEffect
     public sealed record OwnEnded(PresenceId Id) : ReplicationEffect;
 
     /// <summary>
-    /// Have the lease core send these ends to the holder. It holds, or may still hold, leases that were ended while it was unreachable.
+    /// Have the lease core ask that node to end these leases. They were ended while it was unreachable, and it may still hold them.
     /// </summary>
     public sealed record RepeatEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
 
@@ -61,7 +61,7 @@ public abstract record ReplicationEffect
     public sealed record RequestIntroduction : ReplicationEffect;
 
     /// <summary>
-    /// Tell the membership core that an epoch above 0 has all its own presences again, so that it may announce the epoch to peers.
+    /// Notify the membership core that a restarted shard has restored its own presences, so that it may announce the epoch to peers.
     /// </summary>
     public sealed record AnnounceEpoch(ShardEpoch Epoch) : ReplicationEffect;
 }
@@ -70,19 +70,19 @@ public abstract record ReplicationEffect
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationTimer(ulong Token)
 {
-    /// <summary>The flush window is over.</summary>
+    /// <summary>The batched local changes must be sent to the peers.</summary>
     public sealed record FlushDue(ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>The next slice of a node's presences must be shown or hidden.</summary>
+    /// <summary>The next batch of a node's presences must be listed or unlisted, because the node came back or is gone.</summary>
     public sealed record WalkDue(ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>The leave grace of a held presence is over.</summary>
+    /// <summary>A presence's leave grace, or its wait for a replacement, is over.</summary>
     public sealed record HoldDue(ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>The time for catching up with a returned node is over, so its presences are shown.</summary>
+    /// <summary>The time for catching up with a node that is reachable again is over, so its presences are listed.</summary>
     public sealed record ShowDue(NodeId Node, ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>The next slice of the writes that waited for the rebuild is due.</summary>
+    /// <summary>The next slice of the writes that waited for the shard to recover is due.</summary>
     public sealed record QueuedWritesDue(ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The recovery after a crash has timed out, so the shard resumes with the state that it has.</summary>

@@ -22,7 +22,7 @@ public sealed record ReplicationOptions
     public int? DeltasPerSecondMax { get; init; } = 5_000;
 
     /// <summary>
-    /// The longest that a returned node may catch up before its known presences are shown. Default 1 s: one protocol period of SWIM.
+    /// The longest wait to catch up with a node that is reachable again before listing its presences. Default 1 s: one SWIM period.
     /// </summary>
     public TimeSpan ShowReturnedAfter { get; init; } = TimeSpan.FromSeconds(1);
 
@@ -42,7 +42,7 @@ public sealed record ReplicationOptions
     public int WaitingOperationsPerBatch { get; init; } = 1_000;
 
     /// <summary>
-    /// How many lease ends the shard remembers, to repeat them to holders that return. The default of 1,024 is an estimate. It takes 0.2
+    /// How many ended leases the shard remembers, to notify nodes that were unreachable. The default of 1,024 is an estimate. It takes 0.2
     /// MB with names of usual length, and covers 80 s at 100 ends a second on a node with 8 shards.
     /// </summary>
     public int EndedLeasesMax { get; init; } = 1_024;

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks which entries of a replica are in the readable state. A walk shows or hides them in slices. All entries up to one dot are shown,
-/// so a walk can reverse from its current position.
+/// Tracks which entries of a replica are shown to readers. When its node fails or comes back, a walk over the entries hides or shows them
+/// in batches. All entries up to one dot are shown, so a walk can reverse from its current position.
 /// </summary>
 /// <remarks>
 /// A replica is the data that one run of one shard on one node writes. A dot is the sequence number of the operation that last wrote a

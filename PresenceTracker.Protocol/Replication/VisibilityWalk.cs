@@ -18,8 +18,8 @@ internal static class VisibilityWalk
             : HideSlice(replica, listing, entriesMax, now);
 
     /// <summary>
-    /// Unlists a presence that its owner has ended. If the presence is held (in its leave grace) and its node has returned, it stays until
-    /// the replica is shown, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
+    /// Unlists a presence that its owner has ended. If it is held (in its leave grace) and its node is reachable again, it stays until
+    /// readers see the whole replica, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
     /// </summary>
     public static void Leave(ReplicaState replica, Listing listing, Presence presence, LeaveReason reason, string? text = null)
     {

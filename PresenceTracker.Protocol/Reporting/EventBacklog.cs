@@ -5,6 +5,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// memory with the live state, so a net change costs the same however many events it replaces.
 /// </summary>
 /// <param name="withFreshId">Gives an id to each event of a net change.</param>
+/// <param name="unstable">Records the latest reports, whose changes may not have replicated to the other nodes yet.</param>
 internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withFreshId, UnstableReports unstable)
 {
     private const int NetChangeBytes = 200;

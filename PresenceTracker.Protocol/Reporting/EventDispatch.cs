@@ -8,6 +8,8 @@ internal sealed class EventDispatch
 {
     private readonly ReportingOptions _options;
     private readonly ulong _process;
+
+    // Records the latest reports, whose changes may not have replicated to the other nodes yet.
     private readonly UnstableReports _unstable;
     private readonly Lane[] _lanes;
     private long _lastId;
@@ -53,9 +55,7 @@ internal sealed class EventDispatch
             HasFreshId = true,
         };
 
-    /// <summary>
-    /// Treats all queued events as waiting since this time or earlier. Call it before appending older events taken over from another node.
-    /// </summary>
+    /// <summary>Makes all undelivered events count as waiting since this time or longer, before older events are appended.</summary>
     public void Backdate(MonotonicTime since) => Array.ForEach(_lanes, lane => lane.Backlog.Backdate(since));
 
     /// <summary>Sends the next batch of each idle shard.</summary>

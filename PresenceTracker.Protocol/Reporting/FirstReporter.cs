@@ -4,8 +4,8 @@ namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
 /// A reporter is a node that sends events to a shared webhook or handler. If it finds no other reporter, it sends a reset, which voids
-/// earlier reports. Of nodes that start together, only the oldest should do so. The others therefore wait for its registration before they
-/// start their <see cref="ReportingCore"/>.
+/// earlier reports. Of nodes that start together, only the oldest should do so. The others therefore wait until it has registered as a
+/// reporter before they start their <see cref="ReportingCore"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class FirstReporter

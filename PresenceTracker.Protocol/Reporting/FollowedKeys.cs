@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// them, whichever node their topic is assigned to, because only this node knows what it has sent.
 /// </summary>
 /// <remarks>
-/// The receiver skips an event whose id it has already seen. All nodes derive the same <em>shared</em> id for a change, whereas a
+/// The receiver (a webhook or handler) skips known event ids. All nodes derive the same <em>shared</em> id for a change, whereas a
 /// <em>fresh</em> id is unique. A key is <em>disputed</em> once another node may have reported it too. The two may see its next changes in
 /// different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those changes therefore get
 /// fresh ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current state.

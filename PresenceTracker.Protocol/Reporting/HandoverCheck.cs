@@ -4,6 +4,8 @@ namespace PresenceTracker.Protocol.Reporting;
 /// Checks that this node has seen the last changes that a stopped node reported to the receiver (a webhook or event handler). A change that
 /// was reported but never replicated would otherwise stay in the receiver's records forever.
 /// </summary>
+/// <param name="keys">The keys that this node has recently reported.</param>
+/// <param name="standby">This node's copies of the events that other nodes send.</param>
 internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IReadOnlyDictionary<string, TopicView> topics)
 {
     // By the hash of the key. OtherEvent is any event of that key that this node has seen; a correction needs its topic and key.
@@ -13,8 +15,8 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
     public MonotonicTime Deadline { get; private set; }
 
     /// <summary>
-    /// Starts the check for a stopped node. Call it before this node takes over that node's reporting, because that removes the copies of
-    /// its events from the standby log, and the check reads them.
+    /// Starts looking for the last joins and leaves that the stopped node listed in its status. Call this before its events are resent,
+    /// because resending removes the copies that the check reads.
     /// </summary>
     public void Begin(Reporter reporter, MonotonicTime deadline)
     {
@@ -50,8 +52,8 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
             _unseen[unseen.Report.Key] = (unseen.Report, seen);
     }
 
-    /// <summary>Plans a correction of each key whose reported change has not arrived.</summary>
-    /// <returns>False if the receiver may have a key online that this node does not know, so that only a reset can remove it.</returns>
+    /// <summary>Plans to resend the current state of each key whose reported change has not arrived.</summary>
+    /// <returns>False if the receiver may have a key online that this node does not know, so that it must rebuild its state.</returns>
     public bool TryCorrect()
     {
         var areAllKnown = true;

@@ -9,7 +9,7 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
     // The objects of a presence, of its id and of the queue entry, rounded up.
     private const int OverheadBytes = 300;
 
-    /// <summary>Whether the event has an id that no other node uses, so that the receiver cannot skip it.</summary>
+    /// <summary>Whether the event has an id that no other node uses, so that a webhook or handler cannot skip it as a duplicate.</summary>
     internal bool HasFreshId { get; init; }
 
     internal Presence Presence => Change.Presence;
@@ -29,7 +29,7 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
     internal bool MayChangeKey => ChangesKey || (Change.Kind != PresenceEventKind.Updated && Change.LeaveReason != LeaveReason.Replaced);
 
     /// <summary>
-    /// Returns the events of a diff. A diff is one step: a key comes with its first join in it, and goes with its last leave.
+    /// Returns the events of a diff. If the diff adds a key, its first join changes the key. If it removes a key, its last leave does.
     /// </summary>
     public static KeyEvent[] Of(TopicDiff diff, long at)
     {

@@ -25,7 +25,7 @@ internal sealed class MemberHistory(NodeDirectory directory)
     /// <summary>The XOR of the process ids of the other members that are not down.</summary>
     public ulong Checksum { get; private set; }
 
-    /// <summary>Reads the directory.</summary>
+    /// <summary>Updates the history from the current cluster membership.</summary>
     /// <returns>The members that have just gone down or failed, and that may have been reporting without this node's knowledge.</returns>
     public List<NodeId> Update(MonotonicTime now)
     {

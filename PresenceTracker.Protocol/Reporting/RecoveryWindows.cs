@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>The periods after a fault or a reset during which a node reports more cautiously than usual.</summary>
+/// <summary>The periods in which a node reports more cautiously: after a failure, or after it has resent every presence.</summary>
 /// <remarks>
 /// A reporter is a node that sends events to a shared webhook or handler. During a repair, it corrects the events that it sent while
 /// another reporter was unreachable.
@@ -13,13 +13,13 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     /// <summary>The earliest time at which the latest repair can end; null if there has been none.</summary>
     public MonotonicTime? RepairEndsAt { get; private set; }
 
-    /// <summary>Whether another reporter may be reporting the same topics from a different view.</summary>
+    /// <summary>Whether another reporter may be reporting the same topics while it sees different presences.</summary>
     public bool IsUnsettled => clock.Now < _unsettledUntil;
 
-    /// <summary>Whether this node may have reported from a view that lacked another reporter, and may not have caught up since.</summary>
+    /// <summary>Whether this node may have sent events while another reporter was unreachable, and may not have caught up since.</summary>
     public bool IsRepairing => RepairEndsAt is { } end && (clock.Now < end || !stability.Covers(end + -options.SettleTime));
 
-    /// <summary>Whether this node reports the key changes of all topics, because it has recently reported every key.</summary>
+    /// <summary>Whether this node reports first joins and last leaves in all topics, because it has recently reported every key.</summary>
     public bool FollowsAllKeys => _followsAllKeysUntil is { } until && !stability.Covers(until);
 
     public void BeginRepair()

@@ -10,7 +10,7 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
 
     public ReporterStatus Status { get; set; } = status;
 
-    /// <summary>The presence from which <see cref="Status"/> was read; null for a member that failed before one arrived.</summary>
+    /// <summary>The presence in which it publishes its <see cref="Status"/>; null for a node that failed before that arrived.</summary>
     public Presence? Registration { get; set; }
 
     public ReporterState State { get; set; }
@@ -53,7 +53,7 @@ internal enum ReporterState
     /// <summary>It has crashed, or it is still reporting from the other side of a partition.</summary>
     Missing,
 
-    /// <summary>It has been missing for so long that this node plans a reset instead of waiting for it to correct its reports.</summary>
+    /// <summary>It has been missing too long to wait for its corrections, so this node will have the receiver rebuild its state.</summary>
     WrittenOff,
 
     /// <summary>Its process has ended.</summary>

@@ -15,13 +15,15 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <param name="ResetBefore">
 /// Since when it has had to send a reset, which voids earlier reports, or the joins that follow the reset.
 /// </param>
-/// <param name="IsRepairing">Whether the receiver may need corrections that only this reporter knows.</param>
+/// <param name="IsRepairing">Whether the webhook or handler may need corrections that only this reporter knows.</param>
 internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long? ResetBefore, bool IsRepairing)
 {
-    /// <summary>Its <see cref="Stability.Round"/>; null for release 0.2.0.</summary>
+    /// <summary>
+    /// The counter with which reporters acknowledge each other's status (<see cref="Stability.Round"/>); null for release 0.2.0.
+    /// </summary>
     public long? Round { get; init; }
 
-    /// <summary>Its <see cref="Stability.View"/>.</summary>
+    /// <summary>A checksum of the reporters and cluster members that it knows (<see cref="Stability.View"/>).</summary>
     public ulong? View { get; init; }
 
     /// <summary>Whether it is about to stop, so that <see cref="BehindSeconds"/> is precise to a second.</summary>
@@ -30,7 +32,10 @@ internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long
     /// <summary>Whether it merges changes into net changes, which omit the keys that came and went in between.</summary>
     public bool IsCoalescing { get; init; }
 
-    /// <summary>Its encoded <see cref="UnstableReports"/> while it is stopping; null otherwise, and before release 0.4.0.</summary>
+    /// <summary>
+    /// While it is stopping, hashes of the reported changes that may not have replicated yet (<see cref="UnstableReports"/>). Null
+    /// otherwise, and before release 0.4.0.
+    /// </summary>
     public string? Unstable { get; init; }
 
     /// <summary>Its <see cref="ReportingClock.UnixNow"/> when it wrote this status; null before release 0.4.0.</summary>

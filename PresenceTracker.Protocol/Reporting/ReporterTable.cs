@@ -156,7 +156,7 @@ internal sealed class ReporterTable(
     public Reporter? ReporterOf(KeyEvent seen, Reporter? owner, MonotonicTime now) =>
         owner is null || IsWitness(owner, seen, now) ? owner : WitnessOf(seen, now);
 
-    /// <summary>Returns the first reporter in line that is sure to see the event; null for this node.</summary>
+    /// <summary>Returns the highest-ranked reporter that is sure to see the event; null for this node.</summary>
     public Reporter? WitnessOf(KeyEvent seen, MonotonicTime seenAt) =>
         Choose(seen.Presence.Topic, reporter => IsWitness(reporter, seen, seenAt));
 
@@ -374,7 +374,7 @@ internal interface IReporterChanges
     /// <param name="previous">Null if the reporter was unknown.</param>
     void Appeared(Reporter reporter, ReporterState? previous);
 
-    /// <summary>The reporter has disappeared, so its events go to the next reporter in line.</summary>
+    /// <summary>The reporter has disappeared, so its events go to the next-ranked reporter of each topic.</summary>
     /// <param name="isHandedOver">Whether it has stopped gracefully, and has announced that it has no backlog.</param>
     /// <returns>False if copies of events since that time were discarded for lack of memory.</returns>
     bool TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver);

@@ -5,15 +5,15 @@ namespace PresenceTracker.Protocol.Reporting;
 /// webhook or handler), because the receiver orders their events by time.
 /// </summary>
 /// <remarks>
-/// Each reporter announces itself with a presence that carries a reading of this clock. A reporter that receives a later time sets its own
-/// clock forward (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", 1978, rule IR2'). Deviation: the lead over
-/// the system clock is limited and decays, so that one wrong clock does not affect the cluster forever.
+/// Each reporter publishes a reading of this clock with its status, and one that receives a later time sets its own clock forward (Lamport,
+/// "Time, Clocks, and the Ordering of Events in a Distributed System", 1978, rule IR2'). Deviation: the lead over the system clock is
+/// limited and decays, so that one wrong clock does not affect the cluster forever.
 /// </remarks>
 internal sealed class ReportingClock
 {
     /// <summary>
-    /// Clocks that differ by less count as synchronized. A cluster takes longer than this to restart, so such a difference cannot make the
-    /// events after a restart look older than those before it.
+    /// Clocks that differ by less count as synchronized. A cluster takes longer than this to restart, so such a difference cannot make an
+    /// event from before a restart look newer than one from after it.
     /// </summary>
     public const long ToleranceMilliseconds = 500;
 
@@ -25,9 +25,7 @@ internal sealed class ReportingClock
     private long _systemTime;
     private long _lead;
 
-    /// <summary>
-    /// How long the reporter has been running. It omits process pauses, so that no timeout expires while the node observes nothing.
-    /// </summary>
+    /// <summary>How long the reporter has been running, without process pauses, so that a pause does not use up its timeouts.</summary>
     public MonotonicTime Now { get; private set; }
 
     /// <summary>The time that events get, in Unix milliseconds.</summary>

@@ -71,7 +71,7 @@ public sealed class ReportingCore : IReporterChanges
     /// <summary>Whether the node has nothing left to deliver, correct or wait for.</summary>
     internal bool IsSettled => !OwesReports && !_recovery.IsUnsettled && _status is { BehindSeconds: 0, IsRepairing: false };
 
-    /// <summary>Whether the node has settled and no longer updates its registration.</summary>
+    /// <summary>Whether the node has nothing left to do and no longer publishes status updates to the other reporters.</summary>
     internal bool IsIdle => IsSettled && _stability.IsIdle;
 
     /// <summary>The estimated memory of the standby copies and the followed keys.</summary>
@@ -249,7 +249,7 @@ public sealed class ReportingCore : IReporterChanges
         var backlog = _dispatch.BacklogOf(diff.Topic);
         if (backlog.IsCoalescing(diff.Topic) || !_dispatch.Accepts(reports))
         {
-            // A net change reports every key of the topic that changes, under a fresh id.
+            // The diff is merged with the topic's later diffs. Every key that differs in the end is reported under a fresh id.
             backlog.Coalesce(diff, UnixNow, Now);
             Array.ForEach(events, _unstable.Add);
             foreach (var seen in events.Where(seen => seen.ChangesKey))
@@ -304,7 +304,7 @@ public sealed class ReportingCore : IReporterChanges
         return report;
     }
 
-    /// <summary>Whether another node may have reported this join before a reset, which has then closed the session.</summary>
+    /// <summary>Whether another node may have reported this join before a reset, which made the receiver discard it.</summary>
     private bool MayHaveBeenReset(KeyEvent seen) =>
         seen.Change.Kind == PresenceEventKind.Joined
         && seen.Presence.Node != _directory.Self

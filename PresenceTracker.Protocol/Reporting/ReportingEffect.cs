@@ -8,12 +8,12 @@ public abstract record ReportingEffect
     private ReportingEffect() { }
 
     /// <summary>Deliver the events, and answer with <see cref="ReportingInput.BatchCompleted"/>.</summary>
-    /// <param name="IsRetry">Whether the events replace dropped ones. Such a batch gets one attempt.</param>
+    /// <param name="IsRetry">Whether the events replace ones whose delivery failed. Such a batch gets one attempt.</param>
     public sealed record Send(int Shard, IReadOnlyList<KeyEvent> Events, bool IsRetry) : ReportingEffect;
 
     /// <summary>Deliver a reset, and answer with <see cref="ReportingInput.ResetCompleted"/>.</summary>
     /// <param name="Before">The reset voids the reports from before this time, in Unix milliseconds.</param>
-    /// <param name="IsRetry">Whether it replaces a dropped reset. Such a reset gets one attempt.</param>
+    /// <param name="IsRetry">Whether it replaces a reset whose delivery failed. Such a reset gets one attempt.</param>
     public sealed record SendReset(long Before, ResetCause Cause, bool IsRetry) : ReportingEffect;
 
     /// <summary>Track or update the presence that registers this node as a reporter. Only the latest meta matters.</summary>
@@ -24,7 +24,7 @@ public abstract record ReportingEffect
     /// </summary>
     public sealed record Probe(string Address) : ReportingEffect;
 
-    /// <summary>The backlog is full, so this many events were merged into the net change of their topic.</summary>
+    /// <summary>The backlog is full, so this many events were merged. Only the overall change of their topic will be sent.</summary>
     public sealed record Coalesced(int Count) : ReportingEffect;
 
     /// <summary>The receiver keeps failing on this key while it accepts others, so the key is no longer retried.</summary>

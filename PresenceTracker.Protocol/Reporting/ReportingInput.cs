@@ -6,9 +6,12 @@ public abstract record ReportingInput
 {
     private ReportingInput() { }
 
-    /// <summary>The node is synced, and has waited for the <see cref="FirstReporter"/>. This must be the first input.</summary>
+    /// <summary>
+    /// The node has loaded the cluster's presences, and has given older nodes time to start reporting (<see cref="FirstReporter"/>). This
+    /// must be the first input.
+    /// </summary>
     /// <param name="Topics">The application's topics.</param>
-    /// <param name="Registry">The topic in which the reporters register.</param>
+    /// <param name="Registry">The topic in which the reporters (the nodes that send events to a webhook or handler) register.</param>
     public sealed record Started(IReadOnlyList<TopicView> Topics, TopicView Registry) : ReportingInput;
 
     /// <summary>One of the application's topics has changed.</summary>

@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>The settings of a <see cref="ReportingCore"/>.</summary>
 /// <param name="Name">The key under which the reporters (the nodes that send events to one webhook or handler) register.</param>
-/// <param name="Owner">The owner of each registration. No client can have it, so no client can pose as a reporter.</param>
+/// <param name="Owner">The owner of the presences that register them. No client can use it, so none can pose as a reporter.</param>
 /// <param name="ShardCount">Each shard has its own queue, with one batch in flight.</param>
 /// <param name="ProtocolPeriod">The period of the failure detector, from which the time windows are derived.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -20,7 +20,7 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// <summary>How long a stopping node waits for <see cref="ReportingCore.IsStopAcknowledged"/> before it leaves the cluster.</summary>
     public static readonly TimeSpan StopNoticeTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long after a dropped batch or reset the next attempt follows.</summary>
+    /// <summary>How long to wait before retrying a failed delivery.</summary>
     internal static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>How many earlier reporters of this process have failed with an exception.</summary>
@@ -41,12 +41,15 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     internal TimeSpan LagMax => 3 * Period;
 
     /// <summary>
-    /// The longest wait that is measured in stable time: the time up to which all reporters have seen every change. Stable time lags behind
-    /// the clock, so the wait really lasts about as long as the settle time.
+    /// The longest wait that ends only once all reporters have confirmed every change made during it. Confirmation lags behind the clock,
+    /// so the wait really lasts about as long as <c>SettleTime</c>.
     /// </summary>
     internal TimeSpan StableWindow => SettleTime - LagMax;
 
-    /// <summary>A reset waits until a stopping node has sent its last event, and until the nodes have agreed which one sends it.</summary>
+    /// <summary>
+    /// The delay before a reset, which makes the webhook or handler rebuild its state. It lets a stopping node send its last event, and
+    /// lets the nodes agree which one sends the reset.
+    /// </summary>
     internal static TimeSpan ResetDelay => DrainTime + TickInterval;
 
     private TimeSpan Period => ProtocolPeriod > TickInterval ? ProtocolPeriod : TickInterval;

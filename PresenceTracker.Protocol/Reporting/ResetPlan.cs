@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>The reset that this node owes: first planned, then in flight, and owed until the joins that follow it are delivered.</summary>
+/// <summary>Tracks a reset that this node must send, from planning it until the joins that follow it are delivered.</summary>
 /// <remarks>A reset tells the webhook or handler to discard earlier reports. A join for every current presence follows it.</remarks>
 internal sealed class ResetPlan
 {
     private (MonotonicTime Due, ResetCause Cause, bool IsRetry)? _planned;
     private MonotonicTime? _joinsQueuedAt;
 
-    /// <summary>Since when a reset is owed, in Unix milliseconds; null if none is.</summary>
+    /// <summary>Since when a reset is pending, in Unix milliseconds; null if none is.</summary>
     public long? OwedSince { get; private set; }
 
     public ReportingEffect.SendReset? InFlight { get; private set; }
@@ -23,7 +23,7 @@ internal sealed class ResetPlan
         (_planned, OwedSince, WasEverPlanned) = ((due, cause, isRetry), (isRetry ? OwedSince : null) ?? unixNow, true);
 
     /// <summary>
-    /// Leaves a planned reset to a reporter that plans a later one. If that reporter ends first, its status makes this node plan again.
+    /// Cancels the planned reset if another node plans a later one. If that node ends first, its status makes this node plan again.
     /// </summary>
     public void Observe(Reporter other, NodeId self)
     {

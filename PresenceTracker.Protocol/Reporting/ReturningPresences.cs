@@ -1,7 +1,7 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Recognizes a presence that is listed for a second time. The receiver already knows the shared ids of its join and its leave.
+/// Recognizes a presence that is listed for a second time. The webhook or handler already knows the shared ids of its join and its leave.
 /// </summary>
 /// <remarks>A shared id is the event id that all nodes derive for a change, so that the receiver can skip duplicates.</remarks>
 internal sealed class ReturningPresences

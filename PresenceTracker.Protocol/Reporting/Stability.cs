@@ -5,10 +5,11 @@ namespace PresenceTracker.Protocol.Reporting;
 /// members. A node forgets only what is stable, so a stall of replication delays the forgetting, however long it lasts.
 /// </summary>
 /// <remarks>
-/// The reporters (the nodes that send events to one webhook or handler) publish round numbers in their registrations, as in the alpha
+/// The reporters (the nodes that send events to one webhook or handler) each publish a round number in a presence, as in the alpha
 /// synchronizer (Awerbuch, 1985): a reporter enters the next round only when all have reached its own. Three rounds make a
-/// <em>barrier</em>, after which every reporter has received what the others had written when it began. Deviation: the registrations travel
-/// in one shard, and nodes that do not report take no part, so a barrier takes effect only after <see cref="ReportingOptions.LagMax"/>.
+/// <em>barrier</em>, after which every reporter has received what the others had written when it began. Deviation: those presences
+/// replicate in one shard, and nodes that do not report take no part, so a barrier takes effect only after
+/// <see cref="ReportingOptions.LagMax"/>.
 /// </remarks>
 internal sealed class Stability(ReportingOptions options)
 {
@@ -40,7 +41,7 @@ internal sealed class Stability(ReportingOptions options)
     /// <summary>Whether this node needs no further round.</summary>
     public bool IsIdle => Covers(_neededUntil) && Round % RoundsPerBarrier == 0;
 
-    /// <summary>Whether all reporters have a registration that this node wrote after <see cref="RequestAcknowledgement"/>.</summary>
+    /// <summary>Whether all reporters have received a status that this node wrote after <see cref="RequestAcknowledgement"/>.</summary>
     public bool IsAcknowledged { get; private set; }
 
     /// <summary>Starts rounds at once. A reporter that is two rounds further has received this node's next round.</summary>

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// This node's latest reports of changes that may not have reached the other reporters. A stopping node publishes them for the
-/// <see cref="HandoverCheck"/>.
+/// The latest joins and leaves that this node has reported to a webhook or handler, and that may not have replicated yet. A stopping node
+/// publishes their hashes, so that the other nodes can detect any that they missed (<see cref="HandoverCheck"/>).
 /// </summary>
 internal sealed class UnstableReports(ReportingClock clock)
 {

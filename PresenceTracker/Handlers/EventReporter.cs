@@ -4,8 +4,8 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Handlers;
 
 /// <summary>
-/// Reports this node's share of the cluster's events to one receiver. Replaces a <see cref="ReporterRun"/> that has failed with a new one,
-/// which sends a reset. Thread-safe.
+/// Reports this node's share of the cluster's events to one receiver (a webhook or handler). Replaces a <see cref="ReporterRun"/> that has
+/// failed with a new one, which has the receiver rebuild its state. Thread-safe.
 /// </summary>
 internal sealed class EventReporter : IDisposable
 {

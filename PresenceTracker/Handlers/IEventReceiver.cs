@@ -5,11 +5,12 @@ namespace PresenceTracker.Handlers;
 /// <summary>Where an <see cref="EventReporter"/> delivers events. Calls for different shards run concurrently.</summary>
 internal interface IEventReceiver
 {
-    /// <param name="isRetry">Whether the events replace dropped ones, so that one attempt is enough.</param>
-    /// <returns>False if the events were dropped.</returns>
+    /// <param name="isRetry">Whether the events replace ones whose delivery failed, so that one attempt is enough.</param>
+    /// <returns>False if the events could not be delivered.</returns>
     Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken);
 
-    /// <param name="isRetry">Whether it replaces a dropped reset, so that one attempt is enough.</param>
-    /// <returns>False if the reset was dropped.</returns>
+    /// <summary>Asks the webhook or handler to discard what was reported before this time. A join for every presence follows.</summary>
+    /// <param name="isRetry">Whether it replaces a reset whose delivery failed, so that one attempt is enough.</param>
+    /// <returns>False if the reset could not be delivered.</returns>
     Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken);
 }

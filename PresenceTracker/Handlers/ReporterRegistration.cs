@@ -3,7 +3,10 @@ using PresenceTracker.Owners;
 
 namespace PresenceTracker.Handlers;
 
-/// <summary>This node's presence in <see cref="Tracker.HandlersTopic"/>, which tells the other reporters that it takes part.</summary>
+/// <summary>
+/// This node's presence in <see cref="Tracker.HandlersTopic"/>. It publishes this node's status to the other reporters: the nodes that send
+/// events to the same webhook or handler.
+/// </summary>
 /// <param name="failed">Called with an unexpected exception of a background write. No further status is written.</param>
 internal sealed class ReporterRegistration(Tracker tracker, string name, Action<Exception> failed)
 {

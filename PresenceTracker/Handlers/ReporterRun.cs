@@ -8,7 +8,8 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Handlers;
 
 /// <summary>
-/// Runs a <see cref="ReportingCore"/>: passes it every change of this node's lists, and executes its effects. Thread-safe.
+/// Sends this node's share of the cluster's events to a webhook or handler. Passes every presence change to a <see cref="ReportingCore"/>,
+/// and executes its effects. Thread-safe.
 /// </summary>
 internal sealed class ReporterRun : IDisposable
 {
@@ -124,7 +125,7 @@ internal sealed class ReporterRun : IDisposable
         return abandoned;
     }
 
-    /// <summary>Ends a failed run. Removing its registration makes the other reporters take over.</summary>
+    /// <summary>Ends a failed run, and unregisters it so that the other nodes send its share of the events.</summary>
     public async Task AbortAsync()
     {
         await Task.WhenAll(_reading.CancelAsync(), _sending.CancelAsync()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -149,7 +150,7 @@ internal sealed class ReporterRun : IDisposable
         {
             await _tracker.Synced.WaitAsync(_reading.Token);
 
-            // The subscriptions come before the wait, so that this node has the changes of that time if it turns out to be the first.
+            // Subscribe before waiting for an older node to start reporting. If none does, this node must report the changes of that time.
             shards = await _tracker.SubscribeShardsAsync(_reading.Token);
             var started = SnapshotOf(shards);
             if (FirstReporter.IsExpected(_name, started.Registry, _tracker.Directory) && await WaitForFirstReporterAsync())
