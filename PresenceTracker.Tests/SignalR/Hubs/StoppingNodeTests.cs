@@ -56,22 +56,21 @@ public sealed class StoppingNodeTests : HubTest
     }
 
     [Fact]
-    public async Task A_stopping_Host_refuses_new_connections_while_a_client_delays_its_shutdown()
+    public async Task A_stopping_Host_refuses_new_connections_before_its_web_server_stops()
     {
         await using var node = await HostNode.StartAsync();
-
-        // A client that does not read never completes the close handshake.
-        using var silent = await RawHubSocket.ConnectAsync(node.Hub);
-        await silent.InvokeAsync("Join", "room:1", "ann", null);
+        var lifetime = node.Services.GetRequiredService<IHostApplicationLifetime>();
+        using var client = await RawHubSocket.ConnectAsync(node.Hub);
+        await client.InvokeAsync("Join", "room:1", "ann", null);
         await Expect.UntilAsync(() => node.Tracker.Count("room:1").Keys == 1, "ann to be listed");
 
-        var stopping = Task.Run(node.StopAsync);
+        // This only begins the shutdown. The web server runs until StopAsync is called.
+        await Task.Run(lifetime.StopApplication).InTime();
         await node.Tracker.Stopped.InTime();
 
         using var late = new TcpClient();
         await Assert.ThrowsAsync<SocketException>(() => late.ConnectAsync(node.Url.Host, node.Url.Port));
-        Assert.False(stopping.IsCompleted);
-        silent.Dispose();
-        await stopping.InTime();
+        Assert.False(lifetime.ApplicationStopped.IsCancellationRequested);
+        await node.StopAsync().InTime();
     }
 }
