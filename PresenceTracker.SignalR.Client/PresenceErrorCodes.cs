@@ -65,4 +65,7 @@ public static class PresenceErrorCodes
 
     /// <summary>The server or the application's code failed unexpectedly. The server's log has the details.</summary>
     public const string InternalError = nameof(InternalError);
+
+    /// <summary>A newer login of the same user has ended this session. Connect again only if the user asks for it.</summary>
+    public const string Replaced = nameof(Replaced);
 }

@@ -31,6 +31,7 @@ internal static class CodedHubExceptions
             PresenceErrorCode.Overloaded => new OverloadedHubException(message),
             PresenceErrorCode.Unavailable => new UnavailableHubException(message),
             PresenceErrorCode.Timeout => new TimeoutHubException(message),
+            PresenceErrorCode.Replaced => new ReplacedHubException(message),
             _ => new InternalErrorHubException(message),
         };
 
@@ -71,6 +72,8 @@ internal static class CodedHubExceptions
     private sealed class UnavailableHubException(string message) : HubException(message);
 
     private sealed class TimeoutHubException(string message) : HubException(message);
+
+    private sealed class ReplacedHubException(string message) : HubException(message);
 
     private sealed class InternalErrorHubException(string message) : HubException(message);
 }

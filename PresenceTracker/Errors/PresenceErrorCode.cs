@@ -65,4 +65,7 @@ public enum PresenceErrorCode
 
     /// <summary>The server or the application's code failed unexpectedly. The server's log has the details. HTTP 500.</summary>
     InternalError = 20,
+
+    /// <summary>A newer login of the same user has ended this session. Connect again only if the user asks for it. HTTP 409.</summary>
+    Replaced = 21,
 }

@@ -20,6 +20,7 @@ export type PresenceErrorCode =
   | "Unavailable"
   | "Timeout"
   | "InternalError"
+  | "Replaced"
   | (string & {});
 
 /** Why the server ended a subscription, rejected a key, or is closing the connection. */
