@@ -35,8 +35,9 @@ public static class PresenceServerSideBlazorBuilderExtensions
 
         SessionRegistry.AddTo(builder.Services);
         builder.Services.TryAddSingleton(services =>
-            CircuitPolicy.WithoutAuthorizer(
+            CircuitPolicy.WithoutAccessChecks(
                 services.GetRequiredService<Tracker>(),
+                services.GetRequiredService<IPresenceAuthorizer>(),
                 services.GetRequiredService<IOptions<PresenceHubOptions>>()
             )
         );
@@ -61,7 +62,10 @@ public static class PresenceServerSideBlazorBuilderExtensions
     /// <see cref="Tracker.ReauthorizeAsync"/> or a change of the authentication state. Use it if topics come from the URL or from other
     /// input.
     /// </summary>
-    /// <remarks>Without it, pages are only subject to bans and reserved topics. Metas come from your code, and are never checked.</remarks>
+    /// <remarks>
+    /// Without it, pages are only subject to bans, reserved topics, invisibility and hidden keys. Metas come from your code, and are never
+    /// checked.
+    /// </remarks>
     public static IServerSideBlazorBuilder UsePresenceAuthorizer(this IServerSideBlazorBuilder builder)
     {
         builder.Services.AddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>()));

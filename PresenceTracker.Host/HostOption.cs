@@ -204,6 +204,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.topics-per-key-max", "NUMBER", None, "Maximum number of topics that one key can be in"),
         new("hub.keys-per-topic-max", "NUMBER", None, "Maximum number of keys (users) per topic"),
         new("hub.keys-max", "NUMBER", "1000", "Maximum number of keys that a connection can watch or query at once"),
+        new("hub.hidden-keys-max", "NUMBER", "10000", "Maximum number of keys that can be hidden from one client"),
         new(
             "hub.diff-window-per-connection",
             "TIME",

@@ -43,4 +43,10 @@ internal sealed class HostAuthorizer(TokenSettings settings) : IPresenceAuthoriz
         Meta meta,
         CancellationToken cancellationToken
     ) => _users.StampMetaAsync(caller, topic, key, meta, cancellationToken);
+
+    public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
+        _users.IsInvisibleAsync(caller, topic, key, cancellationToken);
+
+    public ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
+        _users.GetHiddenKeysAsync(caller, cancellationToken);
 }

@@ -13,10 +13,11 @@ internal static class TokenCommand
     public const string Name = "token";
 
     public const string Usage =
-        "presence-tracker token --user ID [--join PATTERN,...] [--list PATTERN,...] [--friends PATTERN,...] [--meta JSON] [--expires 1h]";
+        "presence-tracker token --user ID [--join PATTERN,...] [--list PATTERN,...] [--friends PATTERN,...] [--meta JSON]\n"
+        + "    [--hide KEY,...] [--invisible] [--expires 1h]";
 
-    private static readonly string[] PatternOptions = ["join", "list", "friends"];
-    private static readonly string[] OwnOptions = ["user", "meta", "expires", .. PatternOptions];
+    private static readonly string[] ListOptions = ["join", "list", "friends", "hide"];
+    private static readonly string[] OwnOptions = ["user", "meta", "invisible", "expires", .. ListOptions];
 
     /// <param name="arguments">The arguments after <c>token</c>: the command's own options, and those of the Host.</param>
     /// <exception cref="HostStartException">An argument or a setting is invalid.</exception>
@@ -56,15 +57,22 @@ internal static class TokenCommand
     private static JsonObject ClaimOf(ILookup<string, string> own, TokenSettings settings)
     {
         var claim = new JsonObject();
-        foreach (var option in PatternOptions.Where(own.Contains))
+        foreach (var option in ListOptions.Where(own.Contains))
         {
             // The Windows command prompt passes single quotes on.
-            var patterns = own[option].Select(PlainText.Unquoted).SelectMany(PlainText.Items);
-            claim[option] = new JsonArray([.. patterns.Select(pattern => JsonValue.Create(pattern))]);
+            var items = own[option].Select(PlainText.Unquoted).SelectMany(PlainText.Items);
+            claim[option] = new JsonArray([.. items.Select(item => JsonValue.Create(item))]);
         }
 
         if (own["meta"].LastOrDefault() is { } meta)
             claim["meta"] = JsonNode.Parse(Metas.Parse(meta).Utf8.Span);
+
+        if (own["invisible"].LastOrDefault() is { } invisible)
+        {
+            claim["invisible"] = bool.TryParse(invisible, out var isInvisible)
+                ? isInvisible
+                : throw new HostStartException($"--invisible: expected true, false or no value, but got '{invisible}'");
+        }
 
         var user = new ClaimsPrincipal(new ClaimsIdentity([new Claim(ClaimsPresenceAuthorizer.ClaimType, claim.ToJsonString())]));
         return settings.Authorizer.Validate(user) is { } error ? throw new HostStartException(error) : claim;
@@ -83,7 +91,10 @@ internal static class TokenCommand
                 continue;
             }
 
-            var value = parts.Length == 2 ? parts[1] : arguments.ElementAtOrDefault(++i);
+            var value =
+                parts.Length == 2 ? parts[1]
+                : name == "invisible" && arguments.ElementAtOrDefault(i + 1) is null or ['-', ..] ? "true"
+                : arguments.ElementAtOrDefault(++i);
             own.Add((name, value is null or "" or ['-', '-', ..] ? throw new HostStartException($"--{name} needs a value") : value));
         }
 

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Access;
@@ -83,6 +84,25 @@ internal sealed class AccessPolicy(
     {
         (await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, cancellationToken), cancellationToken)).Refusal?.Throw();
         return await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, cancellationToken), cancellationToken);
+    }
+
+    public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
+        WaitAsync(authorizer.IsInvisibleAsync(caller, topic, key, cancellationToken), cancellationToken);
+
+    /// <exception cref="PresenceRefusedException">There are too many keys. Using only some of them would reveal the others.</exception>
+    public async ValueTask<HiddenKeys> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken)
+    {
+        var keys = await WaitAsync(authorizer.GetHiddenKeysAsync(caller, cancellationToken), cancellationToken);
+        if (keys is null || keys.Any(key => key is null))
+            throw new InvalidOperationException("GetHiddenKeysAsync returned null, or a collection that contains null.");
+
+        var max = options.Value.HiddenKeysMax;
+        return keys.Count <= max
+            ? HiddenKeys.Of(keys)
+            : throw new PresenceRefusedException(
+                $"This client has {keys.Count} hidden keys, which exceeds the limit of {max} (option: HiddenKeysMax).",
+                PresenceErrorCode.LimitExceeded
+            );
     }
 
     /// <summary>The rules that hold regardless of the authorizer.</summary>

@@ -7,7 +7,8 @@ namespace PresenceTracker;
 /// <remarks>
 /// <para>The claim is a JSON object: <c>{"join":["room:7","team:3:*"],"list":["lobby"],"friends":["*"],"meta":{"name":"Ann"}}</c>.
 /// <c>join</c> allows joining, listing, listening and sending. <c>list</c> allows listing and listening. <c>friends</c> names the keys
-/// whose online state the user may read. The fields of <c>meta</c> override those that the client sends.</para>
+/// whose online state the user may read. The fields of <c>meta</c> override those that the client sends.
+/// <c>"invisible":true</c> makes the user appear offline. <c>hide</c> lists the exact keys that appear offline to the user.</para>
 /// <para>A pattern matches exactly, or by prefix if it ends in <c>*</c>. <c>{sub}</c> stands for the user id, taken literally. A user can
 /// only join under their user id.</para>
 /// </remarks>
@@ -76,6 +77,19 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
         Meta meta,
         CancellationToken cancellationToken
     ) => new(ClaimOf(caller.User).Meta is { } fields ? meta.With(fields) : meta);
+
+    /// <inheritdoc/>
+    /// <exception cref="PresenceRefusedException">The claim is malformed.</exception>
+    public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
+        new(ValidClaimOf(caller).IsInvisible);
+
+    /// <inheritdoc/>
+    /// <exception cref="PresenceRefusedException">The claim is malformed.</exception>
+    public ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
+        new(ValidClaimOf(caller).HiddenKeys);
+
+    private PresenceClaim ValidClaimOf(PresenceCaller caller) =>
+        ClaimOf(caller.User) is var claim && claim.Error is { } error ? throw new PresenceRefusedException(error) : claim;
 
     /// <param name="reasonAgainst">Receives the claim and the user id. Returns null to allow.</param>
     private ValueTask<PresenceAccess> Decide(PresenceCaller caller, Func<PresenceClaim, string, string?> reasonAgainst)

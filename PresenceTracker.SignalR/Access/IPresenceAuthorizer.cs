@@ -66,6 +66,23 @@ public interface IPresenceAuthorizer
         string name,
         CancellationToken cancellationToken
     ) => new(key is null ? PresenceAccess.Refused("Join the topic before you send messages to it.") : PresenceAccess.Allowed);
+
+    /// <summary>
+    /// Decides whether the caller's presence in the topic is invisible: the user joins, reads and sends, but appears offline to all
+    /// clients. Called for every join, for a new token and after <see cref="Tracker.ReauthorizeAsync"/>. False by default.
+    /// </summary>
+    ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) => new(false);
+
+    /// <summary>
+    /// Returns the keys that appear offline to the caller in every topic, such as the users who have blocked them. Their messages are
+    /// still delivered. Empty by default.
+    /// </summary>
+    /// <remarks>
+    /// Called before a connection's first read, for each HTTP read, for a new token and after <see cref="Tracker.ReauthorizeAsync"/>.
+    /// If it throws or takes more than 5 seconds, the read is rejected, or a connection that is already reading is closed.
+    /// </remarks>
+    /// <returns>At most <c>HiddenKeysMax</c> keys, which are compared exactly. The collection is copied.</returns>
+    ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) => new([]);
 }
 
 /// <summary>The result of an authorization check.</summary>

@@ -13,6 +13,10 @@ internal sealed class PresenceClaim
 
     public Meta? Meta { get; private set; }
 
+    public bool IsInvisible { get; private set; }
+
+    public IReadOnlyCollection<string> HiddenKeys { get; private set; } = [];
+
     /// <summary>Why the claim is malformed. Such a claim allows nothing.</summary>
     public string? Error { get; private init; }
 
@@ -77,6 +81,38 @@ internal sealed class PresenceClaim
             _ => Metas.Parse(value.GetRawText()),
         };
 
+    // Databases and claim templates often turn a Boolean into a number or a string.
+    private static bool InvisibleOf(JsonElement value) =>
+        value.ToString().ToUpperInvariant() switch
+        {
+            "TRUE" or "1" => true,
+            "FALSE" or "0" or "" => false,
+            _ => throw new FormatException("Invalid value for invisible. Expected true or false."),
+        };
+
+    private static string[] HiddenKeysOf(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Null => [],
+            JsonValueKind.Array => [.. value.EnumerateArray().Select(HiddenKeyOf)],
+
+            // A single key needs no array. Several keys in one string would hide none of them.
+            _ when !value.ToString().AsSpan().ContainsAny(",; \t\n[{") => [HiddenKeyOf(value)],
+            _ => throw new FormatException("Invalid value for hide. Expected a JSON array with one item for each key."),
+        };
+
+    // Only obvious patterns are rejected, because a user id may contain a *.
+    private static string HiddenKeyOf(JsonElement item) =>
+        (item.ValueKind, item.ToString()) switch
+        {
+            (JsonValueKind.String, "*" or [.., ':', '*']) => throw new FormatException(
+                $"Invalid key '{item}' in hide. Expected an exact key; patterns are not supported."
+            ),
+            (JsonValueKind.String, { Length: > 0 } key) => key,
+            (JsonValueKind.Number, var digits) when !digits.AsSpan().ContainsAny(".eE") => digits,
+            _ => throw new FormatException("Invalid item in hide. Expected a non-empty string or an integer."),
+        };
+
     private void Read(JsonProperty member)
     {
         switch (member.Name)
@@ -93,8 +129,14 @@ internal sealed class PresenceClaim
             case "meta":
                 Meta = MetaOf(member.Value);
                 break;
+            case "invisible":
+                IsInvisible = InvisibleOf(member.Value);
+                break;
+            case "hide":
+                HiddenKeys = HiddenKeysOf(member.Value);
+                break;
             default:
-                throw new FormatException($"Unknown member '{member.Name}'. Expected join, list, friends or meta.");
+                throw new FormatException($"Unknown member '{member.Name}'. Expected join, list, friends, meta, invisible or hide.");
         }
     }
 }

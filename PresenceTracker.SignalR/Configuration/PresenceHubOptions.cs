@@ -51,6 +51,12 @@ public sealed class PresenceHubOptions
     public int KeysMax { get; set; } = 1_000;
 
     /// <summary>
+    /// The most keys that <see cref="Access.IPresenceAuthorizer.GetHiddenKeysAsync"/> can return for one client. A client with more cannot
+    /// read any presence. At least 1. Default: 10,000.
+    /// </summary>
+    public int HiddenKeysMax { get; set; } = 10_000;
+
+    /// <summary>
     /// Sets how long a topic's presence changes are batched into one diff: this value times the number of this node's connections in the
     /// topic. The first change after a quiet period is sent at once. Zero disables batching. Default: 100 µs, so a room of 300 gets a diff
     /// every 30 ms. Unless you set it, a topic that changes more than about 40 times per second is batched for up to 50 ms, however small

@@ -15,6 +15,7 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
         var result = new ValidateOptionsResultBuilder();
         AtLeast(1, options.TopicsMax);
         AtLeast(1, options.KeysMax);
+        AtLeast(1, options.HiddenKeysMax);
         AtLeast(1, options.ConnectionsPerKeyMax);
         AtLeast(1, options.TopicsPerKeyMax);
         AtLeast(1, options.KeysPerTopicMax);

@@ -1,5 +1,6 @@
 using System.Security.Claims;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Http;
 
@@ -35,6 +36,11 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
 
     /// <exception cref="PresenceRefusedException">The caller may not read the topic.</exception>
     public async Task CheckTopicAsync(HttpContext context, string topic) => (await RefusalToListAsync(context, topic))?.Throw();
+
+    /// <summary>The keys that appear offline to the caller.</summary>
+    /// <inheritdoc cref="ClientSession.FetchHiddenKeysAsync" path="/exception"/>
+    public ValueTask<HiddenKeys> HiddenKeysAsync(HttpContext context) =>
+        HasApiKey(context) ? new(HiddenKeys.None) : ClientSession.FetchHiddenKeysAsync(sessions, policy, CallerOf(context));
 
     /// <summary>The rate limiter of the user or, for an anonymous caller, of the IP address.</summary>
     /// <returns>Null for a backend.</returns>

@@ -136,11 +136,11 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         return running;
     }
 
-    /// <summary>Checks all grants again, and revokes those that fail. Never throws.</summary>
+    /// <summary>Reloads the hidden keys, checks all grants again, and revokes those that fail. Never throws.</summary>
     public Task ReauthorizeAsync()
     {
         Interlocked.Increment(ref _epoch);
-        return CheckAgainAsync(_grants());
+        return Task.WhenAll(RunInContextAsync(ReloadHiddenKeysAsync), CheckAgainAsync(_grants()));
     }
 
     /// <summary>Checks the grants of one topic again, and revokes those that fail.</summary>

@@ -153,6 +153,9 @@ internal sealed partial class SessionRegistry : IDisposable
     [LoggerMessage(3043, LogLevel.Error, "The authorizer failed to check a delayed meta update in '{Topic}'. Closing the connection")]
     public partial void LogUpdateFailed(Exception exception, string topic);
 
+    [LoggerMessage(3060, LogLevel.Error, "The authorizer failed or timed out in GetHiddenKeysAsync. The client was not allowed to read")]
+    public partial void LogHiddenKeysFailed(Exception exception);
+
     private ClientSession[] Of(string userId)
     {
         lock (_byUser)

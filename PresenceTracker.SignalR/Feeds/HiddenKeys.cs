@@ -1,0 +1,49 @@
+using System.Collections;
+
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>The keys that appear offline to one viewer, such as blocked users. Immutable.</summary>
+internal sealed class HiddenKeys : IReadOnlyCollection<string>
+{
+    private readonly HashSet<string> _keys;
+
+    private HiddenKeys(IEnumerable<string> keys) => _keys = new(keys, StringComparer.Ordinal);
+
+    public static HiddenKeys None { get; } = new([]);
+
+    public int Count => _keys.Count;
+
+    public bool IsEmpty => this == None;
+
+    public static HiddenKeys Of(IReadOnlyCollection<string> keys) => keys.Count == 0 ? None : new(keys);
+
+    public bool Contains(string key) => _keys.Contains(key);
+
+    public bool SetEquals(HiddenKeys other) => _keys.SetEquals(other._keys);
+
+    /// <summary>The hidden keys that are present in the topic, in any order. The cost follows the smaller of the two sets.</summary>
+    public IEnumerable<string> PresentIn(TopicView topic) =>
+        IsEmpty ? []
+        : Count < topic.KeyCount ? _keys.Where(topic.Contains)
+        : topic.Keys.Where(_keys.Contains);
+
+    /// <summary>Returns the topic as the viewer sees it. Do not compare the result's version with those of the tracker.</summary>
+    /// <returns>The same object if no hidden key is present.</returns>
+    public TopicView Filter(TopicView topic) =>
+        PresentIn(topic).ToArray() is { Length: > 0 } present
+            ? topic.After(present.SelectMany(key => topic.GetByKey(key)).Select(gone => PresenceEvent.Left(gone, LeaveReason.Unobserved)))!
+            : topic;
+
+    /// <summary>Counts the keys and presences that the viewer sees.</summary>
+    public TopicCount CountVisible(TopicView topic)
+    {
+        var (keys, metas) = (topic.KeyCount, topic.MetaCount);
+        foreach (var key in PresentIn(topic))
+            (keys, metas) = (keys - 1, metas - topic.GetByKey(key).Count);
+        return new TopicCount(keys, metas);
+    }
+
+    public IEnumerator<string> GetEnumerator() => _keys.GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+}

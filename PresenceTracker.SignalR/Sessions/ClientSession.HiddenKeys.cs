@@ -1,0 +1,72 @@
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
+
+// The client's hidden keys. They are loaded before its first read, and again whenever its grants are reauthorized.
+internal sealed partial class ClientSession
+{
+    // The latest load, whose result is the reason for its failure. Null if the client has not read anything yet.
+    private volatile Task<Refusal?>? _hiddenKeysLoad;
+    private int _hiddenKeysSequence;
+
+    /// <summary>Usable after <see cref="LoadHiddenKeysAsync"/> has succeeded once.</summary>
+    public HiddenKeysSource HiddenKeys { get; } = new();
+
+    /// <summary>Asks the authorizer for a caller's hidden keys. An HTTP request, which has no session, calls this directly.</summary>
+    /// <exception cref="PresenceException">The authorizer rejected the caller, failed, timed out or returned too many keys.</exception>
+    public static async ValueTask<HiddenKeys> FetchHiddenKeysAsync(SessionRegistry registry, AccessPolicy policy, PresenceCaller caller)
+    {
+        if (!policy.HasAuthorizer)
+            return Feeds.HiddenKeys.None;
+
+        using var timeout = new CancellationTokenSource(CheckTimeout, registry.Time);
+        try
+        {
+            return await policy.GetHiddenKeysAsync(caller, timeout.Token);
+        }
+        catch (Exception failure) when (failure is not PresenceRefusedException)
+        {
+            registry.LogHiddenKeysFailed(failure);
+            throw CheckFailed.ToException();
+        }
+    }
+
+    /// <summary>Call it before each read or new subscription. It calls the authorizer only if the keys are not loaded or loading.</summary>
+    /// <inheritdoc cref="FetchHiddenKeysAsync" path="/exception"/>
+    public async ValueTask<HiddenKeysSource> LoadHiddenKeysAsync()
+    {
+        var load = _hiddenKeysLoad;
+        if (load is null || (load.IsCompleted && await load is not null))
+            load = TryLoadHiddenKeysAsync();
+        (await load)?.Throw();
+        return HiddenKeys;
+    }
+
+    // Every subscription depends on the keys, so a failure closes the connection. The client then reconnects.
+    private async Task ReloadHiddenKeysAsync()
+    {
+        if (_hiddenKeysLoad is not null && ClosedFor is null && await TryLoadHiddenKeysAsync() is { } failure)
+            Close(failure);
+    }
+
+    private async Task<Refusal?> TryLoadHiddenKeysAsync()
+    {
+        // Published before the authorizer runs, so that a reauthorization during the first load starts another one.
+        var load = new TaskCompletionSource<Refusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        int sequence;
+        lock (_gate)
+            (_hiddenKeysLoad, sequence) = (load.Task, ++_hiddenKeysSequence);
+
+        try
+        {
+            HiddenKeys.Set(await FetchHiddenKeysAsync(_registry, _policy, _client.Caller), sequence);
+            load.SetResult(null);
+        }
+        catch (Exception failure)
+        {
+            load.SetResult(Refusal.Of(failure) ?? CheckFailed);
+        }
+
+        return await load.Task;
+    }
+}
