@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Client.Connections;
@@ -13,11 +12,6 @@ namespace PresenceTracker.SignalR.Client;
 /// </summary>
 public sealed class FriendsList
 {
-    // The server's default limit, which a setting can lower.
-    private const int KeyBytesMax = 256;
-
-    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
     private readonly Reconciler _reconciler;
     private readonly ObservableStatus<PresenceSubscriptionStatus, HubException> _status;
     private volatile ImmutableSortedSet<string> _online = KeysSubscription.NoKeys;
@@ -68,8 +62,7 @@ public sealed class FriendsList
     /// </exception>
     public void Add(params IEnumerable<string> keys)
     {
-        var added = keys.ToList();
-        added.ForEach(ValidateKey);
+        var added = NameLimits.CheckKeys(keys);
         Loop.Post(() => _reconciler.Keys.Change(current => current.Union(added)));
     }
 
@@ -133,20 +126,6 @@ public sealed class FriendsList
 
     internal void RaiseRefused(HubException error) =>
         Events.Enqueue(() => Events.Invoke(Refused, handler => handler(error)), mergeKey: this);
-
-    private static void ValidateKey(string key)
-    {
-        if (key is null)
-            throw new ArgumentNullException(nameof(key));
-        var bytes = StrictUtf8.GetByteCount(key);
-        if (bytes is < 1 or > KeyBytesMax)
-        {
-            throw new ArgumentException($"Invalid key: {bytes} bytes. Expected 1 to {KeyBytesMax} bytes.", nameof(key));
-        }
-
-        if (key == "__proto__")
-            throw new ArgumentException($"The key '{key}' is reserved.", nameof(key));
-    }
 
     private Task<JsonElement> RequestSecondsSinceSeen(string[] keys)
     {

@@ -52,6 +52,10 @@ public static class HubExceptionExtensions
             || failed.Message.Contains("it is down after repeated crashes", StringComparison.Ordinal)
         );
 
+    /// <summary>Whether the hub has no such method. This error comes from SignalR, which sends no code.</summary>
+    internal static bool IsMissingMethod(this HubException failed) =>
+        failed.Message.EndsWith("Method does not exist.", StringComparison.Ordinal);
+
     private static (string? Code, string Message) Parse(string text)
     {
         var thrown = ErrorPattern.Match(text);

@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Client;
 
 /// <summary>
 /// Maintains a connection to a presence hub, and renews its access token. If the connection fails, the client reconnects until it is
-/// disposed, and rejoins every room with its latest meta. Thread-safe.
+/// disposed or a newer login replaces it, and rejoins every room with its latest meta. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Events of the client and its rooms are raised one at a time, in order, on the thread pool or on
@@ -65,7 +65,8 @@ public sealed class PresenceHubClient : IAsyncDisposable
 
     /// <summary>
     /// Raised when the connection is lost or a connection attempt fails, with the cause if there is one. If the server closed the
-    /// connection for a reason such as an expired token or a ban, the cause is a <c>HubException</c> with an error code.
+    /// connection for a reason such as an expired token or a ban, the cause is a <c>HubException</c> with an error code. After
+    /// <see cref="PresenceErrorCodes.Replaced"/>, the client is stopped and its rooms have ended; call <see cref="Start"/> to log in again.
     /// </summary>
     public event Action<Exception?>? Disconnected;
 
@@ -123,6 +124,28 @@ public sealed class PresenceHubClient : IAsyncDisposable
         await _loop.Run(() => Reconciler.Connector.Start(retriesFirstAttempt: false, cancellationToken)).ConfigureAwait(false);
 
     /// <summary>
+    /// Opens a view of selected users in a topic, with their metas, without waiting for the server. All keys views of a topic share their
+    /// subscriptions, so each row of a list can have its own.
+    /// </summary>
+    /// <exception cref="ArgumentException">The topic or a key is null, empty, too long or otherwise invalid.</exception>
+    /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>
+    public HubKeysView WatchKeys(string topic, IEnumerable<string> keys) => new(Reconciler, topic, keys);
+
+    /// <summary>Opens a view of a range of a topic's users, without waiting for the server.</summary>
+    /// <param name="offset">The number of users to skip; zero or more.</param>
+    /// <param name="limit">The maximum number of users, from 1 to 500.</param>
+    /// <exception cref="ArgumentException">The topic is null, empty or too long, or a number is outside its range.</exception>
+    /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>
+    public HubPageView WatchPage(string topic, int offset, int limit) => new(Reconciler, topic, offset, limit);
+
+    /// <summary>
+    /// Opens a view of the number of users in each topic, without waiting for the server. All counts views share their subscriptions.
+    /// </summary>
+    /// <exception cref="ArgumentException">A topic is null, empty or too long.</exception>
+    /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>
+    public HubCountsView WatchCounts(IEnumerable<string> topics) => new(Reconciler, topics);
+
+    /// <summary>
     /// Gets a token from the token provider now, and retries everything that the server has rejected. Call it when the user's rights have
     /// changed. If the open connection cannot accept the token, the client reconnects, and the task does not wait for that.
     /// </summary>
@@ -133,8 +156,8 @@ public sealed class PresenceHubClient : IAsyncDisposable
         _loop.Run(Reconciler.Tokens.RenewNow).WaitAsync(cancellationToken);
 
     /// <summary>
-    /// Closes the connection and ends all rooms. This client's presences stay listed until the server's grace period for lost connections
-    /// (the leave grace) ends. To leave a room immediately, call <see cref="PresenceRoom.LeaveAsync"/> first.
+    /// Closes the connection and ends all rooms and views. This client's presences stay listed until the server's grace period for lost
+    /// connections (the leave grace) ends. To leave a room immediately, call <see cref="PresenceRoom.LeaveAsync"/> first.
     /// </summary>
     public ValueTask DisposeAsync() => new(_loop.Run(Reconciler.Stop));
 

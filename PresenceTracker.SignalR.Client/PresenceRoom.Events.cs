@@ -87,7 +87,7 @@ public sealed partial class PresenceRoom
         });
     }
 
-    /// <param name="error">Why the join or watch failed; null if the room was left.</param>
+    /// <param name="error">Why the join or watch failed or was ended; null if the room was left.</param>
     internal void OnEnded(HubException? error)
     {
         _request = null;

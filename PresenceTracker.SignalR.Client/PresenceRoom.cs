@@ -73,12 +73,24 @@ public sealed partial class PresenceRoom
     /// The call was cancelled, the room was left or the client was disposed before the server responded.
     /// </exception>
     public Task JoinAsync(string? key = null, object? meta = null, bool countOnly = false, CancellationToken cancellationToken = default) =>
-        EnterAsync(() => CreateRequest(key, Json.WriteMeta(meta), countOnly, isDeclarative: false), cancellationToken);
+        EnterAsync(
+            () => CreateRequest(key, Json.WriteMeta(meta), countOnly ? Feed.Count : Feed.List, isDeclarative: false),
+            cancellationToken
+        );
+
+    /// <summary>
+    /// Joins the topic without receiving its list, so <see cref="Keys"/> and <see cref="Count"/> stay empty. Updates, messages and
+    /// <see cref="LeaveAsync"/> work as after <see cref="JoinAsync"/>. Use it with a view, such as
+    /// <see cref="PresenceHubClient.WatchPage"/>. A server before 0.4 still sends the list, which the client ignores.
+    /// </summary>
+    /// <inheritdoc cref="JoinAsync"/>
+    public Task TrackAsync(string? key = null, object? meta = null, CancellationToken cancellationToken = default) =>
+        EnterAsync(() => CreateRequest(key, Json.WriteMeta(meta), Feed.None, isDeclarative: false), cancellationToken);
 
     /// <summary>Subscribes to the topic's list of users without appearing in it. Otherwise the same as <see cref="JoinAsync"/>.</summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task WatchAsync(bool countOnly = false, CancellationToken cancellationToken = default) =>
-        EnterAsync(() => CreateRequest(key: null, meta: null, countOnly, isDeclarative: false), cancellationToken);
+        EnterAsync(() => CreateRequest(key: null, meta: null, countOnly ? Feed.Count : Feed.List, isDeclarative: false), cancellationToken);
 
     /// <summary>
     /// Replaces this client's meta. If the client is disconnected, waits and rejoins with the new meta. Of several updates made while one
@@ -127,15 +139,15 @@ public sealed partial class PresenceRoom
     /// Sets what a UI component wants from the topic, and can be called on every render. Several components can share a presence. Errors
     /// are retried, and appear only in <see cref="Status"/> and <see cref="Error"/>.
     /// </summary>
-    internal void Declare(string? key, object? meta, bool watchOnly)
+    internal void Declare(string? key, object? meta, bool watchOnly, Feed feed = Feed.List)
     {
         JsonElement? json = watchOnly ? null : Json.WriteMeta(meta);
         Loop.Post(() =>
         {
-            if (_request is not { } request || request.Key != key || request.Meta is null != watchOnly)
+            if (_request is not { } request || request.Key != key || request.Feed != feed || request.Meta is null != watchOnly)
             {
                 Leave(_request);
-                Enter(CreateRequest(key, json, countOnly: false, isDeclarative: true));
+                Enter(CreateRequest(key, json, feed, isDeclarative: true));
             }
             else if (json is { } latest && !JsonElement.DeepEquals(latest, request.Meta!.Latest.Json))
             {
@@ -145,10 +157,10 @@ public sealed partial class PresenceRoom
         });
     }
 
-    private RoomRequest CreateRequest(string? key, JsonElement? meta, bool countOnly, bool isDeclarative) =>
+    private RoomRequest CreateRequest(string? key, JsonElement? meta, Feed feed, bool isDeclarative) =>
         new(_reconciler, this)
         {
-            Feed = countOnly ? Feed.Count : Feed.List,
+            Feed = feed,
             Key = key,
             Meta = meta is { } json ? new DesiredMeta(json) : null,
             IsDeclarative = isDeclarative,

@@ -3,7 +3,7 @@ namespace PresenceTracker.SignalR.Client;
 /// <summary>The state of a client's connection.</summary>
 public enum PresenceConnectionStatus
 {
-    /// <summary>The client has not been started, or has been disposed.</summary>
+    /// <summary>The client has not been started, has been disposed, or has been replaced by a newer login.</summary>
     Stopped,
 
     /// <summary>The client is trying to connect for the first time.</summary>
@@ -16,10 +16,10 @@ public enum PresenceConnectionStatus
     Reconnecting,
 }
 
-/// <summary>The state of a room or of the friends list.</summary>
+/// <summary>The state of a room, a view or the friends list.</summary>
 public enum PresenceSubscriptionStatus
 {
-    /// <summary>The room has never been joined or watched, or the friends list is empty.</summary>
+    /// <summary>The room has never been joined or watched, or the friends list or the view has nothing to watch.</summary>
     Idle,
 
     /// <summary>The client is waiting for a connection or for the server. The data may be out of date.</summary>
@@ -34,6 +34,6 @@ public enum PresenceSubscriptionStatus
     /// <summary>The server rejected the request, and the client does not repeat it unchanged.</summary>
     Failed,
 
-    /// <summary>The room was left, or the client was disposed.</summary>
+    /// <summary>The room was left, or the view or the client was disposed.</summary>
     Ended,
 }

@@ -17,19 +17,19 @@ internal sealed class Connector
 
     private readonly ClientLoop _loop;
     private readonly IHubTransport _transport;
-    private readonly CancellationTokenSource _disposed = new();
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource<HubException> _closingNotice = new();
     private Task<Exception?>? _closed;
     private IDisposable? _reconnectTimer;
     private int _failures;
 
+    // Cancelled when the client stops. Each start has its own, so that an earlier connection cannot cause a reconnect after a restart.
+    private CancellationTokenSource _run = new();
+
     public Connector(ClientLoop loop, IHubTransport transport)
     {
         (_loop, _transport) = (loop, transport);
-        transport.On("presence_closing", 1, arguments =>
-            loop.Post(() => _closingNotice.TrySetResult(HubExceptionExtensions.FromNotice(arguments[0])))
-        );
+        transport.On("presence_closing", 1, arguments => loop.Post(() => OnClosingNotice(HubExceptionExtensions.FromNotice(arguments[0]))));
         transport.Reconnected += () => loop.Post(SkipBackoff);
     }
 
@@ -43,6 +43,9 @@ internal sealed class Connector
     /// <summary>Raised when an attempt has failed, or once the reason for a lost connection is known.</summary>
     public event Action<Exception?>? Disconnected;
 
+    /// <summary>Raised when <see cref="StoppedBy"/> has been set.</summary>
+    public event Action<HubException>? StoppedByServer;
+
     /// <summary>Null while there is no connection.</summary>
     public HubSession? Session { get; private set; }
 
@@ -50,7 +53,10 @@ internal sealed class Connector
 
     public Exception? Error { get; private set; }
 
-    public bool IsDisposed => _disposed.IsCancellationRequested;
+    /// <summary>The error with which the server has stopped the client, until the application starts it again.</summary>
+    public HubException? StoppedBy { get; private set; }
+
+    public bool IsDisposed { get; private set; }
 
     /// <param name="retriesFirstAttempt">False to fail the returned task, and stay stopped, if the first attempt fails.</param>
     public Task Start(bool retriesFirstAttempt, CancellationToken cancellationToken)
@@ -60,7 +66,7 @@ internal sealed class Connector
         if (IsDisposed)
             return retriesFirstAttempt ? Task.CompletedTask : throw new ObjectDisposedException(nameof(PresenceHubClient));
 
-        Status = PresenceConnectionStatus.Connecting;
+        (Status, StoppedBy, _run, _failures) = (PresenceConnectionStatus.Connecting, null, new(), 0);
         var result = retriesFirstAttempt ? null : new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Connect(result, cancellationToken);
         return result?.Task ?? Task.CompletedTask;
@@ -72,9 +78,9 @@ internal sealed class Connector
         if (Session is null || _closed is not { } closed)
             return;
 
-        var wasStable = EndSession(cause);
+        var (wasStable, run) = (EndSession(cause), _run.Token);
         _transport.Disconnect();
-        _loop.When(closed, CloseTimeout, "SignalR", timeout => OnClosed((timeout is null ? closed.Result : null) ?? cause, wasStable));
+        _loop.When(closed, CloseTimeout, "SignalR", timeout => OnClosed((timeout is null ? closed.Result : null) ?? cause, wasStable, run));
     }
 
     /// <summary>Stops permanently. The task completes even if SignalR hangs.</summary>
@@ -83,14 +89,34 @@ internal sealed class Connector
         if (IsDisposed)
             return _stopped.Task;
 
-        _disposed.Cancel();
+        IsDisposed = true;
+        StopConnecting(cause: null);
+        _loop.When(_transport.DisposeAsync().AsTask(), CloseTimeout, "SignalR", _ => _stopped.SetResult());
+        return _stopped.Task;
+    }
+
+    private void StopConnecting(Exception? cause)
+    {
+        _run.Cancel();
         _reconnectTimer?.Dispose();
         _reconnectTimer = null;
         if (Session is not null)
-            EndSession(cause: null);
+            EndSession(cause);
         Status = PresenceConnectionStatus.Stopped;
-        _loop.When(_transport.DisposeAsync().AsTask(), CloseTimeout, "SignalR", _ => _stopped.SetResult());
-        return _stopped.Task;
+    }
+
+    private void OnClosingNotice(HubException notice)
+    {
+        _closingNotice.TrySetResult(notice);
+        if (!ErrorPolicy.StopsClient(notice) || Status == PresenceConnectionStatus.Stopped)
+            return;
+
+        // Disconnecting also cancels SignalR's automatic reconnect.
+        Error = StoppedBy = notice;
+        StopConnecting(notice);
+        _transport.Disconnect();
+        StoppedByServer?.Invoke(notice);
+        Disconnected?.Invoke(notice);
     }
 
     private void Connect(TaskCompletionSource? result = null, CancellationToken cancellationToken = default)
@@ -98,9 +124,10 @@ internal sealed class Connector
         _reconnectTimer?.Dispose();
         (_reconnectTimer, _closingNotice) = (null, new());
         AttemptStarting?.Invoke();
+        var run = _run.Token;
 
         // SignalR has no timeout for opening a WebSocket, and ignores cancellation while the token callback runs.
-        var attempt = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token, cancellationToken);
+        var attempt = CancellationTokenSource.CreateLinkedTokenSource(run, cancellationToken);
         var opened = _transport.ConnectAsync(attempt.Token).WaitAsync(attempt.Token);
         _loop.When(opened, ConnectTimeout, "The server", error =>
         {
@@ -108,9 +135,9 @@ internal sealed class Connector
                 attempt.Cancel();
             attempt.Dispose();
 
-            if (IsDisposed)
+            if (run.IsCancellationRequested)
             {
-                result?.TrySetCanceled();
+                _ = StoppedBy is null ? result?.TrySetCanceled() : result?.TrySetException(StoppedBy);
             }
             else if (error is null)
             {
@@ -136,7 +163,7 @@ internal sealed class Connector
         _loop.When(closed, _ =>
         {
             if (Session == session)
-                OnClosed(closed.Result, EndSession(closed.Result));
+                OnClosed(closed.Result, EndSession(closed.Result), _run.Token);
         });
 
         // Without this call, the server closes the connection instead of sending a notice. Servers before 0.3 ignore it.
@@ -158,7 +185,7 @@ internal sealed class Connector
         return _loop.Now - session.StartedAt > StableAfter;
     }
 
-    private void OnClosed(Exception? error, bool wasStable)
+    private void OnClosed(Exception? error, bool wasStable, CancellationToken run)
     {
         if (wasStable)
             _failures = 0;
@@ -166,6 +193,9 @@ internal sealed class Connector
         var notice = _closingNotice.Task;
         _loop.When(error is HubException ? notice : Task.CompletedTask, ClosingNoticeWait, "The server", _ =>
         {
+            if (run.IsCancellationRequested)
+                return;
+
             var code = notice.IsCompleted ? notice.Result.GetErrorCode() : null;
             if (code is not null)
                 error = (error as HubException ?? new HubException(notice.Result.Message, error)).WithCode(code);
@@ -175,9 +205,6 @@ internal sealed class Connector
 
     private void ScheduleReconnect(Exception? cause, TimeSpan delay)
     {
-        if (IsDisposed)
-            return;
-
         Error = cause;
         Disconnected?.Invoke(cause);
         _reconnectTimer = _loop.After(delay, () => Connect());

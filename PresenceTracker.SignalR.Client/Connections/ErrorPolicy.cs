@@ -29,9 +29,13 @@ internal static class ErrorPolicy
             or PresenceErrorCodes.InvalidPayload
             or PresenceErrorCodes.TooLarge
             or PresenceErrorCodes.ReservedName
-            or PresenceErrorCodes.AlreadyJoined => Recovery.None,
+            or PresenceErrorCodes.AlreadyJoined
+            or PresenceErrorCodes.Replaced => Recovery.None,
             _ => Recovery.Backoff,
         };
+
+    /// <summary>Whether the client must stay disconnected. If it reconnected, two logins would keep replacing each other.</summary>
+    public static bool StopsClient(HubException closing) => closing.GetErrorCode() == PresenceErrorCodes.Replaced;
 
     /// <summary>Whether only a new token can help.</summary>
     public static bool NeedsToken(string? code) => code is PresenceErrorCodes.Unauthenticated or PresenceErrorCodes.TokenExpired;

@@ -10,7 +10,7 @@ namespace PresenceTracker.SignalR.Client.Connections;
 /// <summary>Measures the arguments of hub calls, and converts between JSON and the maps and arrays of MessagePack.</summary>
 internal static class WireValues
 {
-    private const int KeyBatchBytesMax = 15_000;
+    public const int KeyBatchBytesMax = 15_000;
 
     // Like SignalR, it does not escape non-ASCII letters.
     private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

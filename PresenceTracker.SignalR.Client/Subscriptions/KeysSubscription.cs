@@ -74,7 +74,7 @@ internal sealed class KeysSubscription : Subscription
         else
             Friends.SetStatus(
                 _retry.Status ?? (isConfirmed ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
-                _retry.Error
+                _retry.ReportedError
             );
     }
 

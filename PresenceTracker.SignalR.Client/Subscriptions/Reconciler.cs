@@ -20,10 +20,12 @@ internal sealed class Reconciler
         Tokens = new TokenRenewal(loop, Connector, transport);
         Keys = new KeysSubscription(this);
         _subscriptions.Add(Keys);
+        Views = new ViewRegistry(this, _subscriptions.Add);
 
         loop.Changed += Reconcile;
         Connector.SessionEnded += Reset;
         Connector.Connected += RetryNow;
+        Connector.StoppedByServer += EndRooms;
         Tokens.Renewed += RetryNow;
         RouteEvents(transport);
     }
@@ -37,6 +39,8 @@ internal sealed class Reconciler
     public TokenRenewal Tokens { get; }
 
     public KeysSubscription Keys { get; }
+
+    public ViewRegistry Views { get; }
 
     /// <summary>Returns the topic's subscription, which all rooms share. It is discarded when nothing uses it any more.</summary>
     public TopicSubscription GetOrAddTopic(string topic)
@@ -52,7 +56,15 @@ internal sealed class Reconciler
     {
         foreach (var topic in _topics.Values)
             topic.RemoveAll();
+        foreach (var view in Views.OpenViews.ToList())
+            view.Dispose();
         return Connector.Stop();
+    }
+
+    private void EndRooms(HubException error)
+    {
+        foreach (var topic in _topics.Values)
+            topic.EndAwaitedRequests(error);
     }
 
     private Step? NextStepOf(Subscription subscription) => Connector.Session is null ? null : subscription.InFlight ?? subscription.Plan();
@@ -68,16 +80,25 @@ internal sealed class Reconciler
         foreach (var (subscription, step) in plans)
         {
             subscription.Publish(step);
-            if (step is null && subscription is TopicSubscription { IsUnused: true } unused)
-            {
-                _topics.Remove(unused.Topic);
-                _subscriptions.Remove(unused);
-            }
+            if (step is null)
+                RemoveIfUnused(subscription);
 
             var mustWait = step?.Kind == StepKind.Removal ? isAdding : subscription.WaitsForRemovals;
             if (step is not null && subscription.InFlight is null && !mustWait)
                 Send(subscription, step);
         }
+    }
+
+    private void RemoveIfUnused(Subscription subscription)
+    {
+        if (subscription is TopicSubscription { IsUnused: true } topic)
+            _topics.Remove(topic.Topic);
+        else if (subscription is HubViewSubscription { IsUnused: true } view)
+            Views.Remove(view);
+        else
+            return;
+
+        _subscriptions.Remove(subscription);
     }
 
     private void Send(Subscription subscription, Step step)
@@ -133,6 +154,21 @@ internal sealed class Reconciler
             else
                 Find(arguments[0])?.OnEnded(error);
         });
+        On("presence_view_closed", 2, arguments => FindView(arguments[0])?.OnClosed(HubExceptionExtensions.FromNotice(arguments[1])));
+        transport.On("presence_view", 2, arguments =>
+        {
+            // Only the first frame of a query can cause a call, so the others skip the pass over all subscriptions.
+            if (ViewData.IsReset(arguments[1]))
+            {
+                Loop.Post(() => FindView(arguments[0])?.OnFrame(arguments[1]));
+                return;
+            }
+
+            lock (Loop.Gate)
+                FindView(arguments[0])?.OnFrame(arguments[1]);
+        });
+
+        HubViewSubscription? FindView(JsonElement id) => Views.Find(id.GetString()!);
 
         TopicSubscription? Find(JsonElement topic) => _topics.GetValueOrDefault(topic.GetString()!);
 

@@ -22,9 +22,13 @@ internal sealed class Retry(Reconciler reconciler)
     /// <summary>Whether the request must not be sent now.</summary>
     public bool IsBlocked { get; private set; }
 
-    /// <summary>The status to show for <see cref="Error"/>; null if there is no error.</summary>
+    /// <summary>The error to show to the application: the one that stopped the client, or else <see cref="Error"/>.</summary>
+    public HubException? ReportedError => reconciler.Connector.StoppedBy ?? Error;
+
+    /// <summary>The status to show for <see cref="ReportedError"/>; null if there is no error.</summary>
     public PresenceSubscriptionStatus? Status =>
-        Error is null ? null
+        reconciler.Connector.StoppedBy is not null ? PresenceSubscriptionStatus.Failed
+        : Error is null ? null
         : IsBlocked && ErrorPolicy.RecoveryFrom(Error) == Recovery.None ? PresenceSubscriptionStatus.Failed
         : PresenceSubscriptionStatus.Retrying;
 

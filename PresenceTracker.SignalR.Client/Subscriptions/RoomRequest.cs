@@ -44,7 +44,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
     /// <summary>Whether the current connection has what this room wants.</summary>
     public bool IsConfirmed { get; set; }
 
-    /// <summary>Whether the request is confirmed, and its list or count has arrived.</summary>
+    /// <summary>Whether the request is confirmed, and any list or count that it wants has arrived.</summary>
     public bool IsUpToDate { get; private set; }
 
     public bool WasEverConfirmed { get; private set; }
@@ -64,8 +64,8 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
     /// <param name="failure">The retry whose error the room should show, if it has one.</param>
     public void Publish(TopicMembers members, Retry failure)
     {
-        IsUpToDate = IsConfirmed && members.Covers(Feed);
-        if (IsUpToDate && !ReferenceEquals(_shown, members.State))
+        IsUpToDate = IsConfirmed && (Feed == Feed.None || members.Covers(Feed));
+        if (IsUpToDate && Feed != Feed.None && !ReferenceEquals(_shown, members.State))
         {
             if (Feed == members.Received)
                 room.SetState(members.State);
@@ -76,7 +76,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
 
         room.SetStatus(
             failure.Status ?? (IsUpToDate ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
-            failure.Error
+            failure.ReportedError
         );
         if (IsUpToDate)
             CompleteEntry();

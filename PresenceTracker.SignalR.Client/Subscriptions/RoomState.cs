@@ -57,6 +57,13 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
         return changes.DrainToImmutable();
     }
 
+    /// <summary>Reads a key's complete entry, with its metas in the order that every viewer uses.</summary>
+    public static ListedKey ReadSorted(JsonProperty entry, JsonSerializerOptions options)
+    {
+        var user = Read(entry, options);
+        return user with { Metas = Sorted(user.Metas) };
+    }
+
     /// <summary>
     /// Replaces all members. Even unchanged metas are not reused, because each would keep the whole message that it came from in memory.
     /// </summary>
@@ -146,17 +153,16 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
         string.Join(',', json.EnumerateObject().Where(member => includesMember(member.Name)));
 
     private static IEnumerable<ListedKey> Read(JsonElement keys, JsonSerializerOptions options) =>
-        keys.EnumerateObject()
-            .Select(user => new ListedKey(
-                user.Name,
-                [
-                    .. user
-                        .Value.GetProperty("metas")
-                        .EnumerateArray()
-                        .Select(meta => new ListedMeta(meta.GetProperty("phx_ref").GetString()!, meta) { Options = options }),
-                ],
-                user.Value
-            ));
+        keys.EnumerateObject().Select(entry => Read(entry, options));
+
+    private static ListedKey Read(JsonProperty entry, JsonSerializerOptions options)
+    {
+        var metas = entry
+            .Value.GetProperty("metas")
+            .EnumerateArray()
+            .Select(meta => new ListedMeta(meta.GetProperty("phx_ref").GetString()!, meta) { Options = options });
+        return new ListedKey(entry.Name, [.. metas], entry.Value);
+    }
 
     private static ListedMeta? FindConnection(ListedKey? user, ListedMeta meta) =>
         user?.Metas.FirstOrDefault(other => other.FirstRef == meta.FirstRef);

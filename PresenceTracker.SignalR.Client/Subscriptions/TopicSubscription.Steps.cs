@@ -4,19 +4,23 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 // The confirmed state of a topic, and the hub calls that change it:
-//   Watch       selects the list, and removes the presence.
-//   WatchCount  selects the count, and keeps the presence.
-//   Join        adds the presence, and selects the list unless the count is selected. It cannot change the key.
-//   Leave       removes the presence, the list or count, and the message listener.
+//   Watch          selects the list, and removes the presence.
+//   WatchCount     selects the count, and keeps the presence.
+//   Join           adds the presence, and selects the list unless the count is selected. It cannot change the key.
+//   TrackPresence  adds the presence like Join, and selects neither the list nor the count.
+//   Leave          removes the presence, the list or count, and the message listener.
 internal sealed partial class TopicSubscription
 {
     private readonly Retry _updateRetry = new(reconciler);
     private readonly Retry _listenRetry = new(reconciler);
-    private readonly Retry _countRetry = new(reconciler);
+    private readonly Retry _reduceFeedRetry = new(reconciler);
     private readonly Retry _removalRetry = new(reconciler);
 
     private Feed _feed;
     private (string? Key, MetaVersion Meta)? _presence;
+
+    // False if the hub does not support TrackPresence: it is older than 0.4, or a custom hub. Join is then used, and its list ignored.
+    private bool _canTrack = true;
 
     // Null if unknown.
     private bool? _isListening = false;
@@ -36,7 +40,7 @@ internal sealed partial class TopicSubscription
         var hasUnwantedPresence = _presence is { } confirmed && (presence is null || presence.Value.Key != confirmed.Key);
         if (hasUnwantedPresence && presence is null && feed == Feed.List && !_isServerStateUnknown)
             return Watch(StepKind.Removal, Feed.List);
-        if (hasUnwantedPresence || _isServerStateUnknown || (feed == Feed.None && _feed != Feed.None))
+        if (hasUnwantedPresence || _isServerStateUnknown || (feed == Feed.None && presence is null && _feed != Feed.None))
             return _removalRetry.IsBlocked ? null : Leave();
 
         // The listener goes first, so that no message is missed after the join.
@@ -48,18 +52,29 @@ internal sealed partial class TopicSubscription
             return entry;
         if (!wantsMessages && _isListening != false && !_removalRetry.IsBlocked)
             return Unlisten();
-        if (feed == Feed.Count && _feed == Feed.List && !_countRetry.IsBlocked)
-            return Watch(StepKind.Update, Feed.Count) with { Rejected = error => _countRetry.Fail(error) };
+        if (feed == Feed.Count && _feed == Feed.List && !_reduceFeedRetry.IsBlocked)
+            return Watch(StepKind.Update, Feed.Count) with { Rejected = error => _reduceFeedRetry.Fail(error) };
+        if (feed == Feed.None && _feed != Feed.None && _canTrack && !_reduceFeedRetry.IsBlocked)
+            return SelectFeedKeepingPresence(StepKind.Update, Feed.None, error => _reduceFeedRetry.Fail(error));
         return presence is { Owner: var owner } && owner.Meta!.Latest != _presence?.Meta && !_updateRetry.IsBlocked ? Update(owner) : null;
     }
 
     private Step? PlanEntry(Feed feed, (string? Key, RoomRequest Owner)? presence)
     {
+        if (feed == Feed.List && _presence is not null && (_feed == Feed.None || (_feed == Feed.Count && _canTrack)))
+        {
+            // Watch would remove the presence. Join selects the list only after TrackPresence has dropped the count.
+            var requests = ActiveRequests.Where(request => request.Feed == Feed.List).ToList();
+            return SelectFeedKeepingPresence(StepKind.Addition, _feed == Feed.None ? Feed.List : Feed.None, error =>
+                Reject(requests, error)
+            );
+        }
+
         var joinSelectsFeed = presence is not null && feed == Feed.List && _feed == Feed.None;
         if (_feed < feed && !joinSelectsFeed)
             return Watch(StepKind.Addition, feed);
         return presence is var (key, owner) && (_presence is null || owner is { IsDeclarative: false, Meta.Accepted: null })
-            ? Join(key, owner)
+            ? Join(key, owner, hasFeed: feed != Feed.None || !_canTrack)
             : null;
     }
 
@@ -83,21 +98,54 @@ internal sealed partial class TopicSubscription
         void OnAccepted()
         {
             (_feed, _presence) = (feed, feed == Feed.List ? null : _presence);
-            _countRetry.Clear();
+            _reduceFeedRetry.Clear();
             Members.ExpectSnapshotAfter(snapshotCount);
         }
     }
 
-    private Step Join(string? key, RoomRequest owner)
+    /// <summary>Calls Join or, without a feed, TrackPresence, and records the outcome in the confirmed state.</summary>
+    private Step SetPresence(
+        StepKind kind,
+        (string? Key, MetaVersion Meta) presence,
+        bool hasFeed,
+        Action accepted,
+        Action<HubException> rejected
+    )
     {
-        var (meta, version, snapshotCount) = (owner.Meta!, owner.Meta!.Latest, Members.SnapshotCount);
-        var requests = _requests.FindAll(request => request.WantsPresence);
-        return new Step(StepKind.Addition, "Join", [topic, key, version.Json], OnAccepted, OnRejected) { Sending = meta.OnSending };
+        var snapshotCount = Members.SnapshotCount;
+        return new Step(kind, hasFeed ? "Join" : "TrackPresence", [topic, presence.Key, presence.Meta.Json], OnAccepted, OnRejected);
 
         void OnAccepted()
         {
-            (_feed, _presence) = (_feed == Feed.None ? Feed.List : _feed, (key, version));
+            _presence = presence;
+            _feed =
+                !hasFeed ? Feed.None
+                : _feed == Feed.Count ? Feed.Count
+                : Feed.List;
             Members.ExpectSnapshotAfter(snapshotCount);
+            accepted();
+        }
+
+        void OnRejected(HubException error)
+        {
+            if (!hasFeed && error.GetErrorCode() == PresenceErrorCodes.InvalidRequest)
+                _canTrack = false;
+            else
+                rejected(error);
+        }
+    }
+
+    private Step SelectFeedKeepingPresence(StepKind kind, Feed feed, Action<HubException> rejected) =>
+        SetPresence(kind, _presence!.Value, hasFeed: feed != Feed.None, _reduceFeedRetry.Clear, rejected);
+
+    private Step Join(string? key, RoomRequest owner, bool hasFeed)
+    {
+        var (meta, version) = (owner.Meta!, owner.Meta!.Latest);
+        var requests = _requests.FindAll(request => request.WantsPresence);
+        return SetPresence(StepKind.Addition, (key, version), hasFeed, OnAccepted, OnRejected) with { Sending = meta.OnSending };
+
+        void OnAccepted()
+        {
             meta.Accept(version);
             foreach (var request in _requests.Where(request => request.WantsPresence))
                 request.Retry.Unblock();

@@ -54,6 +54,13 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         _requests.Clear();
     }
 
+    /// <summary>Ends all requests except those of UI components, which resume when the client is started again.</summary>
+    public void EndAwaitedRequests(HubException error)
+    {
+        _requests.FindAll(request => !request.IsDeclarative).ForEach(request => request.End(error));
+        _requests.RemoveAll(request => !request.IsDeclarative);
+    }
+
     /// <summary>The desired key or meta has changed, so a request that had failed permanently may now succeed.</summary>
     public void OnPresenceChanged()
     {
@@ -136,7 +143,10 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
     public override void RetryNow()
     {
-        foreach (var retry in _requests.Select(request => request.Retry).Concat([_updateRetry, _listenRetry, _countRetry, _removalRetry]))
+        _canTrack = true;
+        foreach (
+            var retry in _requests.Select(request => request.Retry).Concat([_updateRetry, _listenRetry, _reduceFeedRetry, _removalRetry])
+        )
             retry.Restart();
     }
 

@@ -225,6 +225,34 @@ public sealed class ClientRecoveryTests
         Assert.Equal([(Ended, Environment.CurrentManagedThreadId)], events);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_replaced_client_stays_disconnected_until_it_is_started_again(bool isClosedBeforeNotice)
+    {
+        var (server, client, room) = Join(new());
+        using var counts = client.WatchCounts(["lobby"]);
+        var connection = Assert.Single(server.Connections);
+        List<Exception?> causes = [];
+        client.Disconnected += causes.Add;
+
+        if (isClosedBeforeNotice)
+            server.DropConnection();
+        connection.DeliverClosingNotice(PresenceErrorCodes.Replaced);
+        server.Time.Advance(600);
+
+        Assert.Empty(server.Connections);
+        Assert.Equal((PresenceConnectionStatus.Stopped, Failed, Failed), (client.Status, room.Status, counts.Status));
+        Assert.All([causes[^1], client.Error, room.Error, counts.Error], error =>
+            Assert.Equal(PresenceErrorCodes.Replaced, Assert.IsType<HubException>(error).GetErrorCode())
+        );
+
+        client.Start();
+        _ = room.JoinAsync("me");
+        server.Time.Advance(1);
+        Assert.Equal((Active, Active, 1), (room.Status, counts.Status, counts.Counts["lobby"].Keys));
+    }
+
     private static (SimulatedServer Server, PresenceHubClient Client, PresenceRoom Room) Join(SimulatedServer server)
     {
         var client = server.CreateClient();

@@ -52,6 +52,7 @@ internal sealed class ModelRun
         "TooLarge",
         "ReservedName",
         "AlreadyJoined",
+        "Replaced",
     ];
 
     private readonly ModelServer _server;

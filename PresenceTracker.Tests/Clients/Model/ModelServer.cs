@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Client;
 namespace PresenceTracker.Tests.Clients.Model;
 
 /// <summary>What a connection has in a topic.</summary>
-/// <param name="Feed">"list" or "count"; null for neither.</param>
+/// <param name="Feed">"list", "count" or "none"; null if the connection is not in the topic.</param>
 /// <param name="Presence">The key and the meta, separated by a space; null if the connection is not present.</param>
 internal sealed record TopicUse(string? Feed = null, string? Presence = null, bool IsListening = false);
 
@@ -48,6 +48,6 @@ internal abstract class ModelServer
     /// <returns>The injected error code for this call, if there is one. A removal can only fail temporarily.</returns>
     public string? TakeError(string method) =>
         !Errors.TryDequeue(out var code) ? null
-        : method is "Leave" or "UnlistenToTopic" ? PresenceErrorCodes.Unavailable
+        : method is "Leave" or "UnlistenToTopic" or "UnwatchPresenceView" ? PresenceErrorCodes.Unavailable
         : code;
 }

@@ -30,6 +30,8 @@ internal sealed class SimulatedConnection
 
     public string[] WatchedKeys { get; private set; } = [];
 
+    public Dictionary<string, SimulatedView> Views { get; } = [];
+
     private VirtualScheduler Time => _server.Time;
 
     public TopicUse UseOf(string topic) =>
@@ -46,7 +48,8 @@ internal sealed class SimulatedConnection
         Deliver(ref _lastCallAt, TimeSpan.Zero, () =>
         {
             var result =
-                _server.IsLegacy && method is "RenewPresenceToken" or "WatchPresenceKeys" ? new Rejection("", "Method does not exist.")
+                _server.IsLegacy && method is "RenewPresenceToken" or "WatchPresenceKeys" or "WatchPresenceView" or "TrackPresence"
+                    ? new Rejection("", "Method does not exist.")
                 : _server.TakeError(method) is { } code ? new Rejection(code, "Injected.")
                 : Execute(method, arguments);
             Deliver(ref _lastReplyAt, _server.NextReplyDelay, () =>
@@ -68,8 +71,19 @@ internal sealed class SimulatedConnection
         _closed.TrySetResult(error);
     }
 
+    /// <summary>Delivers the notice immediately, even after the connection has closed, as SignalR can.</summary>
+    public void DeliverClosingNotice(string code) =>
+        _handlers["presence_closing"]([JsonSerializer.SerializeToElement(new { code, reason = "Closed." })]);
+
     public void Reauthorize()
     {
+        foreach (var (id, view) in Views.Where(entry => IsDenied(entry.Value)).ToList())
+        {
+            Views.Remove(id);
+            Send("presence_view_closed", id, Forbidden(view.Topic!));
+        }
+
+        SendViewFrames();
         foreach (var topic in _feeds.Keys.Union(_listeners).Where(_server.Denied.Contains).ToList())
         {
             Leave(topic);
@@ -91,15 +105,27 @@ internal sealed class SimulatedConnection
     {
         if (_feeds.GetValueOrDefault(topic) == "list")
             Send("presence_diff", topic, diff);
-        else if (_feeds.ContainsKey(topic))
+        else if (_feeds.GetValueOrDefault(topic) == "count")
             StartFeed(topic, "count");
 
+        SendViewFrames();
         string[] keys = [key];
         if (WatchedKeys.Except(_rejectedKeys).Contains(key))
             Send("keys_diff", new { online = keys.Where(_server.IsOnline), offline = _server.IsOnline(key) ? [] : keys });
     }
 
     private static Rejection Forbidden(string name) => new(PresenceErrorCodes.Forbidden, $"No access to {name}.");
+
+    private bool IsDenied(SimulatedView view) => view.Topic is not null && _server.Denied.Contains(view.Topic);
+
+    private void SendViewFrames()
+    {
+        foreach (var (id, view) in Views)
+        {
+            if (view.NextFrame() is { Count: > 0 } frame)
+                Send("presence_view", id, frame);
+        }
+    }
 
     /// <returns>The method's result, or a <see cref="Rejection"/>.</returns>
     private object? Execute(string method, object?[] arguments)
@@ -121,6 +147,16 @@ internal sealed class SimulatedConnection
                 if (_uploadedKeys.Length == total)
                     WatchKeys(_uploadedKeys, isRecheck: false);
                 return null;
+            case ("WatchPresenceView", [string id, JsonElement query]):
+                var view = new SimulatedView(_server, query);
+                if (IsDenied(view))
+                    return Forbidden(view.Topic!);
+                Views[id] = view;
+                SendViewFrames();
+                return null;
+            case ("UnwatchPresenceView", [string id]):
+                Views.Remove(id);
+                return null;
             default:
                 return ExecuteInTopic(method, (string)arguments[0]!, arguments);
         }
@@ -131,18 +167,22 @@ internal sealed class SimulatedConnection
         var key = _server.FindPresence(topic, this)?.Key;
         switch (method)
         {
-            case "Join" when key is not null && !key.Equals(arguments[1]):
+            case "Join" or "TrackPresence" when key is not null && !key.Equals(arguments[1]):
                 return new(PresenceErrorCodes.AlreadyJoined, "Leave first.");
-            case "Join" or "Watch" or "WatchCount" when !_feeds.ContainsKey(topic) && _feeds.Count == _server.TopicsMax:
+            case "Join" or "TrackPresence" or "Watch" or "WatchCount" when !_feeds.ContainsKey(topic) && _feeds.Count == _server.TopicsMax:
                 return new(PresenceErrorCodes.LimitExceeded, "Too many topics.");
-            case "Join" or "Watch" or "WatchCount" or "ListenToTopic" when _server.Denied.Contains(topic):
+            case "Join" or "TrackPresence" or "Watch" or "WatchCount" or "ListenToTopic" when _server.Denied.Contains(topic):
                 return Forbidden(topic);
             case "Update" or "SendToTopic" when key is null:
             case "Leave" when !_feeds.ContainsKey(topic):
                 return new(PresenceErrorCodes.NotJoined, "Join first.");
             case "Join":
                 _server.SetPresence(topic, this, (string)arguments[1]!, $"{arguments[2]}");
-                StartFeed(topic, _feeds.GetValueOrDefault(topic, "list"));
+                StartFeed(topic, _feeds.GetValueOrDefault(topic) == "count" ? "count" : "list");
+                break;
+            case "TrackPresence":
+                _feeds[topic] = "none";
+                _server.SetPresence(topic, this, (string)arguments[1]!, $"{arguments[2]}");
                 break;
             case "Watch":
                 _server.SetPresence(topic, this, key: null);

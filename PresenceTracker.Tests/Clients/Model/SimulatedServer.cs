@@ -11,8 +11,8 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
 
     public Random Random { get; } = new(seed);
 
-    /// <summary>Whether it behaves like 0.3, which can neither renew tokens nor reject single keys.</summary>
-    public bool IsLegacy { get; init; }
+    /// <summary>Whether it behaves like 0.3, which has no views, and can neither renew tokens nor reject single keys.</summary>
+    public bool IsLegacy { get; set; }
 
     public int TopicsMax { get; init; } = 100;
 
@@ -74,6 +74,8 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
     public Entry? FindPresence(string topic, object owner) => _presences.Find(entry => entry.Topic == topic && entry.Owner.Equals(owner));
 
     public Dictionary<string, object> StateOf(string topic) => ToState(_presences.Where(entry => entry.Topic == topic));
+
+    public object CountOf(string topic) => new { keys = StateOf(topic).Count, metas = _presences.Count(entry => entry.Topic == topic) };
 
     /// <param name="key">Null to remove the owner's presence.</param>
     public void SetPresence(string topic, object owner, string? key, string meta = "{}")

@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using PresenceTracker.SignalR.Client.Subscriptions;
+
+namespace PresenceTracker.SignalR.Client;
+
+/// <summary>The number of users in each of several topics. Create it with <see cref="PresenceHubClient.WatchCounts"/>.</summary>
+public sealed class HubCountsView : HubView
+{
+    private readonly ViewSelection<RoomCount> _selection;
+
+    internal HubCountsView(Reconciler reconciler, IEnumerable<string> topics)
+        : base(reconciler)
+    {
+        _selection = new(reconciler.Views, topic: null, data => data.Counts);
+        SetTopics(topics);
+    }
+
+    /// <summary>
+    /// An immutable snapshot of the counts, by topic. An empty topic has a count of zero, and a topic that the user may not list is absent.
+    /// By default, the server updates counts at most once per second.
+    /// </summary>
+    public ImmutableSortedDictionary<string, RoomCount> Counts => Loop.Read(() => _selection.Values);
+
+    private protected override IEnumerable<(HubViewSubscription Subscription, bool HasResult)> Sources => _selection.Sources;
+
+    /// <summary>Replaces the topics, without waiting for the server.</summary>
+    /// <exception cref="ArgumentException">
+    /// A topic is null, empty, longer than 512 bytes or not valid Unicode. The view is unchanged.
+    /// </exception>
+    /// <exception cref="ObjectDisposedException">The view or the client has been disposed.</exception>
+    public void SetTopics(IEnumerable<string> topics)
+    {
+        var names = NameLimits.CheckTopics(topics);
+        ChangeQuery(() => _selection.SetNames(this, names));
+    }
+
+    private protected override bool ReadData() => _selection.ReadValues();
+
+    private protected override void Unsubscribe() => _selection.SetNames(this, KeysSubscription.NoKeys);
+}
+
+/// <summary>The size of a topic.</summary>
+/// <param name="Keys">The number of users.</param>
+/// <param name="Metas">The number of their connections, such as tabs and devices.</param>
+public sealed record RoomCount(int Keys, int Metas);

@@ -1,0 +1,176 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>
+/// One view on the server. Frames do not name their query: only the first frame of a query is marked, with <c>reset</c>. The next query is
+/// therefore held back until that frame has arrived, and the changes made in the meantime are merged.
+/// </summary>
+/// <param name="changed">Called when the data or the error has changed.</param>
+internal sealed class HubViewSubscription(Reconciler reconciler, string id, Action changed) : Subscription
+{
+    // Half of the server's default call rate, so that scrolling leaves room for other calls.
+    private static readonly TimeSpan QueryInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FirstFrameTimeout = TimeSpan.FromSeconds(5);
+
+    private HubViewQuery? _sent;
+    private HubViewQuery? _confirmed;
+
+    // Set when the server closes the view.
+    private bool _mustResend;
+
+    // A notice that arrives during a call may concern the old or the new query, so even an accepted call is then repeated.
+    private bool _wasClosedDuringCall;
+    private bool _hasFirstFrame;
+    private IDisposable? _firstFrameTimer;
+    private IDisposable? _intervalTimer;
+    private bool _hasNewData;
+    private (bool IsLive, HubException? Error, PresenceSubscriptionStatus? Status) _published;
+
+    public string Id => id;
+
+    /// <summary>Null if the view is no longer wanted.</summary>
+    public HubViewQuery? Desired { get; private set; }
+
+    /// <summary>The latest result, which can belong to an earlier query or connection.</summary>
+    public ViewData? Data { get; private set; }
+
+    /// <summary>Whether the server is keeping <see cref="Data"/> up to date.</summary>
+    public bool IsLive { get; private set; }
+
+    public Retry Retry { get; } = new(reconciler);
+
+    public bool IsUnused => Desired is null && _confirmed is null;
+
+    /// <param name="query">Null to close the view permanently.</param>
+    public void SetQuery(HubViewQuery? query)
+    {
+        if (query == Desired)
+            return;
+
+        // The error of another query says nothing about this one, unless the server is overloaded or unavailable.
+        Desired = query;
+        if (Retry.Error is { } error && (query is null || !ErrorPolicy.IsTransient(error)))
+            Retry.Clear();
+    }
+
+    public override Step? Plan()
+    {
+        if (Retry.IsBlocked)
+            return null;
+        if (Desired is null)
+            return _confirmed is null ? null : Unwatch();
+        return (Desired != _confirmed || _mustResend) && _firstFrameTimer is null && _intervalTimer is null ? Watch(Desired) : null;
+    }
+
+    public override void Publish(Step? next)
+    {
+        if (Desired == _confirmed && !_mustResend && InFlight is null)
+            Retry.Clear();
+
+        var current = (IsLive, Retry.ReportedError, Retry.Status);
+        if (!_hasNewData && current == _published)
+            return;
+
+        (_published, _hasNewData) = (current, false);
+        changed();
+    }
+
+    public override void Reset()
+    {
+        (_confirmed, _mustResend, IsLive) = (null, false, false);
+        StopWaitingForFirstFrame();
+    }
+
+    public override void RetryNow() => Retry.Restart();
+
+    public void OnFrame(JsonElement frame)
+    {
+        // The first frame can arrive before or after the reply. Without a query, the frame is from an earlier connection.
+        if (ViewData.IsReset(frame) && (InFlight is null ? _confirmed : _sent) is { } query)
+        {
+            (Data, IsLive, _hasFirstFrame) = (new ViewData(query), true, true);
+            StopWaitingForFirstFrame();
+        }
+
+        if (!IsLive)
+            return;
+
+        Data!.Apply(frame, reconciler.Json.Options);
+        _hasNewData = true;
+        Publish(InFlight);
+    }
+
+    /// <summary>The server has closed the view, for example because the user has lost access.</summary>
+    public void OnClosed(HubException error)
+    {
+        (Data, IsLive, _mustResend, _wasClosedDuringCall) = (null, false, true, true);
+        StopWaitingForFirstFrame();
+        if (Desired is not null)
+            Retry.Fail(error, mayReconnect: ErrorPolicy.NeedsToken(error.GetErrorCode()));
+    }
+
+    private static HubException ExplainMissingMethod(HubException error) =>
+        error.IsMissingMethod()
+            ? new HubException("The hub does not support views. It needs the methods of PresenceHub 0.4 or later.", error).WithCode(
+                PresenceErrorCodes.InvalidRequest
+            )
+            : error;
+
+    private Step Watch(HubViewQuery query)
+    {
+        // A query with fewer keys counts as a removal, because it can make room for another view within the connection's limit.
+        var kind =
+            _confirmed is null || query.Names?.Count > _confirmed.Names?.Count ? StepKind.Addition
+            : query.Names?.Count < _confirmed.Names?.Count ? StepKind.Removal
+            : StepKind.Update;
+        return new Step(kind, "WatchPresenceView", [id, query.ToJson()], OnAccepted, OnRejected) { Sending = OnSending };
+
+        void OnSending()
+        {
+            (_sent, _hasFirstFrame, _wasClosedDuringCall) = (query, false, false);
+            _intervalTimer = reconciler.Loop.After(QueryInterval, () => _intervalTimer = null);
+        }
+
+        void OnAccepted()
+        {
+            (_confirmed, _mustResend) = (query, _wasClosedDuringCall);
+            if (!_hasFirstFrame && !_mustResend)
+                _firstFrameTimer = reconciler.Loop.After(FirstFrameTimeout, StopWaitingForFirstFrame);
+        }
+
+        void OnRejected(HubException error)
+        {
+            // The server keeps the previous query, so a reset that arrived during this call belongs to that one.
+            if (IsLive && _confirmed is not null)
+                Data!.Query = _confirmed;
+            else
+                (Data, IsLive) = (null, false);
+            _hasNewData = true;
+
+            if (query == Desired || ErrorPolicy.IsTransient(error))
+                Retry.Fail(ExplainMissingMethod(error));
+        }
+    }
+
+    private Step Unwatch()
+    {
+        return new Step(StepKind.Removal, "UnwatchPresenceView", [id], Reset, OnRejected);
+
+        void OnRejected(HubException error)
+        {
+            if (ErrorPolicy.IsTransient(error))
+                Retry.Fail(error);
+            else
+                Reset();
+        }
+    }
+
+    private void StopWaitingForFirstFrame()
+    {
+        _firstFrameTimer?.Dispose();
+        _firstFrameTimer = null;
+    }
+}

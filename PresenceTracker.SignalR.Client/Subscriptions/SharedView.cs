@@ -1,0 +1,83 @@
+using System.Collections.Immutable;
+using PresenceTracker.SignalR.Client.Connections;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>
+/// Serves all keys views of one topic, or all counts views, so that each row of a list can have a view of its own. Their names (keys or
+/// topics) are spread over as many server views as the size of a hub call requires. A name never moves, so adding one resends one part.
+/// </summary>
+/// <param name="topic">Null for counts.</param>
+internal sealed class SharedView(ViewRegistry registry, string? topic)
+{
+    // The server's limit for the topics of one view.
+    private const int PartNamesMax = 1_000;
+
+    private readonly Dictionary<HubView, ImmutableSortedSet<string>> _namesByView = [];
+    private readonly Dictionary<string, (Part Part, int ViewCount)> _uses = new(StringComparer.Ordinal);
+    private readonly List<Part> _parts = [];
+
+    public bool IsUnused => _namesByView.Count == 0;
+
+    public HubViewSubscription SubscriptionOf(string name) => _uses[name].Part.Subscription;
+
+    public void SetNames(HubView view, ImmutableSortedSet<string> names)
+    {
+        var previous = _namesByView.GetValueOrDefault(view, KeysSubscription.NoKeys);
+        if (names.IsEmpty)
+            _namesByView.Remove(view);
+        else
+            _namesByView[view] = names;
+
+        foreach (var name in previous.Except(names))
+            Release(name);
+        foreach (var name in names.Except(previous))
+            _uses[name] = _uses.TryGetValue(name, out var use) ? (use.Part, use.ViewCount + 1) : (AddToPart(name), 1);
+
+        foreach (var part in _parts)
+            part.Subscription.SetQuery(part.Names.IsEmpty ? null : new HubViewQuery(topic, part.Names));
+        _parts.RemoveAll(part => part.Names.IsEmpty);
+    }
+
+    // Includes the comma.
+    private static int BytesOf(string name) => WireValues.CountJsonBytes(name) + 1;
+
+    private Part AddToPart(string name)
+    {
+        var bytes = BytesOf(name);
+        var part = _parts.Find(other => other.Names.Count < PartNamesMax && other.Bytes + bytes <= WireValues.KeyBatchBytesMax);
+        if (part is null)
+            _parts.Add(part = new Part(registry.Subscribe(RefreshViews)));
+
+        (part.Names, part.Bytes) = (part.Names.Add(name), part.Bytes + bytes);
+        return part;
+    }
+
+    private void Release(string name)
+    {
+        var (part, viewCount) = _uses[name];
+        if (viewCount > 1)
+        {
+            _uses[name] = (part, viewCount - 1);
+            return;
+        }
+
+        _uses.Remove(name);
+        (part.Names, part.Bytes) = (part.Names.Remove(name), part.Bytes - BytesOf(name));
+    }
+
+    private void RefreshViews()
+    {
+        foreach (var view in _namesByView.Keys)
+            view.Refresh();
+    }
+
+    private sealed class Part(HubViewSubscription subscription)
+    {
+        public HubViewSubscription Subscription => subscription;
+
+        public ImmutableSortedSet<string> Names { get; set; } = KeysSubscription.NoKeys;
+
+        public int Bytes { get; set; }
+    }
+}

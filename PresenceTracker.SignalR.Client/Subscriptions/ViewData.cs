@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>The result of one query, built from its <c>presence_view</c> frames. Not thread-safe.</summary>
+internal sealed class ViewData(HubViewQuery query)
+{
+    private string[] _order = [];
+
+    public HubViewQuery Query { get; set; } = query;
+
+    public Dictionary<string, ListedKey> Users { get; } = new(StringComparer.Ordinal);
+
+    public Dictionary<string, RoomCount> Counts { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The number of keys in a page's topic.</summary>
+    public int Total { get; private set; }
+
+    public static bool IsReset(JsonElement frame) => Member(frame, "reset") is { ValueKind: JsonValueKind.True };
+
+    public ImmutableArray<ListedKey> UsersInPageOrder() => [.. _order.Where(Users.ContainsKey).Select(key => Users[key])];
+
+    public void Apply(JsonElement frame, JsonSerializerOptions options)
+    {
+        foreach (var name in Strings(frame, "remove") ?? [])
+        {
+            Users.Remove(name);
+            Counts.Remove(name);
+        }
+
+        if (Member(frame, "set") is { } entries)
+        {
+            foreach (var entry in entries.EnumerateObject())
+            {
+                if (Query.Topic is null)
+                    Counts[entry.Name] = new(entry.Value.GetProperty("keys").GetInt32(), entry.Value.GetProperty("metas").GetInt32());
+                else
+                    Users[entry.Name] = RoomState.ReadSorted(entry, options);
+            }
+        }
+
+        _order = Strings(frame, "order") ?? _order;
+        Total = Member(frame, "total")?.GetInt32() ?? Total;
+    }
+
+    private static JsonElement? Member(JsonElement frame, string name) =>
+        frame.TryGetProperty(name, out var member) && member.ValueKind != JsonValueKind.Null ? member : null;
+
+    private static string[]? Strings(JsonElement frame, string name) =>
+        Member(frame, name)?.EnumerateArray().Select(item => item.GetString()!).ToArray();
+}
