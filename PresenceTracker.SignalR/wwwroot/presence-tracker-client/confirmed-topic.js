@@ -4,6 +4,8 @@ export class ConfirmedTopic {
     feed;
     membership;
     isListening = false;
+    /** False once the hub has turned out not to offer `TrackPresence`, as before 0.4. */
+    canTrack = true;
     /** The server may have less than this, so everything must be removed and added again. */
     isUncertain = false;
     #name;
@@ -12,14 +14,27 @@ export class ConfirmedTopic {
     }
     /** Returns the ref of the presence. */
     async join(session, membership, feed) {
+        if (feed === "none") {
+            return this.#track(session, membership, () => this.join(session, membership, this.feed === "count" ? "count" : "list"));
+        }
         // A join keeps the feed that the connection has, and otherwise starts the list.
         if (feed !== (this.feed ?? "list")) {
             await this.watch(session, feed);
         }
-        const ref = await session.invoke("Join", this.#name, membership.key, JSON.parse(membership.metaJson));
-        this.feed = feed;
-        this.membership = membership;
-        return ref;
+        return this.#enter(session, membership, feed);
+    }
+    /** Changes what the server sends. A member stays listed, unless it goes from the count to the list on a hub without `TrackPresence`. */
+    async setFeed(session, feed) {
+        // `Join` would keep the count, so the way from the count to the list leads through `TrackPresence`.
+        if (this.membership && feed !== "count" && this.feed !== "none") {
+            await this.#track(session, this.membership, async () => { });
+        }
+        if (this.membership && feed === "list" && this.feed === "none") {
+            await this.#enter(session, this.membership, feed);
+        }
+        else if (feed !== "none") {
+            await this.watch(session, feed);
+        }
     }
     /** Returns the ref of the presence. */
     async update(session, metaJson) {
@@ -50,5 +65,26 @@ export class ConfirmedTopic {
             this.isUncertain = true;
         }
         this.feed = this.membership = undefined;
+    }
+    async #enter(session, membership, feed) {
+        const method = feed === "none" ? "TrackPresence" : "Join";
+        const ref = await session.invoke(method, this.#name, membership.key, JSON.parse(membership.metaJson));
+        this.feed = feed;
+        this.membership = membership;
+        return ref;
+    }
+    /** @param fallback Runs if the hub does not offer `TrackPresence`. If it fails too, the request itself was invalid. */
+    async #track(session, membership, fallback) {
+        try {
+            return await this.#enter(session, membership, "none");
+        }
+        catch (error) {
+            if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
+                throw error;
+            }
+        }
+        const result = await fallback();
+        this.canTrack = false;
+        return result;
     }
 }

@@ -1,10 +1,13 @@
 import type { HubConnection } from "@microsoft/signalr";
+import { RefusedError } from "./refused-error.js";
 import { Session } from "./session.js";
 export interface ConnectionObserver {
     /** Called once, before the first connection attempt. */
     hubCreated(hub: HubConnection): void;
     sessionStarted(session: Session): void;
     sessionEnded(): void;
+    /** The server is closing the connection for a newer login. Reconnecting would end that login in turn. */
+    replaced(error: RefusedError): void;
     /**
      * The connection was lost, or an attempt failed.
      * @param isForToken Whether the connection was closed to replace its token.

@@ -47,6 +47,9 @@ export class Connection {
         this.#hub = hub;
         hub.on("presence_closing", (notice) => {
             this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
+            if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
+                this.#drop(RefusedError.fromNotice(notice));
+            }
         });
         hub.onreconnecting(error => this.#lost(error, { isClosed: false }));
         hub.onreconnected(() => this.#connected(hub));
@@ -112,8 +115,12 @@ export class Connection {
         this.#attempt = 0;
         this.#endWait();
     }
-    /** Ends the session now. The client reconnects when SignalR reports that the connection has closed. */
+    /** Ends the session now. Unless it was replaced, the client reconnects when SignalR reports that the connection has closed. */
     #drop(cause) {
+        if (cause instanceof RefusedError && cause.code === "Replaced") {
+            this.#observer.replaced(cause);
+            return;
+        }
         this.#endPhase();
         if (this.#hub && isOpen(this.#hub)) {
             Object.assign(this.#closing, { cause });

@@ -1,9 +1,7 @@
-import { KeySubscription, splitKeys } from "./key-subscription.js";
+import { KeySubscription } from "./key-subscription.js";
 import { Listeners } from "./listeners.js";
+import { isValidName, NAME_BYTES_MAX, splitNames } from "./names.js";
 import { RefusedError } from "./refused-error.js";
-import { byteLength } from "./session.js";
-// The server's limit, which a setting may lower.
-const KEY_BYTES_MAX = 256;
 /** Tracks which of a list of keys are online, in any topic. The list is subscribed again after each reconnect. */
 export class FriendsList {
     /** @internal */
@@ -65,7 +63,7 @@ export class FriendsList {
      */
     async lastSeen(...keys) {
         const times = new Map();
-        for (const part of splitKeys(keys)) {
+        for (const part of splitNames(keys)) {
             const seconds = await this.#connection.invoke("SecondsSinceSeen", part);
             const now = Date.now();
             Object.entries(seconds).forEach(([key, ago]) => times.set(key, ago === null ? undefined : new Date(now - ago * 1000)));
@@ -83,15 +81,14 @@ export class FriendsList {
     /** The server would reject the whole list for one invalid key, without naming it. */
     #validKeys(keys) {
         return keys.filter(key => {
-            if (isKey(key)) {
+            if (isValidName("key", key) && key !== "__proto__") {
                 return true;
             }
             // Reported later, so that `onError` can still be set.
-            const reason = `Invalid key "${String(key)}" (${typeof key}). Expected a well-formed string of 1 to ${KEY_BYTES_MAX} bytes other than __proto__.`;
+            const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than __proto__.`;
+            const reason = `Invalid key "${String(key)}" (${typeof key}). ${expectation}`;
             queueMicrotask(() => this.#listeners.emit("error", new RefusedError(reason, { code: "InvalidRequest" })));
             return false;
         });
     }
 }
-// With the u flag, \p{Surrogate} matches only unpaired surrogates.
-const isKey = (key) => typeof key === "string" && key !== "" && key !== "__proto__" && !/\p{Surrogate}/u.test(key) && byteLength(key) <= KEY_BYTES_MAX;

@@ -24,5 +24,3 @@ export declare class KeySubscription implements Subscription {
     nextStep(): Step | undefined;
     publish(): void;
 }
-/** Splits keys into parts that each fit in a SignalR message. No keys give one empty part. */
-export declare function splitKeys(keys: Iterable<string>): string[][];

@@ -1,8 +1,7 @@
 import { isAboutCredentials, policyOf } from "./error-policy.js";
+import { splitNames } from "./names.js";
 import { RefusedError } from "./refused-error.js";
 import { Retry, statusAfter } from "./retry.js";
-import { byteLength } from "./session.js";
-const PART_BYTES_MAX = 15_000;
 /** What the server has on the current connection. */
 class Confirmed {
     keys = new Set();
@@ -117,7 +116,7 @@ export class KeySubscription {
         const rejectedBefore = confirmed.rejected;
         let offset = 0;
         try {
-            for (const part of splitKeys(keys)) {
+            for (const part of splitNames(keys)) {
                 await session.invoke("WatchPresenceKeys", part, offset, keys.size);
                 offset += part.length;
             }
@@ -212,19 +211,4 @@ export class KeySubscription {
         cameOnline.forEach(key => this.#observer.changed(key, true));
         wentOffline.forEach(key => this.#observer.changed(key, false));
     }
-}
-/** Splits keys into parts that each fit in a SignalR message. No keys give one empty part. */
-export function splitKeys(keys) {
-    const parts = [[]];
-    let partBytes = 0;
-    for (const key of keys) {
-        const bytes = byteLength(JSON.stringify([key]));
-        if (partBytes > 0 && partBytes + bytes > PART_BYTES_MAX) {
-            parts.push([]);
-            partBytes = 0;
-        }
-        parts.at(-1).push(key);
-        partBytes += bytes;
-    }
-    return parts;
 }

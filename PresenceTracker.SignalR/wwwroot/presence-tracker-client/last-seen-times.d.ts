@@ -12,6 +12,8 @@ export declare class LastSeenTimes implements Subscription {
     /** @param keys Keys that are also on the friends list. */
     setKeys(keys: readonly string[]): void;
     reset(): void;
+    /** The server sends no event when it hides or reveals an offline key, although the key loses or regains its time. */
+    accessMayHaveChanged(): void;
     nextStep(): Step | undefined;
     publish(): void;
 }

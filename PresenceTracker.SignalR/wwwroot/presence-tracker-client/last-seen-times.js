@@ -31,6 +31,10 @@ export class LastSeenTimes {
     reset() {
         this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
     }
+    /** The server sends no event when it hides or reveals an offline key, although the key loses or regains its time. */
+    accessMayHaveChanged() {
+        this.reset();
+    }
     nextStep() {
         const keys = this.#missingKeys;
         const run = async () => {

@@ -1,6 +1,7 @@
 import type { HubConnection } from "@microsoft/signalr";
 import { FriendsList } from "./friends-list.js";
-import type { ConnectionStatus, TokenCallback } from "./types.js";
+import type { AnyMeta, ConnectionStatus, PageRange, TokenCallback } from "./types.js";
+import { CountsView, KeysView, PageView } from "./views.js";
 /** The events of `PresenceClient.addListener`. */
 export interface ClientEvents {
     connected: () => void;
@@ -9,7 +10,7 @@ export interface ClientEvents {
 }
 /**
  * Maintains a connection to a presence hub. If the connection fails, the client reconnects until you call `stop`, and rejoins every topic
- * with its latest meta.
+ * with its latest meta. It stops by itself only if a newer login replaces it; `error` then has the code `Replaced`.
  */
 export declare class PresenceClient {
     #private;
@@ -37,6 +38,12 @@ export declare class PresenceClient {
      * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`.
      */
     onDisconnected(callback: (error: Error | undefined) => void): void;
+    /** Watches chosen users of a topic, such as friends, with their metas. Returns immediately; the view's status reports errors. */
+    watchKeys<TMeta extends object = AnyMeta>(topic: string, keys: readonly string[]): KeysView<TMeta>;
+    /** Watches a range of a topic's users, in the server's order. Returns immediately; the view's status reports errors. */
+    watchPage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): PageView<TMeta>;
+    /** Watches the sizes of several topics. Returns immediately; the view's status reports errors. */
+    watchCounts(topics: readonly string[]): CountsView;
     /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */
     start(): void;
     /**

@@ -5,9 +5,11 @@ import { Reconciler } from "./reconciler.js";
 import { buildHub, interceptWaits } from "./signalr.js";
 import { TokenRenewal } from "./token-renewal.js";
 import { Topics } from "./topics.js";
+import { ViewRouter } from "./view-router.js";
+import { CountsView, KeysView, PageView } from "./views.js";
 /**
  * Maintains a connection to a presence hub. If the connection fails, the client reconnects until you call `stop`, and rejoins every topic
- * with its latest meta.
+ * with its latest meta. It stops by itself only if a newer login replaces it; `error` then has the code `Replaced`.
  */
 export class PresenceClient {
     #listeners = new Listeners(this, ["connected", "disconnected", "status"]);
@@ -15,6 +17,7 @@ export class PresenceClient {
         hubCreated: hub => this.#hubCreated(hub),
         sessionStarted: session => this.#sessionStarted(session),
         sessionEnded: () => this.#sessionEnded(),
+        replaced: error => this.#replaced(error),
         failed: (error, isForToken) => this.#failed(error, isForToken),
     });
     #tokens = new TokenRenewal(this.#connection, {
@@ -28,6 +31,8 @@ export class PresenceClient {
     reconciler = new Reconciler(this.#connection, this.#tokens);
     /** @internal */
     topics = new Topics(this.#connection, this.reconciler);
+    /** @internal */
+    viewRouter = new ViewRouter();
     /** Tracks which of a list of keys are online, in any topic. */
     friends = new FriendsList(this.#connection, this.reconciler);
     constructor(target, getToken) {
@@ -73,6 +78,18 @@ export class PresenceClient {
     onDisconnected(callback) {
         this.#listeners.set("disconnected", callback);
     }
+    /** Watches chosen users of a topic, such as friends, with their metas. Returns immediately; the view's status reports errors. */
+    watchKeys(topic, keys) {
+        return new KeysView(this, topic, keys);
+    }
+    /** Watches a range of a topic's users, in the server's order. Returns immediately; the view's status reports errors. */
+    watchPage(topic, range) {
+        return new PageView(this, topic, range);
+    }
+    /** Watches the sizes of several topics. Returns immediately; the view's status reports errors. */
+    watchCounts(topics) {
+        return new CountsView(this, topics);
+    }
     /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */
     start() {
         if (this.#connection.isStarted) {
@@ -87,14 +104,7 @@ export class PresenceClient {
      * `leave` first to remove one immediately.
      */
     stop() {
-        return new Promise(resolve => this.reconciler.run(() => {
-            // Sends the leaves that the caller has not awaited.
-            this.reconciler.start("remove");
-            this.#tokens.discardPrefetched();
-            resolve(this.#connection.stop());
-            this.topics.stop();
-            this.#publish(undefined);
-        }));
+        return this.#stop(undefined);
     }
     /**
      * Reconnects immediately and resets the backoff. If the client is connected, checks that the server still responds. The client calls this
@@ -116,9 +126,24 @@ export class PresenceClient {
     checkForNewToken() {
         this.#tokens.renew({ includingCookie: false }).catch(() => { });
     }
+    #stop(error) {
+        return new Promise(resolve => this.reconciler.run(() => {
+            // Sends the leaves that the caller has not awaited.
+            this.reconciler.start("remove");
+            this.#tokens.discardPrefetched();
+            resolve(this.#connection.stop());
+            this.topics.stop(error ?? new Error("The client was stopped."));
+            this.#publish(error);
+        }));
+    }
+    #replaced(error) {
+        this.#stop(error).catch(console.error);
+        this.#listeners.emit("disconnected", error);
+    }
     #hubCreated(hub) {
         interceptWaits(hub, callback => this.#tokens.wrap(callback), () => this.#connection.phase);
         this.topics.handleEventsOf(hub);
+        this.viewRouter.handleEventsOf(hub);
         this.friends.subscription.handleEventsOf(hub);
     }
     #sessionStarted(session) {

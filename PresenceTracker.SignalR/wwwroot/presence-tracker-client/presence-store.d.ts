@@ -1,3 +1,4 @@
+import { HookViews, type ViewRequest } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
 import type { PresenceClient } from "./presence-client.js";
 import { type HookRequest, type Mode, type TopicSnapshot } from "./shared-topic.js";
@@ -10,6 +11,7 @@ export declare class PresenceStore {
     /** Undefined until the provider has mounted. */
     client: PresenceClient | undefined;
     lastSeen: LastSeenTimes | undefined;
+    readonly views: HookViews;
     /** When the components were last notified of a change, by performance.now(). */
     notifiedAt: number;
     /** Counts the renders that `requestProbe` has caused. */
@@ -20,6 +22,8 @@ export declare class PresenceStore {
     open(): () => void;
     /** Joins, watches or listens to the topic until the returned function is called. */
     addTopic(request: HookRequest): () => void;
+    /** Keeps the request in a view until the returned function is called. */
+    addView(request: ViewRequest): () => void;
     /** Follows the keys until the returned function is called. */
     addKeys(keys: readonly string[], { withLastSeen }?: {
         withLastSeen?: boolean | undefined;

@@ -1,4 +1,5 @@
 import { ConnectionLostError } from "./connection-lost-error.js";
+import { HookViews } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
 import { retryDelay } from "./retry-delay.js";
 import { LOADING, SharedTopic } from "./shared-topic.js";
@@ -6,7 +7,7 @@ const PROBE_DELAY_MS = 10;
 const idOf = (topic, mode) => `${mode} ${topic}`;
 // Modes that show the same data.
 const COUNTERPARTS = {
-    join: "watch", watch: "join", joinCount: "watchCount", watchCount: "joinCount", listen: "listen",
+    join: "watch", watch: "join", joinCount: "watchCount", watchCount: "joinCount", listen: "listen", track: "track",
 };
 /**
  * Records what the mounted React components need, and makes that the desired state of one client in a microtask. StrictMode and changed
@@ -16,6 +17,7 @@ export class PresenceStore {
     /** Undefined until the provider has mounted. */
     client;
     lastSeen;
+    views = new HookViews(() => this.#notify());
     /** When the components were last notified of a change, by performance.now(). */
     notifiedAt = -Infinity;
     /** Counts the renders that `requestProbe` has caused. */
@@ -25,6 +27,7 @@ export class PresenceStore {
     // What the components need, oldest first.
     #providers = new Set();
     #topicRequests = new Set();
+    #viewRequests = new Set();
     #keyRequests = new Set();
     #topics = new Map();
     #hookKeysJson = "[]";
@@ -47,6 +50,10 @@ export class PresenceStore {
     /** Joins, watches or listens to the topic until the returned function is called. */
     addTopic(request) {
         return this.#add(this.#topicRequests, request);
+    }
+    /** Keeps the request in a view until the returned function is called. */
+    addView(request) {
+        return this.#add(this.#viewRequests, request);
     }
     /** Follows the keys until the returned function is called. */
     addKeys(keys, { withLastSeen = false } = {}) {
@@ -116,6 +123,7 @@ export class PresenceStore {
         client.reconciler.run(() => {
             this.#applyTopics(client);
             this.#applyKeys(client);
+            this.views.apply(client, this.#viewRequests);
         });
     }
     #start() {
@@ -136,6 +144,7 @@ export class PresenceStore {
         this.lastSeen?.setKeys([]);
         this.#topics.forEach(shared => shared.leave());
         this.#topics.clear();
+        this.views.closeAll();
         this.#hookKeysJson = "[]";
         clearTimeout(this.#tokenTimer);
         this.client = this.lastSeen = this.#tokenTimer = undefined;

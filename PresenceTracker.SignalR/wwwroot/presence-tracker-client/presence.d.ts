@@ -70,6 +70,8 @@ export declare class Presence<TMeta extends object = AnyMeta, TMessages extends 
     join(key?: string | null, meta?: TMeta, { countOnly }?: {
         countOnly?: boolean | undefined;
     }): Promise<string>;
+    /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
+    track(key?: string | null, meta?: TMeta): Promise<string>;
     /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
     watch({ countOnly }?: {
         countOnly?: boolean | undefined;

@@ -105,11 +105,15 @@ export class Presence {
      * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
      */
     async join(key, meta, { countOnly = false } = {}) {
-        return this.#enter(countOnly, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
+        return this.#enter(countOnly ? "count" : "list", { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
+    }
+    /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
+    async track(key, meta) {
+        return this.#enter(undefined, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
     }
     /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
     async watch({ countOnly = false } = {}) {
-        await this.#enter(countOnly);
+        await this.#enter(countOnly ? "count" : "list");
     }
     /**
      * Replaces this client's meta with a value, or with the result of a function that receives the latest meta. If the client is
@@ -138,7 +142,7 @@ export class Presence {
         return this.#latest?.request.closedBy ? undefined : this.#latest;
     }
     /** @param member Omitted for a watch. */
-    #enter(countOnly, member) {
+    #enter(feed, member) {
         if (this.#open) {
             throw new Error(`The topic ${this.topic} was joined before. Call update() or leave().`);
         }
@@ -146,7 +150,7 @@ export class Presence {
         if (member && topic.requests.some(other => other.isPresent && !other.isDeclarative)) {
             throw new Error(`This client has another Presence that has joined ${this.topic}. Leave it first.`);
         }
-        const request = new TopicRequest({ isPresent: member !== undefined, feed: countOnly ? "count" : "list", isDeclarative: false }, {
+        const request = new TopicRequest({ isPresent: member !== undefined, feed, isDeclarative: false }, {
             synced: changes => this.#synced(request, changes),
             statusChanged: () => this.#listeners.emit("status", request.status, request.error),
             message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),

@@ -1,9 +1,12 @@
 import type { ReactElement, ReactNode } from "react";
+import { type CountsSnapshot, type KeysSnapshot, type PageSnapshot } from "./hook-views.js";
 import { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
 import { type TopicSnapshot } from "./shared-topic.js";
-import type { AnyMeta, ConnectionStatus, MessageCallback, SubscriptionStatus, TokenCallback } from "./types.js";
-export type { PresenceSnapshot, PresenceUser, TopicSnapshot } from "./shared-topic.js";
+import type { AnyMeta, ConnectionStatus, MessageCallback, PageRange, SubscriptionStatus, TokenCallback } from "./types.js";
+export type { CountsSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
+export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
+export type { PresenceUser } from "./types.js";
 export interface PresenceProviderProps {
     /** The URL of the hub. Changing it opens a new connection. */
     url?: string | undefined;
@@ -36,6 +39,15 @@ export interface UseMessagesOptions {
     /** Called when messages arrive again after a gap, such as a reconnect. Fetch the missing ones from your own backend. */
     onMissed?: (() => void) | undefined;
 }
+/** The result of `useTyping`. */
+export interface TypingState extends SubscriptionState {
+    /** The sorted keys of the users who are typing, including this user's. A key expires five seconds after its last message. */
+    typingKeys: readonly string[];
+    /** Call it for each keystroke. It sends at most one message every two seconds. */
+    notifyTyping: () => void;
+    /** Call it when the user submits or clears the text. */
+    stopTyping: () => void;
+}
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
 export declare function PresenceProvider(props: PresenceProviderProps): ReactElement;
 /**
@@ -43,6 +55,17 @@ export declare function PresenceProvider(props: PresenceProviderProps): ReactEle
  * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
  */
 export declare function usePresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, watchOnly, countOnly }?: UsePresenceOptions<TMeta>): TopicSnapshot<TMeta>;
+/** Joins a topic like `usePresence`, but receives neither its list nor its count. */
+export declare function useTrackPresence<TMeta extends object = AnyMeta>(topic: string, { key, meta }?: Pick<UsePresenceOptions<TMeta>, "key" | "meta">): SubscriptionState;
+/**
+ * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
+ * users and their `offset` stay until the new ones arrive, unless the topic has changed.
+ */
+export declare function usePresencePage<TMeta extends object = AnyMeta>(topic: string, { offset, limit }: PageRange): PageSnapshot<TMeta>;
+/** Returns chosen users of a topic with their metas, without joining it. The array does not need to be memoized. */
+export declare function usePresenceKeys<TMeta extends object = AnyMeta>(topic: string, keys: readonly string[]): KeysSnapshot<TMeta>;
+/** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
+export declare function usePresenceCounts(topics: readonly string[]): CountsSnapshot;
 /** Returns the number of users in a topic, without joining it or receiving its list. */
 export declare function usePresenceCount(topic: string): Omit<TopicSnapshot, "users">;
 /**
@@ -55,6 +78,13 @@ export declare function useMessages<TPayload = unknown>(topic: string, name: str
  * rejects if the server rejects the message, or the client is disconnected.
  */
 export declare function useSend<TPayload = unknown>(topic: string, name: string): (payload?: TPayload) => Promise<void>;
+/** Returns who is typing in a topic, using messages named `typing`. By default, a component must have joined the topic to send them. */
+export declare function useTyping(topic: string): TypingState;
+/**
+ * Returns whether this browser tab has had no pointer or keyboard input for a while. It needs no provider.
+ * @param timeoutMs A positive number of milliseconds, or the hook throws a `RangeError`. Default: five minutes.
+ */
+export declare function useIdle(timeoutMs?: number): boolean;
 /** Returns whether a key is online in any topic. It is false on the server, and until the hub has responded. */
 export declare function useOnline(key: string): boolean;
 /** Returns those of the keys that are online in any topic. The array does not need to be memoized. */

@@ -1,11 +1,15 @@
 "use client";
-import { createContext, createElement, useCallback, useContext, useEffect, useInsertionEffect, useMemo, useRef, useSyncExternalStore, } from "react";
+import { createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useMemo, useRef, useState, useSyncExternalStore, } from "react";
+import { reuseIfEqual, snapshotOfView } from "./hook-views.js";
+import { watchIdle } from "./idle.js";
 import { MetaFilter } from "./meta-filter.js";
 import { PresenceClient } from "./presence-client.js";
 import { PresenceStore } from "./presence-store.js";
 import { reported } from "./reported.js";
 import { statusAfter } from "./retry.js";
 import { LOADING } from "./shared-topic.js";
+import { TypingIndicator } from "./typing-indicator.js";
+import { requireArray } from "./views.js";
 // A render this soon after a presence event may be its result, through a parent component or an effect.
 const RENDER_ECHO_MS = 100;
 const StoreContext = createContext(undefined);
@@ -31,6 +35,33 @@ export function usePresence(topic, { key, meta, watchOnly = false, countOnly = f
     const snapshot = useSnapshot(store, topic, mode);
     useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
     return snapshot;
+}
+/** Joins a topic like `usePresence`, but receives neither its list nor its count. */
+export function useTrackPresence(topic, { key, meta } = {}) {
+    const store = useStore("useTrackPresence");
+    const snapshot = useSnapshot(store, topic, "track");
+    useRequest(store, { topic, mode: "track", key, metaJson: meta === undefined ? undefined : JSON.stringify(meta) }, snapshot);
+    const { status, error } = snapshot;
+    return useMemo(() => ({ status, error }), [status, error]);
+}
+/**
+ * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
+ * users and their `offset` stay until the new ones arrive, unless the topic has changed.
+ */
+export function usePresencePage(topic, { offset, limit }) {
+    const hookId = useId();
+    const request = useMemo(() => ({ kind: "page", topic, range: { offset, limit }, hookId }), [topic, offset, limit, hookId]);
+    return useView("usePresencePage", request);
+}
+/** Returns chosen users of a topic with their metas, without joining it. The array does not need to be memoized. */
+export function usePresenceKeys(topic, keys) {
+    const names = useStableArray("keys", keys);
+    return useView("usePresenceKeys", useMemo(() => ({ kind: "keys", topic, names }), [topic, names]));
+}
+/** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
+export function usePresenceCounts(topics) {
+    const names = useStableArray("topics", topics);
+    return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names }), [names]));
 }
 /** Returns the number of users in a topic, without joining it or receiving its list. */
 export function usePresenceCount(topic) {
@@ -61,6 +92,27 @@ export function useMessages(topic, name, onMessage, { onMissed } = {}) {
 export function useSend(topic, name) {
     const store = useStore("useSend");
     return useCallback(payload => store.send(topic, name, payload), [store, topic, name]);
+}
+/** Returns who is typing in a topic, using messages named `typing`. By default, a component must have joined the topic to send them. */
+export function useTyping(topic) {
+    const store = useStore("useTyping");
+    const indicator = useMemo(() => new TypingIndicator(payload => store.send(topic, "typing", payload)), [store, topic]);
+    const { notifyTyping, stopTyping } = indicator;
+    const state = useMessages(topic, "typing", indicator.receive);
+    const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);
+    return useMemo(() => ({ ...state, typingKeys, notifyTyping, stopTyping }), [state, typingKeys, notifyTyping, stopTyping]);
+}
+/**
+ * Returns whether this browser tab has had no pointer or keyboard input for a while. It needs no provider.
+ * @param timeoutMs A positive number of milliseconds, or the hook throws a `RangeError`. Default: five minutes.
+ */
+export function useIdle(timeoutMs = 300_000) {
+    if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
+        throw new RangeError(`Invalid timeoutMs '${timeoutMs}' (${typeof timeoutMs}). Expected a positive number of milliseconds.`);
+    }
+    const [isIdle, setIdle] = useState(false);
+    useEffect(() => watchIdle(timeoutMs, setIdle), [timeoutMs]);
+    return isIdle;
 }
 export function useOnline(keyOrKeys) {
     const store = useStore("useOnline");
@@ -129,6 +181,22 @@ function useRequest(store, request, snapshot) {
             store.requestProbe();
         }
     });
+}
+/** @param request Must be memoized. */
+function useView(hook, request) {
+    const store = useStore(hook);
+    useEffect(() => store.addView(request), [store, request]);
+    const { select, initial } = useMemo(() => {
+        let last = snapshotOfView(request, undefined);
+        return { initial: last, select: () => (last = reuseIfEqual(last, snapshotOfView(request, store.views.viewFor(request)))) };
+    }, [store, request]);
+    return useSelector(store, select, initial);
+}
+/** Returns the same array for as long as the elements are the same. */
+function useStableArray(parameter, names) {
+    requireArray(parameter, names);
+    const json = JSON.stringify(names);
+    return useMemo(() => JSON.parse(json), [json]);
 }
 function useSnapshot(store, topic, mode) {
     return useSelector(store, () => store.snapshotOf(topic, mode), LOADING);

@@ -18,6 +18,8 @@ export interface Subscription {
     nextStep(): Step | undefined;
     /** Forgets the confirmed state, because the connection has ended. */
     reset(): void;
+    /** The client has a new token or connection. */
+    accessMayHaveChanged?(): void;
     /** Reports the current state to the application, and settles the promises that were waiting for it. */
     publish(): void;
 }

@@ -57,7 +57,10 @@ export class Reconciler {
         this.retryAll();
     }
     retryAll() {
-        this.run(() => this.#retries.forEach(retry => retry.restart()));
+        this.run(() => {
+            this.subscriptions.forEach(subscription => subscription.accessMayHaveChanged?.());
+            this.#retries.forEach(retry => retry.restart());
+        });
     }
     /** Starts the due steps of one kind, whatever else is pending. */
     start(kind) {

@@ -28,6 +28,10 @@ export class RefusedError extends Error {
             !HUB_EXCEPTION.exec(error.message)?.[1] &&
             /the presence tracker has stopped|it is down after repeated crashes/.test(error.message));
     }
+    /** Whether the hub lacks the method that was called. SignalR sends no code for that. @internal */
+    static isMissingMethod(error) {
+        return error instanceof RefusedError && error.code === "InvalidRequest" && error.message.includes("Method does not exist");
+    }
     /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
     namedOf(keys) {
         const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));

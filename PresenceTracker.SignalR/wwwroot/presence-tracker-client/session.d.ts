@@ -10,7 +10,7 @@ export declare class Session {
     readonly ended: AbortSignal;
     /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
     isStandardHub: boolean;
-    /** @param drop Ends the connection because it has failed. */
+    /** @param drop Ends the connection because it has failed, or a newer login has replaced it. */
     constructor(hub: HubConnection, ended: AbortSignal, drop: (cause: Error) => void);
     /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
     invoke<T>(method: string, ...args: unknown[]): Promise<T>;

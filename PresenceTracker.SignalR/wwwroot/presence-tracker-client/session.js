@@ -19,7 +19,7 @@ export class Session {
     // The reject functions of the calls that have no reply yet, oldest first.
     #pending = new Set();
     #replyTimer;
-    /** @param drop Ends the connection because it has failed. */
+    /** @param drop Ends the connection because it has failed, or a newer login has replaced it. */
     constructor(hub, ended, drop) {
         this.#hub = hub;
         this.ended = ended;
@@ -45,7 +45,11 @@ export class Session {
         catch (error) {
             if (!this.ended.aborted) {
                 if (isOpen(this.#hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error)) {
-                    throw RefusedError.from(error);
+                    const refusal = RefusedError.from(error);
+                    if (refusal.code === "Replaced") {
+                        this.#drop(refusal);
+                    }
+                    throw refusal;
                 }
                 // The socket is closing, a request failed, or the node is stopping.
                 this.#drop(asError(error));

@@ -1,10 +1,6 @@
 import type { RefusedError } from "./refused-error.js";
 import type { Topic } from "./topic.js";
-import type { AnyMeta, Entry, SubscriptionStatus, TopicMessage } from "./types.js";
-/** A key in a topic, with one meta for each of its connections. */
-export interface PresenceUser<TMeta extends object = AnyMeta> extends Entry<TMeta> {
-    key: string;
-}
+import type { AnyMeta, PresenceUser, SubscriptionStatus, TopicMessage } from "./types.js";
 /** The list of a topic. Immutable. */
 export interface PresenceSnapshot<TMeta extends object = AnyMeta> {
     /** The users in the topic, sorted by key. The list keeps its last value while the client is disconnected. */
@@ -28,6 +24,10 @@ export declare const MODES: {
     readonly joinCount: {
         readonly isPresent: true;
         readonly feed: "count";
+    };
+    readonly track: {
+        readonly isPresent: true;
+        readonly feed: undefined;
     };
     readonly watch: {
         readonly isPresent: false;

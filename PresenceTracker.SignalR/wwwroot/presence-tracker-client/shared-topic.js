@@ -2,6 +2,7 @@ import { TopicRequest } from "./topic-request.js";
 export const MODES = {
     join: { isPresent: true, feed: "list" },
     joinCount: { isPresent: true, feed: "count" },
+    track: { isPresent: true, feed: undefined },
     watch: { isPresent: false, feed: "list" },
     watchCount: { isPresent: false, feed: "count" },
     listen: { isPresent: false, feed: undefined },

@@ -9,6 +9,8 @@ export declare class TopicData {
     isLiveFor({ feed }: TopicRequest): boolean;
     /** The server has stopped sending changes. */
     suspend(): void;
+    /** Frees the list, unless a request is showing it. */
+    discardUnusedList(): void;
     /** Gives a request its first data, if there is any. To the request, every user has just joined. */
     attach(request: TopicRequest): void;
     takeState(state: Entries<any>): void;

@@ -27,6 +27,12 @@ export class TopicData {
         this.#live = undefined;
         this.#pendingDiffs = [];
     }
+    /** Frees the list, unless a request is showing it. */
+    discardUnusedList() {
+        if (!this.#getRequests().some(request => request.feed === "list")) {
+            this.#state = new TopicState();
+        }
+    }
     /** Gives a request its first data, if there is any. To the request, every user has just joined. */
     attach(request) {
         if (request.feed && !request.hasData && !request.closedBy && this.isLiveFor(request)) {
@@ -51,9 +57,7 @@ export class TopicData {
         this.#live = "count";
         this.#count = count;
         this.#pendingDiffs = [];
-        if (!this.#getRequests().some(request => request.feed === "list")) {
-            this.#state = new TopicState();
-        }
+        this.discardUnusedList();
         this.#report([]);
     }
     #report(changes) {

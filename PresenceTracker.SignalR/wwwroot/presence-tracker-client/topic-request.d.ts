@@ -6,7 +6,7 @@ export type Feed = "list" | "count";
 export interface RequestOptions {
     /** Whether the client is to be listed in the topic. */
     isPresent: boolean;
-    /** Undefined for a request that only receives messages. */
+    /** Undefined for a request that needs neither the list nor the count. */
     feed: Feed | undefined;
     /** A declarative request has no caller that could handle a rejection, so it never gives up and never reverts its meta. */
     isDeclarative: boolean;

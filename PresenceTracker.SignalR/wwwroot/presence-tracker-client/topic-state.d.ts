@@ -29,3 +29,4 @@ export declare class TopicState<TMeta extends object = AnyMeta> {
     /** Missing `joins` or `leaves` count as empty. A join of known metas only refreshes the enriched fields, and is not a change. */
     apply(diff: Partial<Diff<TMeta>>): Change<TMeta>[];
 }
+export declare const byRef: (one: ListedMeta<object>, other: ListedMeta<object>) => number;

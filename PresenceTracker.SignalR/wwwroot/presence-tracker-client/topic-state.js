@@ -96,7 +96,7 @@ function updatesIn(current, joined, leaving) {
         return previous ? [{ previous, meta }] : [];
     });
 }
-const byRef = (one, other) => (one.phx_ref < other.phx_ref ? -1 : 1);
+export const byRef = (one, other) => (one.phx_ref < other.phx_ref ? -1 : 1);
 const refsOf = (entry) => new Set(entry.metas.map(meta => meta.phx_ref));
 const except = (metas, refs) => metas.filter(meta => !refs.has(meta.phx_ref));
 const withoutPrototype = (entries) => Object.assign(Object.create(null), entries);

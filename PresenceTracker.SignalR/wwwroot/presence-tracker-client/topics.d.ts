@@ -10,6 +10,6 @@ export declare class Topics {
     getOrAdd(name: string): Topic;
     send(topicName: string, name: string, payload: unknown): Promise<void>;
     /** Ends every `Presence`. The requests of mounted components stay, and resume if the client is started again. */
-    stop(): void;
+    stop(reason: Error): void;
     handleEventsOf(hub: HubConnection): void;
 }

@@ -15,6 +15,24 @@ export interface Entry<TMeta extends object = AnyMeta> {
     /** Fields that the server's enricher adds. */
     [field: string]: unknown;
 }
+/** A key in a topic, with one meta for each of its connections. */
+export interface PresenceUser<TMeta extends object = AnyMeta> extends Entry<TMeta> {
+    key: string;
+}
+/** The size of a topic. */
+export interface TopicCount {
+    /** The number of users. */
+    keys: number;
+    /** The number of presences: one for each tab or device. */
+    metas: number;
+}
+/** The users that a page shows. */
+export interface PageRange {
+    /** The number of users to skip. Default: 0. */
+    offset?: number | undefined;
+    /** The maximum number of users, from 1 to 500. */
+    limit: number;
+}
 /** The entries of a topic by key, as sent in `presence_state`. */
 export type Entries<TMeta extends object = AnyMeta> = Record<string, Entry<TMeta>>;
 /** The payload of `presence_diff`. An update has the new meta in `joins` and the old one in `leaves`. */
@@ -35,13 +53,13 @@ export type TokenCallback = () => string | null | undefined | Promise<string | n
 /** A client is `connecting` from `start` until its first connection, and `reconnecting` after it has lost one. */
 export type ConnectionStatus = "stopped" | "connecting" | "connected" | "reconnecting";
 /**
- * The status of a room or of the friends list.
+ * The status of a room, a view or the friends list.
  * - `idle`: nothing has been requested.
  * - `pending`: waiting for a connection or for the server.
  * - `active`: up to date.
  * - `retrying`: the server rejected or ended it, and the client will try again.
  * - `failed`: the server rejected it, and the client is not retrying.
- * - `ended`: you left the room, or stopped the client.
+ * - `ended`: you left the room or stopped its client, or you closed the view.
  */
 export type SubscriptionStatus = "idle" | "pending" | "active" | "retrying" | "failed" | "ended";
 /** The payload of `presence_message`. */

@@ -23,6 +23,9 @@ export interface ConnectionObserver {
   sessionStarted(session: Session): void;
   sessionEnded(): void;
 
+  /** The server is closing the connection for a newer login. Reconnecting would end that login in turn. */
+  replaced(error: RefusedError): void;
+
   /**
    * The connection was lost, or an attempt failed.
    * @param isForToken Whether the connection was closed to replace its token.
@@ -73,6 +76,9 @@ export class Connection {
     this.#hub = hub;
     hub.on("presence_closing", (notice: Notice) => {
       this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
+      if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
+        this.#drop(RefusedError.fromNotice(notice));
+      }
     });
     hub.onreconnecting(error => this.#lost(error, { isClosed: false }));
     hub.onreconnected(() => this.#connected(hub));
@@ -143,8 +149,13 @@ export class Connection {
     this.#endWait();
   }
 
-  /** Ends the session now. The client reconnects when SignalR reports that the connection has closed. */
+  /** Ends the session now. Unless it was replaced, the client reconnects when SignalR reports that the connection has closed. */
   #drop(cause?: Error): void {
+    if (cause instanceof RefusedError && cause.code === "Replaced") {
+      this.#observer.replaced(cause);
+      return;
+    }
+
     this.#endPhase();
     if (this.#hub && isOpen(this.#hub)) {
       Object.assign(this.#closing, { cause });

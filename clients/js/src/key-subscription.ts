@@ -1,12 +1,11 @@
 import type { HubConnection } from "@microsoft/signalr";
 import { isAboutCredentials, policyOf } from "./error-policy.js";
+import { splitNames } from "./names.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
 import { type Notice, RefusedError } from "./refused-error.js";
 import { Retry, statusAfter } from "./retry.js";
-import { byteLength, type Session } from "./session.js";
+import type { Session } from "./session.js";
 import type { SubscriptionStatus } from "./types.js";
-
-const PART_BYTES_MAX = 15_000;
 
 export interface KeyObserver {
   changed(key: string, isOnline: boolean): void;
@@ -148,7 +147,7 @@ export class KeySubscription implements Subscription {
     const rejectedBefore = confirmed.rejected;
     let offset = 0;
     try {
-      for (const part of splitKeys(keys)) {
+      for (const part of splitNames(keys)) {
         await session.invoke("WatchPresenceKeys", part, offset, keys.size);
         offset += part.length;
       }
@@ -255,22 +254,4 @@ export class KeySubscription implements Subscription {
     cameOnline.forEach(key => this.#observer.changed(key, true));
     wentOffline.forEach(key => this.#observer.changed(key, false));
   }
-}
-
-/** Splits keys into parts that each fit in a SignalR message. No keys give one empty part. */
-export function splitKeys(keys: Iterable<string>): string[][] {
-  const parts: string[][] = [[]];
-  let partBytes = 0;
-  for (const key of keys) {
-    const bytes = byteLength(JSON.stringify([key]));
-    if (partBytes > 0 && partBytes + bytes > PART_BYTES_MAX) {
-      parts.push([]);
-      partBytes = 0;
-    }
-
-    parts.at(-1)!.push(key);
-    partBytes += bytes;
-  }
-
-  return parts;
 }

@@ -42,6 +42,11 @@ export class LastSeenTimes implements Subscription {
     this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
   }
 
+  /** The server sends no event when it hides or reveals an offline key, although the key loses or regains its time. */
+  accessMayHaveChanged(): void {
+    this.reset();
+  }
+
   nextStep(): Step | undefined {
     const keys = this.#missingKeys;
     const run = async () => {

@@ -7,7 +7,9 @@ import type { Session } from "./session.js";
 import { buildHub, interceptWaits } from "./signalr.js";
 import { TokenRenewal } from "./token-renewal.js";
 import { Topics } from "./topics.js";
-import type { ConnectionStatus, TokenCallback } from "./types.js";
+import type { AnyMeta, ConnectionStatus, PageRange, TokenCallback } from "./types.js";
+import { ViewRouter } from "./view-router.js";
+import { CountsView, KeysView, PageView } from "./views.js";
 
 /** The events of `PresenceClient.addListener`. */
 export interface ClientEvents {
@@ -18,7 +20,7 @@ export interface ClientEvents {
 
 /**
  * Maintains a connection to a presence hub. If the connection fails, the client reconnects until you call `stop`, and rejoins every topic
- * with its latest meta.
+ * with its latest meta. It stops by itself only if a newer login replaces it; `error` then has the code `Replaced`.
  */
 export class PresenceClient {
   readonly #listeners = new Listeners<ClientEvents>(this, ["connected", "disconnected", "status"]);
@@ -26,6 +28,7 @@ export class PresenceClient {
     hubCreated: hub => this.#hubCreated(hub),
     sessionStarted: session => this.#sessionStarted(session),
     sessionEnded: () => this.#sessionEnded(),
+    replaced: error => this.#replaced(error),
     failed: (error, isForToken) => this.#failed(error, isForToken),
   });
   readonly #tokens: TokenRenewal = new TokenRenewal(this.#connection, {
@@ -41,6 +44,9 @@ export class PresenceClient {
 
   /** @internal */
   readonly topics: Topics = new Topics(this.#connection, this.reconciler);
+
+  /** @internal */
+  readonly viewRouter: ViewRouter = new ViewRouter();
 
   /** Tracks which of a list of keys are online, in any topic. */
   readonly friends: FriendsList = new FriendsList(this.#connection, this.reconciler);
@@ -105,6 +111,21 @@ export class PresenceClient {
     this.#listeners.set("disconnected", callback);
   }
 
+  /** Watches chosen users of a topic, such as friends, with their metas. Returns immediately; the view's status reports errors. */
+  watchKeys<TMeta extends object = AnyMeta>(topic: string, keys: readonly string[]): KeysView<TMeta> {
+    return new KeysView(this, topic, keys);
+  }
+
+  /** Watches a range of a topic's users, in the server's order. Returns immediately; the view's status reports errors. */
+  watchPage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): PageView<TMeta> {
+    return new PageView(this, topic, range);
+  }
+
+  /** Watches the sizes of several topics. Returns immediately; the view's status reports errors. */
+  watchCounts(topics: readonly string[]): CountsView {
+    return new CountsView(this, topics);
+  }
+
   /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */
   start(): void {
     if (this.#connection.isStarted) {
@@ -121,16 +142,7 @@ export class PresenceClient {
    * `leave` first to remove one immediately.
    */
   stop(): Promise<void> {
-    return new Promise(resolve =>
-      this.reconciler.run(() => {
-        // Sends the leaves that the caller has not awaited.
-        this.reconciler.start("remove");
-        this.#tokens.discardPrefetched();
-        resolve(this.#connection.stop());
-        this.topics.stop();
-        this.#publish(undefined);
-      }),
-    );
+    return this.#stop(undefined);
   }
 
   /**
@@ -157,9 +169,28 @@ export class PresenceClient {
     this.#tokens.renew({ includingCookie: false }).catch(() => {});
   }
 
+  #stop(error: Error | undefined): Promise<void> {
+    return new Promise(resolve =>
+      this.reconciler.run(() => {
+        // Sends the leaves that the caller has not awaited.
+        this.reconciler.start("remove");
+        this.#tokens.discardPrefetched();
+        resolve(this.#connection.stop());
+        this.topics.stop(error ?? new Error("The client was stopped."));
+        this.#publish(error);
+      }),
+    );
+  }
+
+  #replaced(error: Error): void {
+    this.#stop(error).catch(console.error);
+    this.#listeners.emit("disconnected", error);
+  }
+
   #hubCreated(hub: HubConnection): void {
     interceptWaits(hub, callback => this.#tokens.wrap(callback), () => this.#connection.phase);
     this.topics.handleEventsOf(hub);
+    this.viewRouter.handleEventsOf(hub);
     this.friends.subscription.handleEventsOf(hub);
   }
 

@@ -1,4 +1,5 @@
 import { ConnectionLostError } from "./connection-lost-error.js";
+import { HookViews, type ViewRequest } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
 import type { PresenceClient } from "./presence-client.js";
 import { retryDelay } from "./retry-delay.js";
@@ -10,7 +11,7 @@ const idOf = (topic: string, mode: Mode): string => `${mode} ${topic}`;
 
 // Modes that show the same data.
 const COUNTERPARTS: Record<Mode, Mode> = {
-  join: "watch", watch: "join", joinCount: "watchCount", watchCount: "joinCount", listen: "listen",
+  join: "watch", watch: "join", joinCount: "watchCount", watchCount: "joinCount", listen: "listen", track: "track",
 };
 
 /**
@@ -21,6 +22,7 @@ export class PresenceStore {
   /** Undefined until the provider has mounted. */
   client: PresenceClient | undefined;
   lastSeen: LastSeenTimes | undefined;
+  readonly views: HookViews = new HookViews(() => this.#notify());
 
   /** When the components were last notified of a change, by performance.now(). */
   notifiedAt = -Infinity;
@@ -33,6 +35,7 @@ export class PresenceStore {
   // What the components need, oldest first.
   readonly #providers = new Set<object>();
   readonly #topicRequests = new Set<HookRequest>();
+  readonly #viewRequests = new Set<ViewRequest>();
   readonly #keyRequests = new Set<{ keys: readonly string[]; withLastSeen: boolean }>();
 
   readonly #topics = new Map<string, SharedTopic>();
@@ -60,6 +63,11 @@ export class PresenceStore {
   /** Joins, watches or listens to the topic until the returned function is called. */
   addTopic(request: HookRequest): () => void {
     return this.#add(this.#topicRequests, request);
+  }
+
+  /** Keeps the request in a view until the returned function is called. */
+  addView(request: ViewRequest): () => void {
+    return this.#add(this.#viewRequests, request);
   }
 
   /** Follows the keys until the returned function is called. */
@@ -141,6 +149,7 @@ export class PresenceStore {
     client.reconciler.run(() => {
       this.#applyTopics(client);
       this.#applyKeys(client);
+      this.views.apply(client, this.#viewRequests);
     });
   }
 
@@ -164,6 +173,7 @@ export class PresenceStore {
     this.lastSeen?.setKeys([]);
     this.#topics.forEach(shared => shared.leave());
     this.#topics.clear();
+    this.views.closeAll();
     this.#hookKeysJson = "[]";
     clearTimeout(this.#tokenTimer);
     this.client = this.lastSeen = this.#tokenTimer = undefined;

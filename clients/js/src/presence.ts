@@ -2,7 +2,7 @@ import { Listeners } from "./listeners.js";
 import type { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
 import type { Topic } from "./topic.js";
-import { TopicRequest } from "./topic-request.js";
+import { type Feed, TopicRequest } from "./topic-request.js";
 import type { Change } from "./topic-state.js";
 import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback } from "./types.js";
 
@@ -144,12 +144,17 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
    * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
    */
   async join(key?: string | null, meta?: TMeta, { countOnly = false } = {}): Promise<string> {
-    return this.#enter(countOnly, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
+    return this.#enter(countOnly ? "count" : "list", { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
+  }
+
+  /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
+  async track(key?: string | null, meta?: TMeta): Promise<string> {
+    return this.#enter(undefined, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
   }
 
   /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
   async watch({ countOnly = false } = {}): Promise<void> {
-    await this.#enter(countOnly);
+    await this.#enter(countOnly ? "count" : "list");
   }
 
   /**
@@ -184,7 +189,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   }
 
   /** @param member Omitted for a watch. */
-  #enter(countOnly: boolean, member?: { key: string | undefined; metaJson: string }): Promise<string> {
+  #enter(feed: Feed | undefined, member?: { key: string | undefined; metaJson: string }): Promise<string> {
     if (this.#open) {
       throw new Error(`The topic ${this.topic} was joined before. Call update() or leave().`);
     }
@@ -195,7 +200,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
     }
 
     const request: TopicRequest = new TopicRequest(
-      { isPresent: member !== undefined, feed: countOnly ? "count" : "list", isDeclarative: false },
+      { isPresent: member !== undefined, feed, isDeclarative: false },
       {
         synced: changes => this.#synced(request, changes),
         statusChanged: () => this.#listeners.emit("status", request.status, request.error),

@@ -2,8 +2,11 @@
 
 import type { ReactElement, ReactNode } from "react";
 import {
-  createContext, createElement, useCallback, useContext, useEffect, useInsertionEffect, useMemo, useRef, useSyncExternalStore,
+  createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useMemo, useRef, useState,
+  useSyncExternalStore,
 } from "react";
+import { type CountsSnapshot, type KeysSnapshot, type PageSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest } from "./hook-views.js";
+import { watchIdle } from "./idle.js";
 import { MetaFilter } from "./meta-filter.js";
 import { PresenceClient } from "./presence-client.js";
 import { PresenceStore } from "./presence-store.js";
@@ -11,9 +14,13 @@ import type { RefusedError } from "./refused-error.js";
 import { reported } from "./reported.js";
 import { statusAfter } from "./retry.js";
 import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./shared-topic.js";
-import type { AnyMeta, ConnectionStatus, MessageCallback, SubscriptionStatus, TokenCallback, TopicMessage } from "./types.js";
+import type { AnyMeta, ConnectionStatus, MessageCallback, PageRange, SubscriptionStatus, TokenCallback, TopicMessage } from "./types.js";
+import { TypingIndicator, type TypingPayload } from "./typing-indicator.js";
+import { requireArray } from "./views.js";
 
-export type { PresenceSnapshot, PresenceUser, TopicSnapshot } from "./shared-topic.js";
+export type { CountsSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
+export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
+export type { PresenceUser } from "./types.js";
 
 // A render this soon after a presence event may be its result, through a parent component or an effect.
 const RENDER_ECHO_MS = 100;
@@ -60,6 +67,18 @@ export interface UseMessagesOptions {
   onMissed?: (() => void) | undefined;
 }
 
+/** The result of `useTyping`. */
+export interface TypingState extends SubscriptionState {
+  /** The sorted keys of the users who are typing, including this user's. A key expires five seconds after its last message. */
+  typingKeys: readonly string[];
+
+  /** Call it for each keystroke. It sends at most one message every two seconds. */
+  notifyTyping: () => void;
+
+  /** Call it when the user submits or clears the text. */
+  stopTyping: () => void;
+}
+
 const StoreContext = createContext<PresenceStore | undefined>(undefined);
 
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
@@ -89,6 +108,40 @@ export function usePresence<TMeta extends object = AnyMeta>(
   const snapshot = useSnapshot(store, topic, mode);
   useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
   return snapshot;
+}
+
+/** Joins a topic like `usePresence`, but receives neither its list nor its count. */
+export function useTrackPresence<TMeta extends object = AnyMeta>(
+  topic: string,
+  { key, meta }: Pick<UsePresenceOptions<TMeta>, "key" | "meta"> = {},
+): SubscriptionState {
+  const store = useStore("useTrackPresence");
+  const snapshot = useSnapshot(store, topic, "track");
+  useRequest(store, { topic, mode: "track", key, metaJson: meta === undefined ? undefined : JSON.stringify(meta) }, snapshot);
+  const { status, error } = snapshot;
+  return useMemo(() => ({ status, error }), [status, error]);
+}
+
+/**
+ * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
+ * users and their `offset` stay until the new ones arrive, unless the topic has changed.
+ */
+export function usePresencePage<TMeta extends object = AnyMeta>(topic: string, { offset, limit }: PageRange): PageSnapshot<TMeta> {
+  const hookId = useId();
+  const request = useMemo(() => ({ kind: "page", topic, range: { offset, limit }, hookId }) as const, [topic, offset, limit, hookId]);
+  return useView("usePresencePage", request) as PageSnapshot<TMeta>;
+}
+
+/** Returns chosen users of a topic with their metas, without joining it. The array does not need to be memoized. */
+export function usePresenceKeys<TMeta extends object = AnyMeta>(topic: string, keys: readonly string[]): KeysSnapshot<TMeta> {
+  const names = useStableArray("keys", keys);
+  return useView("usePresenceKeys", useMemo(() => ({ kind: "keys", topic, names }), [topic, names])) as KeysSnapshot<TMeta>;
+}
+
+/** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
+export function usePresenceCounts(topics: readonly string[]): CountsSnapshot {
+  const names = useStableArray("topics", topics);
+  return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names }), [names])) as CountsSnapshot;
 }
 
 /** Returns the number of users in a topic, without joining it or receiving its list. */
@@ -128,6 +181,30 @@ export function useMessages<TPayload = unknown>(
 export function useSend<TPayload = unknown>(topic: string, name: string): (payload?: TPayload) => Promise<void> {
   const store = useStore("useSend");
   return useCallback(payload => store.send(topic, name, payload), [store, topic, name]);
+}
+
+/** Returns who is typing in a topic, using messages named `typing`. By default, a component must have joined the topic to send them. */
+export function useTyping(topic: string): TypingState {
+  const store = useStore("useTyping");
+  const indicator = useMemo(() => new TypingIndicator(payload => store.send(topic, "typing", payload)), [store, topic]);
+  const { notifyTyping, stopTyping } = indicator;
+  const state = useMessages<TypingPayload>(topic, "typing", indicator.receive);
+  const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);
+  return useMemo(() => ({ ...state, typingKeys, notifyTyping, stopTyping }), [state, typingKeys, notifyTyping, stopTyping]);
+}
+
+/**
+ * Returns whether this browser tab has had no pointer or keyboard input for a while. It needs no provider.
+ * @param timeoutMs A positive number of milliseconds, or the hook throws a `RangeError`. Default: five minutes.
+ */
+export function useIdle(timeoutMs = 300_000): boolean {
+  if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
+    throw new RangeError(`Invalid timeoutMs '${timeoutMs}' (${typeof timeoutMs}). Expected a positive number of milliseconds.`);
+  }
+
+  const [isIdle, setIdle] = useState(false);
+  useEffect(() => watchIdle(timeoutMs, setIdle), [timeoutMs]);
+  return isIdle;
 }
 
 /** Returns whether a key is online in any topic. It is false on the server, and until the hub has responded. */
@@ -210,6 +287,24 @@ function useRequest(store: PresenceStore, request: HookRequest, snapshot: TopicS
       store.requestProbe();
     }
   });
+}
+
+/** @param request Must be memoized. */
+function useView(hook: string, request: ViewRequest): PageSnapshot | KeysSnapshot | CountsSnapshot {
+  const store = useStore(hook);
+  useEffect(() => store.addView(request), [store, request]);
+  const { select, initial } = useMemo(() => {
+    let last = snapshotOfView(request, undefined);
+    return { initial: last, select: () => (last = reuseIfEqual(last, snapshotOfView(request, store.views.viewFor(request)))) };
+  }, [store, request]);
+  return useSelector(store, select, initial);
+}
+
+/** Returns the same array for as long as the elements are the same. */
+function useStableArray(parameter: string, names: readonly string[]): readonly string[] {
+  requireArray(parameter, names);
+  const json = JSON.stringify(names);
+  return useMemo(() => JSON.parse(json) as string[], [json]);
 }
 
 function useSnapshot(store: PresenceStore, topic: string, mode: Mode): TopicSnapshot<any> {

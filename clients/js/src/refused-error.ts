@@ -69,6 +69,11 @@ export class RefusedError extends Error {
     );
   }
 
+  /** Whether the hub lacks the method that was called. SignalR sends no code for that. @internal */
+  static isMissingMethod(error: unknown): boolean {
+    return error instanceof RefusedError && error.code === "InvalidRequest" && error.message.includes("Method does not exist");
+  }
+
   /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
   namedOf(keys: Iterable<string>): string | undefined {
     const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));

@@ -29,7 +29,7 @@ export class Session {
   readonly #pending = new Set<(error: Error) => void>();
   #replyTimer: ReturnType<typeof setTimeout> | undefined;
 
-  /** @param drop Ends the connection because it has failed. */
+  /** @param drop Ends the connection because it has failed, or a newer login has replaced it. */
   constructor(hub: HubConnection, ended: AbortSignal, drop: (cause: Error) => void) {
     this.#hub = hub;
     this.ended = ended;
@@ -58,7 +58,12 @@ export class Session {
     } catch (error) {
       if (!this.ended.aborted) {
         if (isOpen(this.#hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error)) {
-          throw RefusedError.from(error);
+          const refusal = RefusedError.from(error);
+          if (refusal.code === "Replaced") {
+            this.#drop(refusal);
+          }
+
+          throw refusal;
         }
 
         // The socket is closing, a request failed, or the node is stopping.

@@ -1,12 +1,7 @@
 import type { RefusedError } from "./refused-error.js";
 import type { Topic } from "./topic.js";
 import { TopicRequest } from "./topic-request.js";
-import type { AnyMeta, Entry, SubscriptionStatus, TopicMessage } from "./types.js";
-
-/** A key in a topic, with one meta for each of its connections. */
-export interface PresenceUser<TMeta extends object = AnyMeta> extends Entry<TMeta> {
-  key: string;
-}
+import type { AnyMeta, PresenceUser, SubscriptionStatus, TopicMessage } from "./types.js";
 
 /** The list of a topic. Immutable. */
 export interface PresenceSnapshot<TMeta extends object = AnyMeta> {
@@ -30,6 +25,7 @@ export interface TopicSnapshot<TMeta extends object = AnyMeta> extends PresenceS
 export const MODES = {
   join: { isPresent: true, feed: "list" },
   joinCount: { isPresent: true, feed: "count" },
+  track: { isPresent: true, feed: undefined },
   watch: { isPresent: false, feed: "list" },
   watchCount: { isPresent: false, feed: "count" },
   listen: { isPresent: false, feed: undefined },

@@ -39,6 +39,13 @@ export class TopicData {
     this.#pendingDiffs = [];
   }
 
+  /** Frees the list, unless a request is showing it. */
+  discardUnusedList(): void {
+    if (!this.#getRequests().some(request => request.feed === "list")) {
+      this.#state = new TopicState();
+    }
+  }
+
   /** Gives a request its first data, if there is any. To the request, every user has just joined. */
   attach(request: TopicRequest): void {
     if (request.feed && !request.hasData && !request.closedBy && this.isLiveFor(request)) {
@@ -65,10 +72,7 @@ export class TopicData {
     this.#live = "count";
     this.#count = count;
     this.#pendingDiffs = [];
-    if (!this.#getRequests().some(request => request.feed === "list")) {
-      this.#state = new TopicState();
-    }
-
+    this.discardUnusedList();
     this.#report([]);
   }
 

@@ -119,7 +119,7 @@ function updatesIn<TMeta extends object>(current: Entry<TMeta>, joined: Entry<TM
   });
 }
 
-const byRef = (one: ListedMeta<object>, other: ListedMeta<object>): number => (one.phx_ref < other.phx_ref ? -1 : 1);
+export const byRef = (one: ListedMeta<object>, other: ListedMeta<object>): number => (one.phx_ref < other.phx_ref ? -1 : 1);
 
 const refsOf = (entry: Entry<object>): Set<string> => new Set(entry.metas.map(meta => meta.phx_ref));
 

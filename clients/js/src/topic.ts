@@ -1,10 +1,10 @@
-import { ConfirmedTopic, type Membership } from "./confirmed-topic.js";
+import { ConfirmedTopic, type Membership, type ServerFeed } from "./confirmed-topic.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
 import type { RefusedError } from "./refused-error.js";
 import { Retry, statusAfter } from "./retry.js";
 import { asError, type Session } from "./session.js";
 import { TopicData } from "./topic-data.js";
-import type { Feed, TopicRequest } from "./topic-request.js";
+import type { TopicRequest } from "./topic-request.js";
 
 // How long an accepted join waits for the first list. A node that is starting holds it back, and a derived hub may send none.
 const FIRST_DATA_TIMEOUT_MS = 5000;
@@ -77,15 +77,14 @@ export class Topic implements Subscription {
 
   /** Whether the server has accepted the request's join or watch on the current connection. */
   serves(request: TopicRequest): boolean {
-    const { feed, membership, isUncertain } = this.#confirmed;
-    const hasFeed = request.feed === undefined || feed === "list" || feed === request.feed;
-    return !isUncertain && hasFeed && (!request.isPresent || (membership !== undefined && !this.#hasObsoleteMembership));
+    const { membership, isUncertain } = this.#confirmed;
+    return !isUncertain && this.#hasFeedFor(request) && (!request.isPresent || (membership !== undefined && !this.#hasObsoleteMembership));
   }
 
   /** The server has ended the whole subscription, or only its messages. */
   takeEnded(error: RefusedError, { onlyMessages }: { onlyMessages: boolean }): void {
     const confirmed = this.#confirmed;
-    const affected = this.requests.filter(request => (onlyMessages ? request.feed === undefined : this.serves(request)));
+    const affected = this.requests.filter(request => (onlyMessages ? !request.feed && !request.isPresent : this.serves(request)));
 
     // The server may have run the call in flight before or after it ended the subscription.
     confirmed.isUncertain ||= this.#reconciler.isBusy(this);
@@ -145,6 +144,10 @@ export class Topic implements Subscription {
     if (isIdle) {
       confirmed.isUncertain &&= Boolean(confirmed.feed || confirmed.isListening);
       this.#clearObsoleteErrors();
+      if (confirmed.feed === "none") {
+        this.data.suspend();
+        this.data.discardUnusedList();
+      }
     }
 
     this.requests.forEach(request => this.#publishTo(request));
@@ -168,8 +171,10 @@ export class Topic implements Subscription {
   }
 
   /** The list also serves requests for the count. */
-  get #desiredFeed(): Feed {
-    return this.requests.some(request => request.feed === "list") ? "list" : "count";
+  get #desiredFeed(): ServerFeed {
+    const { canTrack, feed } = this.#confirmed;
+    const needed = (["list", "count"] as const).find(candidate => this.requests.some(request => request.feed === candidate));
+    return needed ?? (canTrack ? "none" : (feed ?? "list"));
   }
 
   get #desiredMembership(): Membership {
@@ -209,11 +214,15 @@ export class Topic implements Subscription {
     return this.#mustLeave || (this.#confirmed.isListening && !this.#wantsMessages);
   }
 
-  /** The retry state of the call that the request depends on. A member that only lacks the list needs a `Watch`. */
+  #hasFeedFor({ feed }: TopicRequest): boolean {
+    return feed === undefined || this.#confirmed.feed === "list" || this.#confirmed.feed === feed;
+  }
+
+  /** The retry state of the call that the request depends on. A member that only lacks its feed is treated like a watcher. */
   #retryOf(request: TopicRequest): Retry {
-    const { feed, membership } = this.#confirmed;
-    const lacksList = membership && !this.#hasObsoleteMembership && feed === "count" && request.feed === "list";
-    return this.#retry[request.isPresent && !lacksList ? "join" : request.feed ? "watch" : "listen"];
+    const { membership } = this.#confirmed;
+    const lacksFeed = membership && !this.#hasObsoleteMembership && !this.#hasFeedFor(request);
+    return this.#retry[request.isPresent && !lacksFeed ? "join" : request.feed ? "watch" : "listen"];
   }
 
   /** A step whose outcome goes to the callers of the requests. */
@@ -229,7 +238,9 @@ export class Topic implements Subscription {
         try {
           sent = describeDesired();
           const ref = await call(session);
-          requests.forEach(request => request.accept(ref ?? ""));
+
+          // A change of the feed does not send a joiner's meta, so its callers wait for the update that follows.
+          requests.filter(request => !request.isPresent || retry === this.#retry.join).forEach(request => request.accept(ref ?? ""));
           if (!confirmed.isUncertain) {
             retry.accepted();
           }
@@ -267,16 +278,19 @@ export class Topic implements Subscription {
     return this.#retry.leave.isDue ? step : undefined;
   }
 
-  /** Joins the topic or, without a membership, watches it. */
+  /** Joins the topic or, without a membership, starts or changes its feed. */
   async #enter(session: Session, membership?: Membership): Promise<string | void> {
-    const [confirmed, feed] = [this.#confirmed, this.#desiredFeed];
+    const confirmed = this.#confirmed;
+
+    // A join that needs no feed must not fail because the user may not list the topic. A later step adds the feed of other requests.
+    const feed = membership && !confirmed.feed && this.#joiners.every(request => !request.feed) ? "none" : this.#desiredFeed;
 
     // Listens first, so that no later message is missed. If that fails, a later step tries again and reports the error.
     if (!confirmed.feed && !confirmed.isListening && this.requests.some(request => request.wantsMessages)) {
       await confirmed.setListening(session, true).catch(() => {});
     }
 
-    const ref = await (membership ? confirmed.join(session, membership, feed) : confirmed.watch(session, feed));
+    const ref = await (membership ? confirmed.join(session, membership, feed) : confirmed.setFeed(session, feed));
 
     // Some topics let only members listen.
     this.#retry.listen.restart();

@@ -34,11 +34,11 @@ export class Topics {
   }
 
   /** Ends every `Presence`. The requests of mounted components stay, and resume if the client is started again. */
-  stop(): void {
+  stop(reason: Error): void {
     const all = [...this.#byName.values()].flatMap(topic => topic.requests.map(request => ({ topic, request })));
     for (const { topic, request } of all) {
       if (!request.isDeclarative && !request.closedBy) {
-        void topic.remove(request, new Error("The client was stopped."));
+        void topic.remove(request, reason);
       }
     }
   }

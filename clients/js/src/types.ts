@@ -18,6 +18,29 @@ export interface Entry<TMeta extends object = AnyMeta> {
   [field: string]: unknown;
 }
 
+/** A key in a topic, with one meta for each of its connections. */
+export interface PresenceUser<TMeta extends object = AnyMeta> extends Entry<TMeta> {
+  key: string;
+}
+
+/** The size of a topic. */
+export interface TopicCount {
+  /** The number of users. */
+  keys: number;
+
+  /** The number of presences: one for each tab or device. */
+  metas: number;
+}
+
+/** The users that a page shows. */
+export interface PageRange {
+  /** The number of users to skip. Default: 0. */
+  offset?: number | undefined;
+
+  /** The maximum number of users, from 1 to 500. */
+  limit: number;
+}
+
 /** The entries of a topic by key, as sent in `presence_state`. */
 export type Entries<TMeta extends object = AnyMeta> = Record<string, Entry<TMeta>>;
 
@@ -46,13 +69,13 @@ export type TokenCallback = () => string | null | undefined | Promise<string | n
 export type ConnectionStatus = "stopped" | "connecting" | "connected" | "reconnecting";
 
 /**
- * The status of a room or of the friends list.
+ * The status of a room, a view or the friends list.
  * - `idle`: nothing has been requested.
  * - `pending`: waiting for a connection or for the server.
  * - `active`: up to date.
  * - `retrying`: the server rejected or ended it, and the client will try again.
  * - `failed`: the server rejected it, and the client is not retrying.
- * - `ended`: you left the room, or stopped the client.
+ * - `ended`: you left the room or stopped its client, or you closed the view.
  */
 export type SubscriptionStatus = "idle" | "pending" | "active" | "retrying" | "failed" | "ended";
 

@@ -5,41 +5,10 @@ import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { Presence, PresenceClient } from "../dist/index.js";
 import { PresenceStore } from "../dist/presence-store.js";
-import { ModelServer, useVirtualTime } from "./support/model-server.js";
-import { Network, sleep } from "./support/network.js";
+import { sleep } from "./support/network.js";
+import { record, setUp } from "./support/scenario.js";
 
 const never = () => new Promise(() => {});
-
-function setUp(t, options) {
-  const clock = useVirtualTime();
-  t.after(() => clock.uninstall());
-  t.mock.method(Math, "random", () => 0.5);
-  const server = new ModelServer(options);
-  const wait = milliseconds => clock.tickAsync(milliseconds);
-
-  /** Returns the result of a call that needs no retry. */
-  const done = async call => (await Promise.all([call, wait(100)]))[0];
-
-  /** Connects a user, who joins "room" and records its messages. The test can replace `getToken`. */
-  async function join(name, getToken = () => server.issueToken(name)) {
-    const user = { getToken, network: new Network(server), messages: [] };
-    user.hub = user.network.buildHub(() => user.getToken());
-    user.client = new PresenceClient(user.hub);
-    user.client.start();
-    user.room = new Presence(user.client, "room");
-    user.room.on("chat", payload => user.messages.push(payload));
-    await done(user.room.join());
-    return user;
-  }
-
-  return { server, wait, done, join };
-}
-
-function record(source, event) {
-  const calls = [];
-  source.addListener(event, first => calls.push(first));
-  return calls;
-}
 
 test("a token callback that never returns is abandoned after 15 s, and does not delay stop", async t => {
   const { server, wait, done, join } = setUp(t);
@@ -251,4 +220,70 @@ test("listeners are independent of each other and of the setter, even if they th
 test("a missing URL and a token that is not a function are rejected with the cause", () => {
   assert.throws(() => PresenceClient.connect(undefined), /Invalid hub 'undefined'/);
   assert.throws(() => PresenceClient.connect("/hubs/presence", "token"), /Expected a function/);
+});
+
+test("a client that a newer login replaces stays stopped until it is started again", async t => {
+  const { server, wait, done, join } = setUp(t);
+  const ann = await join("ann");
+  const page = ann.client.watchPage("room", { limit: 5 });
+  const errors = record(ann.client, "disconnected");
+  await done(server.connections.forEach(connection => connection.close("Replaced")));
+  ann.client.connectNow();
+  await done(ann.client.renewToken());
+  await wait(3_600_000);
+  assert.deepEqual([ann.client.status, ann.client.error.code, ann.room.status], ["stopped", "Replaced", "ended"]);
+  assert.deepEqual([ann.network.sockets.length, errors], [1, [ann.client.error]]);
+
+  ann.client.start();
+  await done(ann.room.join());
+  assert.deepEqual([ann.client.status, ann.client.error, page.total], ["connected", undefined, 1]);
+});
+
+test("a call that fails with Replaced stops the client even if the closing notice is lost", async t => {
+  const { wait, done, join } = setUp(t);
+  const ann = await join("ann");
+  ann.network.faults.push({ code: "Replaced" });
+  await done(assert.rejects(ann.room.update({ n: 1 }), { code: "Replaced" }));
+  ann.network.drop();
+  await wait(60_000);
+  assert.deepEqual([ann.client.status, ann.client.error?.code, ann.network.sockets.length], ["stopped", "Replaced", 1]);
+});
+
+for (const [name, enter] of [["count-only join", room => room.join(null, {}, { countOnly: true })], ["track", room => room.track()]]) {
+  test(`adding and removing a list next to a ${name} shows other users no leave`, async t => {
+    const { done, join } = setUp(t);
+    const [ann, bob] = [await join("ann"), await join("bob")];
+    const [member, list, observer] = [ann, ann, bob].map(({ client }) => new Presence(client, "large"));
+    await done(Promise.all([enter(member), observer.watch()]));
+    const counts = new Set([observer.count]);
+    observer.onSync(() => counts.add(observer.count));
+
+    await done(list.watch());
+    assert.deepEqual([Object.keys(list.state), Object.keys(member.state)], [["ann"], []]);
+    await done(list.leave());
+
+    assert.deepEqual([[...counts], member.status], [[1], "active"]);
+  });
+}
+
+test("track succeeds while the count that another room wants is rejected", async t => {
+  const { done, join } = setUp(t);
+  const { client, network } = await join("ann");
+  const [member, counter] = [new Presence(client, "large"), new Presence(client, "large")];
+  network.faults.push({ method: "WatchCount", code: "Forbidden" });
+  await done(Promise.all([member.track(), assert.rejects(counter.watch({ countOnly: true }), { code: "Forbidden" })]));
+  assert.equal(member.status, "active");
+});
+
+test("the last-seen time of a hidden offline friend is removed at the next token renewal", async t => {
+  const { server, wait, done, join } = setUp(t);
+  const { client } = await join("ann", () => server.issueToken("ann", 30));
+  const store = new PresenceStore(() => client);
+  store.open();
+  await done(store.addKeys(["bob"], { withLastSeen: true }));
+  assert.ok(store.lastSeen.get("bob"));
+
+  server.connections.forEach(connection => (connection.SecondsSinceSeen = () => ({ bob: null })));
+  await wait(11_000);
+  assert.equal(store.lastSeen.get("bob"), undefined);
 });

@@ -41,6 +41,15 @@ const chat = new Presence<Meta, { chat: { text: string } }>(new PresenceClient("
 chat.addMessageListener("chat", ({ text }) => console.log(text.length))();
 chat.addListener("update", (key, previous) => console.log(key.length, previous.status.length))();
 
+export const viewResults = (): [string | undefined, string | undefined, number | undefined] => [
+  client.watchKeys<Meta>("online", ["bob"]).users.get("bob")?.metas[0]?.status,
+  client.watchPage<Meta>("room:1", { limit: 50 }).users[0]?.key,
+  client.watchCounts(["room:1"]).counts.get("room:1")?.keys,
+];
+
+// @ts-expect-error A page needs a limit.
+export const pageWithoutLimit = () => client.watchPage("room:1", { offset: 0 });
+
 // @ts-expect-error A payload has the type of its message name.
 export const wrongPayload = () => chat.send("chat", { text: 1 });
 

@@ -1,10 +1,13 @@
 import { install } from "@sinonjs/fake-timers";
+import { ModelView } from "./model-view.js";
 import { errorText } from "./network.js";
 
 const fail = code => {
   throw Object.assign(new Error(code), { code });
 };
 const notice = code => ({ code, reason: "Rejected." });
+
+const METHODS_SINCE_0_4 = ["WatchPresenceKeys", "RenewPresenceToken", "TrackPresence", "WatchPresenceView", "UnwatchPresenceView"];
 
 export const useVirtualTime = () => install({ toFake: ["setTimeout", "clearTimeout", "Date", "performance"] });
 
@@ -14,12 +17,15 @@ export class ModelServer {
 
   /** The topics and keys that the authorizer denies, by user. */
   denied = new Map();
+
+  /** Whether view frames are held back, as for a slow reader. */
+  holdsViewFrames = false;
   nextRef = 1000;
   #tokens = 0;
 
-  /** @param isLegacy Whether to behave like 0.3, which can neither renew tokens nor watch part of a list. */
-  constructor({ isLegacy = false, topicsMax = Infinity } = {}) {
-    Object.assign(this, { isLegacy, topicsMax });
+  /** @param isLegacy Whether to behave like 0.3, which lacks the methods in METHODS_SINCE_0_4. */
+  constructor({ isLegacy = false, topicsMax = Infinity, viewKeysMax = 1000 } = {}) {
+    Object.assign(this, { isLegacy, topicsMax, viewKeysMax });
   }
 
   issueToken(user, seconds = 3600, denied = []) {
@@ -49,7 +55,7 @@ export class ModelServer {
 }
 
 function entriesOf(presences) {
-  const entries = {};
+  const entries = Object.create(null);
   presences.forEach(({ key, meta }) => (entries[key] ??= { metas: [] }).metas.push(meta));
   return entries;
 }
@@ -59,6 +65,8 @@ const except = (items, others) => items.filter(item => !others.includes(item));
 class ModelConnection {
   topics = new Map();
   listening = new Set();
+  views = new Map();
+  #viewCalls = 0;
   #keys = [];
   #keyParts = [];
   #rejectedKeys = [];
@@ -103,7 +111,7 @@ class ModelConnection {
     for (const [topic, feed] of this.topics) {
       const now = this.#server.presences(topic);
       const [joins, leaves] = [except(now, feed.sent ?? []), except(feed.sent ?? [], now)];
-      if (feed.sent && joins.length + leaves.length === 0) {
+      if (feed.isTrackOnly || (feed.sent && joins.length + leaves.length === 0)) {
         continue;
       }
 
@@ -126,9 +134,17 @@ class ModelConnection {
     }
 
     this.#sentOnline = online;
+    this.#sendViewFrames();
   }
 
   reauthorize() {
+    for (const [id, { query }] of this.views) {
+      if (this.#denied([query.topic]).length > 0) {
+        this.views.delete(id);
+        this.emit("presence_view_closed", id, notice("Forbidden"));
+      }
+    }
+
     for (const topic of this.#denied([...new Set([...this.topics.keys(), ...this.listening])])) {
       this.listening.delete(topic);
       this.emit("presence_ended", topic, { subscription: this.topics.delete(topic) ? "presence" : "messages", ...notice("Forbidden") });
@@ -155,6 +171,30 @@ class ModelConnection {
 
     this.#enter(topic, { isCount: before?.isCount, presence: { key } });
     return this.Update(topic, meta);
+  }
+
+  TrackPresence(topic, key, meta) {
+    const ref = this.Join(topic, key, meta);
+    Object.assign(this.topics.get(topic), { isCount: false, isTrackOnly: true });
+    return ref;
+  }
+
+  WatchPresenceView(id, query) {
+    this.#authorize([query.topic]);
+    const views = new Map(this.views).set(id, new ModelView(query));
+    if (query.limit > 500 || [...views.values()].flatMap(view => view.query.keys ?? []).length > this.#server.viewKeysMax) {
+      fail("LimitExceeded");
+    }
+
+    // The first frame can arrive before or after the result of the call.
+    this.views = views;
+    if (this.#viewCalls++ % 2 === 0) {
+      this.#sendViewFrames();
+    }
+  }
+
+  UnwatchPresenceView(id) {
+    this.views.delete(id);
   }
 
   Update(topic, meta) {
@@ -224,7 +264,7 @@ class ModelConnection {
   }
 
   #call(method, args) {
-    if (this.#server.isLegacy && ["WatchPresenceKeys", "RenewPresenceToken"].includes(method)) {
+    if (this.#server.isLegacy && METHODS_SINCE_0_4.includes(method)) {
       return { error: `Failed to invoke '${method}' due to an error on the server. HubException: Method does not exist.` };
     }
 
@@ -232,6 +272,15 @@ class ModelConnection {
       return { result: this[method](...args) };
     } catch (error) {
       return { error: errorText(method, error.code ?? "InternalError") };
+    }
+  }
+
+  #sendViewFrames() {
+    for (const [id, view] of this.#server.holdsViewFrames ? [] : this.views) {
+      const frame = view.nextFrame(topic => (this.#denied([topic]).length > 0 ? undefined : entriesOf(this.#server.presences(topic))));
+      if (frame) {
+        this.emit("presence_view", id, frame);
+      }
     }
   }
 

@@ -36,6 +36,11 @@ export class Network {
     this.server = server;
   }
 
+  /** The views that the server was asked to watch on the current socket, and not to unwatch. */
+  get openViewIds() {
+    return this.sockets.at(-1).openViewIds;
+  }
+
   drop() {
     this.sockets.at(-1)?.close();
   }
@@ -53,6 +58,7 @@ export class Network {
 
 class Socket {
   readyState = 0;
+  openViewIds = new Set();
   #network;
   #peer;
   #inbox = [];
@@ -81,6 +87,7 @@ class Socket {
 
       const fault = target && this.#takeFault(target);
       if (!fault) {
+        this.#recordView(target, message.arguments?.[0]);
         this.#peer.send(message);
       } else if (fault.code !== undefined) {
         this.#receive({ type: 3, invocationId, error: errorText(target, fault.code) });
@@ -93,6 +100,14 @@ class Socket {
       this.readyState = 3;
       this.#peer?.close();
       setTimeout(() => this.onclose({ code: 1006, wasClean: false }));
+    }
+  }
+
+  #recordView(method, id) {
+    if (method === "WatchPresenceView") {
+      this.openViewIds.add(id);
+    } else if (method === "UnwatchPresenceView") {
+      this.openViewIds.delete(id);
     }
   }
 

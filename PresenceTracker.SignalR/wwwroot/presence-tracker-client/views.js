@@ -1,0 +1,211 @@
+import { Listeners } from "./listeners.js";
+import { isValidName, NAME_BYTES_MAX, splitNames } from "./names.js";
+import { RefusedError } from "./refused-error.js";
+import { statusAfter } from "./retry.js";
+import { ViewSubscription } from "./view-subscription.js";
+/**
+ * The live result of a query that the server evaluates. It keeps its last value while the client is disconnected, and is subscribed again
+ * on each connection until you call `close`.
+ */
+export class View {
+    /** @internal */
+    subscription;
+    /** Why the application's last query was not sent, in whole or in part. @internal */
+    inputError;
+    #listeners = new Listeners(this, ["change", "status"]);
+    #reported = {};
+    #inputJson;
+    #result;
+    #hasUnreportedChange = false;
+    #isReportScheduled = false;
+    #isClosed = false;
+    /** @internal */
+    constructor(client) {
+        this.subscription = new ViewSubscription(client.reconciler, client.viewRouter, {
+            contentChanged: () => this.contentChanged(),
+            statusMayHaveChanged: () => this.#scheduleReport(),
+        });
+    }
+    /** It is `pending` until the result of the latest query has arrived, and `idle` while the view has no keys or topics. */
+    get status() {
+        const { error, subscription } = this;
+        if (error) {
+            return statusAfter(error);
+        }
+        return this.#isClosed ? "ended" : !subscription.hasQuery ? "idle" : subscription.isCurrent ? "active" : "pending";
+    }
+    /** Why the status is `retrying` or `failed`. After a rejected query, the previous one stays in effect. */
+    get error() {
+        return this.#isClosed ? undefined : (this.inputError ?? this.subscription.error);
+    }
+    /** True until the first result or error arrives. */
+    get isLoading() {
+        return this.status === "pending" && !this.subscription.hasContent;
+    }
+    /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+    addListener(event, listener) {
+        return this.#listeners.add(event, listener);
+    }
+    /** Sets the callback for the first result and for each change. Changes that arrive together cause one call. */
+    onChange(callback) {
+        this.#listeners.set("change", callback);
+    }
+    /** Ends the subscription and empties the view, without calling `onChange`. A closed view cannot be reused. */
+    close() {
+        this.#isClosed = true;
+        this.subscription.setQueries([]);
+    }
+    /** Records the argument of a setter, and returns whether it differs from the previous one. @internal */
+    recordInput(input) {
+        if (this.#isClosed) {
+            throw new Error("The view is closed. Open a new one.");
+        }
+        const previous = this.#inputJson;
+        this.#inputJson = JSON.stringify(input);
+        this.#scheduleReport();
+        return this.#inputJson !== previous;
+    }
+    /** Returns the same object until the content changes. @internal */
+    cachedResult(build) {
+        return (this.#result ??= build());
+    }
+    /** @internal */
+    contentChanged() {
+        this.#result = undefined;
+        this.#hasUnreportedChange = true;
+        this.#scheduleReport();
+    }
+    /** Uses a microtask, so that listeners that are added right after the view is opened miss nothing. */
+    #scheduleReport() {
+        if (!this.#isReportScheduled) {
+            this.#isReportScheduled = true;
+            queueMicrotask(() => this.#report());
+        }
+    }
+    #report() {
+        const hasChanged = this.#hasUnreportedChange;
+        this.#isReportScheduled = this.#hasUnreportedChange = false;
+        if (hasChanged && !this.#isClosed) {
+            this.#listeners.emit("change");
+        }
+        const { status, error } = this;
+        if (status !== this.#reported.status || error !== this.#reported.error) {
+            this.#reported = { status, error };
+            this.#listeners.emit("status", status, error);
+        }
+    }
+}
+/** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
+export class PageView extends View {
+    topic;
+    /** @internal */
+    constructor(client, topic, range) {
+        super(client);
+        this.topic = topic;
+        this.setRange(range);
+    }
+    /** The users from `offset` on. Immutable: a change creates a new array. */
+    get users() {
+        const content = this.subscription.contentOf(0);
+        return this.cachedResult(() => (content?.order.flatMap(key => content.items.get(key) ?? []) ?? []));
+    }
+    /** The position of `users[0]` in the topic. After `setRange`, it changes when the new users arrive. */
+    get offset() {
+        return this.subscription.contentOf(0)?.query.offset ?? 0;
+    }
+    /** The number of users in the topic. By default, it is updated at most once per second. */
+    get total() {
+        return this.subscription.contentOf(0)?.total ?? 0;
+    }
+    /** Moves the page. You can call it for every scroll event: only the latest range is sent, at most ten times per second. */
+    setRange({ offset = 0, limit }) {
+        if (!this.recordInput([offset, limit])) {
+            return;
+        }
+        // Checked here, because JSON turns NaN into null, which the server reads as the default.
+        if (Number.isInteger(offset) && Number.isInteger(limit)) {
+            this.inputError = undefined;
+            this.subscription.setQueries([{ topic: this.topic, offset, limit }]);
+        }
+        else {
+            this.inputError = invalidInput(`Invalid range (offset ${describe(offset)}, limit ${describe(limit)}). Expected integers.`);
+        }
+    }
+}
+/** A view that has at most one item for each name in a list. A name is a key or a topic. */
+export class LookupView extends View {
+    #names = [];
+    #parts;
+    #partIndexByName = new Map();
+    /** Whether the server has sent a result that covers the name. @internal */
+    hasLoaded(name) {
+        return this.#contentFor(name)?.names.has(name) ?? false;
+    }
+    /** Returns the items of these names, in their order. @internal */
+    select(names = this.#names) {
+        const pairs = names.map(name => [name, this.#contentFor(name)?.items.get(name)]);
+        return new Map(pairs.filter(([, item]) => item !== undefined));
+    }
+    /** Skips invalid names, because the server would reject the whole query for one. @internal */
+    setNames(kind, names, toQuery) {
+        requireArray(`${kind}s`, names);
+        if (!this.recordInput(names)) {
+            return;
+        }
+        const invalidAt = names.findIndex(name => !isValidName(kind, name));
+        const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX[kind]} bytes.`;
+        this.inputError = invalidAt < 0 ? undefined : invalidInput(`Invalid ${kind} ${describe(names[invalidAt])}. ${expectation}`);
+        this.#names = names.filter(name => isValidName(kind, name));
+        this.#parts = splitNames(this.#names, this.#parts);
+        this.#partIndexByName = new Map(this.#parts.flatMap((part, index) => part.map(name => [name, index])));
+        if (this.subscription.hasContent) {
+            this.contentChanged();
+        }
+        this.subscription.setQueries(this.#parts.map(part => (part.length > 0 ? toQuery(part) : undefined)));
+    }
+    #contentFor(name) {
+        return this.subscription.contentOf(this.#partIndexByName.get(name) ?? -1);
+    }
+}
+/** Chosen users of a topic, with their metas. Open it with `PresenceClient.watchKeys`. */
+export class KeysView extends LookupView {
+    topic;
+    /** @internal */
+    constructor(client, topic, keys) {
+        super(client);
+        this.topic = topic;
+        this.setKeys(keys);
+    }
+    /** The users who are in the topic, in the order of your keys. Immutable: a change creates a new map. */
+    get users() {
+        return this.cachedResult(() => this.select());
+    }
+    /** Replaces the keys. An invalid key is skipped, and reported in `error`. */
+    setKeys(keys) {
+        this.setNames("key", keys, part => ({ topic: this.topic, keys: part }));
+    }
+}
+/** The sizes of several topics. Open it with `PresenceClient.watchCounts`. */
+export class CountsView extends LookupView {
+    /** @internal */
+    constructor(client, topics) {
+        super(client);
+        this.setTopics(topics);
+    }
+    /** The counts, in the order of your topics. Topics that the user may not list are absent. Immutable: a change creates a new map. */
+    get counts() {
+        return this.cachedResult(() => this.select());
+    }
+    /** Replaces the topics. An invalid topic is skipped, and reported in `error`. */
+    setTopics(topics) {
+        this.setNames("topic", topics, part => ({ topics: part }));
+    }
+}
+/** @internal */
+export function requireArray(parameter, value) {
+    if (!Array.isArray(value)) {
+        throw new TypeError(`Invalid ${parameter} ${describe(value)}. Expected an array of strings.`);
+    }
+}
+const describe = (value) => (typeof value === "string" ? JSON.stringify(value) : String(value));
+const invalidInput = (message) => new RefusedError(message, { code: "InvalidRequest" });

@@ -1,0 +1,260 @@
+import { Listeners } from "./listeners.js";
+import { isValidName, NAME_BYTES_MAX, type NameKind, splitNames } from "./names.js";
+import type { PresenceClient } from "./presence-client.js";
+import { RefusedError } from "./refused-error.js";
+import { statusAfter } from "./retry.js";
+import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicCount } from "./types.js";
+import type { ViewContent, ViewQuery } from "./view-content.js";
+import { ViewSubscription } from "./view-subscription.js";
+
+/** The events of `View.addListener`. */
+export interface ViewEvents {
+  change: () => void;
+  status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
+}
+
+/**
+ * The live result of a query that the server evaluates. It keeps its last value while the client is disconnected, and is subscribed again
+ * on each connection until you call `close`.
+ */
+export abstract class View {
+  /** @internal */
+  protected readonly subscription: ViewSubscription;
+
+  /** Why the application's last query was not sent, in whole or in part. @internal */
+  protected inputError: RefusedError | undefined;
+  readonly #listeners = new Listeners<ViewEvents>(this, ["change", "status"]);
+  #reported: { status?: SubscriptionStatus; error?: RefusedError | undefined } = {};
+  #inputJson: string | undefined;
+  #result: unknown;
+  #hasUnreportedChange = false;
+  #isReportScheduled = false;
+  #isClosed = false;
+
+  /** @internal */
+  constructor(client: PresenceClient) {
+    this.subscription = new ViewSubscription(client.reconciler, client.viewRouter, {
+      contentChanged: () => this.contentChanged(),
+      statusMayHaveChanged: () => this.#scheduleReport(),
+    });
+  }
+
+  /** It is `pending` until the result of the latest query has arrived, and `idle` while the view has no keys or topics. */
+  get status(): SubscriptionStatus {
+    const { error, subscription } = this;
+    if (error) {
+      return statusAfter(error);
+    }
+
+    return this.#isClosed ? "ended" : !subscription.hasQuery ? "idle" : subscription.isCurrent ? "active" : "pending";
+  }
+
+  /** Why the status is `retrying` or `failed`. After a rejected query, the previous one stays in effect. */
+  get error(): RefusedError | undefined {
+    return this.#isClosed ? undefined : (this.inputError ?? this.subscription.error);
+  }
+
+  /** True until the first result or error arrives. */
+  get isLoading(): boolean {
+    return this.status === "pending" && !this.subscription.hasContent;
+  }
+
+  /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+  addListener<TEvent extends keyof ViewEvents>(event: TEvent, listener: ViewEvents[TEvent]): () => void {
+    return this.#listeners.add(event, listener);
+  }
+
+  /** Sets the callback for the first result and for each change. Changes that arrive together cause one call. */
+  onChange(callback: () => void): void {
+    this.#listeners.set("change", callback);
+  }
+
+  /** Ends the subscription and empties the view, without calling `onChange`. A closed view cannot be reused. */
+  close(): void {
+    this.#isClosed = true;
+    this.subscription.setQueries([]);
+  }
+
+  /** Records the argument of a setter, and returns whether it differs from the previous one. @internal */
+  protected recordInput(input: unknown): boolean {
+    if (this.#isClosed) {
+      throw new Error("The view is closed. Open a new one.");
+    }
+
+    const previous = this.#inputJson;
+    this.#inputJson = JSON.stringify(input);
+    this.#scheduleReport();
+    return this.#inputJson !== previous;
+  }
+
+  /** Returns the same object until the content changes. @internal */
+  protected cachedResult<T>(build: () => T): T {
+    return (this.#result ??= build()) as T;
+  }
+
+  /** @internal */
+  protected contentChanged(): void {
+    this.#result = undefined;
+    this.#hasUnreportedChange = true;
+    this.#scheduleReport();
+  }
+
+  /** Uses a microtask, so that listeners that are added right after the view is opened miss nothing. */
+  #scheduleReport(): void {
+    if (!this.#isReportScheduled) {
+      this.#isReportScheduled = true;
+      queueMicrotask(() => this.#report());
+    }
+  }
+
+  #report(): void {
+    const hasChanged = this.#hasUnreportedChange;
+    this.#isReportScheduled = this.#hasUnreportedChange = false;
+    if (hasChanged && !this.#isClosed) {
+      this.#listeners.emit("change");
+    }
+
+    const { status, error } = this;
+    if (status !== this.#reported.status || error !== this.#reported.error) {
+      this.#reported = { status, error };
+      this.#listeners.emit("status", status, error);
+    }
+  }
+}
+
+/** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
+export class PageView<TMeta extends object = AnyMeta> extends View {
+  readonly topic: string;
+
+  /** @internal */
+  constructor(client: PresenceClient, topic: string, range: PageRange) {
+    super(client);
+    this.topic = topic;
+    this.setRange(range);
+  }
+
+  /** The users from `offset` on. Immutable: a change creates a new array. */
+  get users(): readonly PresenceUser<TMeta>[] {
+    const content = this.subscription.contentOf(0);
+    return this.cachedResult(() => (content?.order.flatMap(key => content.items.get(key) ?? []) ?? []) as PresenceUser<TMeta>[]);
+  }
+
+  /** The position of `users[0]` in the topic. After `setRange`, it changes when the new users arrive. */
+  get offset(): number {
+    return this.subscription.contentOf(0)?.query.offset ?? 0;
+  }
+
+  /** The number of users in the topic. By default, it is updated at most once per second. */
+  get total(): number {
+    return this.subscription.contentOf(0)?.total ?? 0;
+  }
+
+  /** Moves the page. You can call it for every scroll event: only the latest range is sent, at most ten times per second. */
+  setRange({ offset = 0, limit }: PageRange): void {
+    if (!this.recordInput([offset, limit])) {
+      return;
+    }
+
+    // Checked here, because JSON turns NaN into null, which the server reads as the default.
+    if (Number.isInteger(offset) && Number.isInteger(limit)) {
+      this.inputError = undefined;
+      this.subscription.setQueries([{ topic: this.topic, offset, limit }]);
+    } else {
+      this.inputError = invalidInput(`Invalid range (offset ${describe(offset)}, limit ${describe(limit)}). Expected integers.`);
+    }
+  }
+}
+
+/** A view that has at most one item for each name in a list. A name is a key or a topic. */
+export abstract class LookupView<TItem> extends View {
+  #names: readonly string[] = [];
+  #parts: string[][] | undefined;
+  #partIndexByName = new Map<string, number>();
+
+  /** Whether the server has sent a result that covers the name. @internal */
+  hasLoaded(name: string): boolean {
+    return this.#contentFor(name)?.names.has(name) ?? false;
+  }
+
+  /** Returns the items of these names, in their order. @internal */
+  select(names: readonly string[] = this.#names): ReadonlyMap<string, TItem> {
+    const pairs = names.map(name => [name, this.#contentFor(name)?.items.get(name) as TItem] as const);
+    return new Map(pairs.filter(([, item]) => item !== undefined));
+  }
+
+  /** Skips invalid names, because the server would reject the whole query for one. @internal */
+  protected setNames(kind: NameKind, names: readonly string[], toQuery: (part: string[]) => ViewQuery): void {
+    requireArray(`${kind}s`, names);
+    if (!this.recordInput(names)) {
+      return;
+    }
+
+    const invalidAt = names.findIndex(name => !isValidName(kind, name));
+    const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX[kind]} bytes.`;
+    this.inputError = invalidAt < 0 ? undefined : invalidInput(`Invalid ${kind} ${describe(names[invalidAt])}. ${expectation}`);
+    this.#names = names.filter(name => isValidName(kind, name));
+    this.#parts = splitNames(this.#names, this.#parts);
+    this.#partIndexByName = new Map(this.#parts.flatMap((part, index) => part.map(name => [name, index] as const)));
+    if (this.subscription.hasContent) {
+      this.contentChanged();
+    }
+
+    this.subscription.setQueries(this.#parts.map(part => (part.length > 0 ? toQuery(part) : undefined)));
+  }
+
+  #contentFor(name: string): ViewContent | undefined {
+    return this.subscription.contentOf(this.#partIndexByName.get(name) ?? -1);
+  }
+}
+
+/** Chosen users of a topic, with their metas. Open it with `PresenceClient.watchKeys`. */
+export class KeysView<TMeta extends object = AnyMeta> extends LookupView<PresenceUser<TMeta>> {
+  readonly topic: string;
+
+  /** @internal */
+  constructor(client: PresenceClient, topic: string, keys: readonly string[]) {
+    super(client);
+    this.topic = topic;
+    this.setKeys(keys);
+  }
+
+  /** The users who are in the topic, in the order of your keys. Immutable: a change creates a new map. */
+  get users(): ReadonlyMap<string, PresenceUser<TMeta>> {
+    return this.cachedResult(() => this.select());
+  }
+
+  /** Replaces the keys. An invalid key is skipped, and reported in `error`. */
+  setKeys(keys: readonly string[]): void {
+    this.setNames("key", keys, part => ({ topic: this.topic, keys: part }));
+  }
+}
+
+/** The sizes of several topics. Open it with `PresenceClient.watchCounts`. */
+export class CountsView extends LookupView<TopicCount> {
+  /** @internal */
+  constructor(client: PresenceClient, topics: readonly string[]) {
+    super(client);
+    this.setTopics(topics);
+  }
+
+  /** The counts, in the order of your topics. Topics that the user may not list are absent. Immutable: a change creates a new map. */
+  get counts(): ReadonlyMap<string, TopicCount> {
+    return this.cachedResult(() => this.select());
+  }
+
+  /** Replaces the topics. An invalid topic is skipped, and reported in `error`. */
+  setTopics(topics: readonly string[]): void {
+    this.setNames("topic", topics, part => ({ topics: part }));
+  }
+}
+
+/** @internal */
+export function requireArray(parameter: string, value: unknown): void {
+  if (!Array.isArray(value)) {
+    throw new TypeError(`Invalid ${parameter} ${describe(value)}. Expected an array of strings.`);
+  }
+}
+
+const describe = (value: unknown): string => (typeof value === "string" ? JSON.stringify(value) : String(value));
+
+const invalidInput = (message: string): RefusedError => new RefusedError(message, { code: "InvalidRequest" });
