@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Akka.Configuration;
 using PresenceTracker.Configuration;
 
@@ -30,6 +31,12 @@ public sealed class PresenceOptions
 
     /// <summary>How long a presence stays listed after its connection is lost. At most 24 hours. Default: 3 seconds.</summary>
     public TimeSpan? LeaveGrace { get; set; }
+
+    /// <summary>
+    /// The options for reading and writing all typed metas and message payloads, such as those of a source-generated context. They are
+    /// copied at startup. Default: the web defaults, which use camelCase.
+    /// </summary>
+    public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
     /// <summary>Whether the tracker or Akka.Cluster decides which nodes are in the cluster. Must be the same on all nodes.</summary>
     public PresenceMembership? Membership { get; set; }

@@ -36,6 +36,8 @@ public static class PresenceTrackerAkkaHostingExtensions
     {
         var options = new PresenceOptions();
         configure?.Invoke(options);
+        if (options.JsonSerializerOptions is { } json)
+            builder.AddSetup(new PresenceJsonSetup(json));
         return builder.WithPresenceTracker(options.ToConfig());
     }
 

@@ -92,7 +92,7 @@ public sealed partial class CircuitPresence
 
     /// <summary>Joins the topic, and serializes <c>meta</c> to JSON as the user's metadata.</summary>
     /// <inheritdoc cref="JoinAsync(string, string?, Meta?)"/>
-    public Task JoinAsync<TMeta>(string topic, string? key, TMeta meta) => JoinAsync(topic, key, Metas.From(meta));
+    public Task JoinAsync<TMeta>(string topic, string? key, TMeta meta) => JoinAsync(topic, key, _tracker.CreateMeta(meta));
 
     /// <summary>Leaves the topic immediately, unless a <see cref="PresenceList"/> component on the same page has also joined it.</summary>
     public Task LeaveAsync(string topic) => RemoveHolderAsync(this, topic);

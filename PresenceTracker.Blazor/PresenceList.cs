@@ -173,7 +173,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     private async Task JoinAsync(string topic)
     {
-        var meta = Meta is null ? null : Metas.From(Meta);
+        var meta = Meta is null ? null : Tracker.CreateMeta(Meta);
         try
         {
             await Circuit.AddHolderAsync(this, topic, Key, meta);

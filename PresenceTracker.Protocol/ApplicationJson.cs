@@ -13,8 +13,7 @@ namespace PresenceTracker;
 /// </summary>
 internal static class ApplicationJson
 {
-    public static JsonSerializerOptions Options { get; } =
-        new(JsonSerializerDefaults.Web) { TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { IncludeFields } } };
+    public static JsonSerializerOptions Options { get; } = CreateOptions();
 
     /// <summary>
     /// Whether a read-only property returns its own value type, so that serializing it would never end. A vector's normalized vector is an
@@ -22,6 +21,16 @@ internal static class ApplicationJson
     /// </summary>
     public static bool IsEndless(JsonTypeInfo type, JsonPropertyInfo property) =>
         property.PropertyType == type.Type && type.Type.IsValueType && property.Set is null;
+
+    private static JsonSerializerOptions CreateOptions()
+    {
+        var options = new JsonSerializerOptions(JsonSerializerDefaults.Web)
+        {
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { IncludeFields } },
+        };
+        options.MakeReadOnly();
+        return options;
+    }
 
     private static void IncludeFields(JsonTypeInfo type)
     {

@@ -37,7 +37,7 @@ public sealed partial class Tracker
         CancellationToken cancellationToken = default
     ) => PublishAsync(new TopicMessage(topic, name, json.ToArray(), sender), cancellationToken);
 
-    /// <summary>Publishes a message whose payload is a value serialized to JSON with the System.Text.Json web defaults.</summary>
+    /// <summary>Publishes a message whose payload is a value serialized with the tracker's JSON options.</summary>
     /// <inheritdoc cref="PublishAsync(string, string, ReadOnlyMemory{byte}, string?, CancellationToken)"/>
     public Task PublishAsync<TPayload>(
         string topic,
@@ -49,7 +49,10 @@ public sealed partial class Tracker
     {
         try
         {
-            return PublishAsync(new TopicMessage(topic, name, MessageCheck.Serialize(payload), sender), cancellationToken);
+            return PublishAsync(
+                new TopicMessage(topic, name, MessageCheck.Serialize(payload, JsonSerializerOptions), sender),
+                cancellationToken
+            );
         }
         catch (InvalidPayloadException invalid)
         {

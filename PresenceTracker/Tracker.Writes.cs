@@ -156,7 +156,7 @@ public sealed partial class Tracker
         Meta serialized;
         try
         {
-            serialized = Metas.From(meta, nameof(meta));
+            serialized = CreateMeta(meta);
         }
         catch (InvalidMetaException invalid)
         {
@@ -330,7 +330,7 @@ public sealed partial class Tracker
         TrackRequest request;
         try
         {
-            request = _check.Complete(new TrackRequest(topic, key, owner, Metas.From(meta, nameof(meta)), leaveGrace));
+            request = _check.Complete(new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace));
             if (Settings.PresencesMax > 0)
                 CheckCapacity([request]);
         }

@@ -87,7 +87,8 @@ public sealed partial class Tracker
 
     /// <summary>Returns the presences in a topic. Each meta is deserialized as <typeparamref name="TMeta"/> during enumeration.</summary>
     /// <exception cref="System.Text.Json.JsonException">
-    /// Thrown during enumeration if a meta cannot be deserialized as <typeparamref name="TMeta"/>.
+    /// Thrown during enumeration if a meta cannot be deserialized as <typeparamref name="TMeta"/>. To skip such metas, use
+    /// <see cref="Metas.OfMeta"/>.
     /// </exception>
     public IEnumerable<Presence<TMeta>> List<TMeta>(string topic) =>
         List(topic).Select(presence => new Presence<TMeta>(presence, presence.Meta.As<TMeta>()!));
@@ -96,7 +97,8 @@ public sealed partial class Tracker
     /// Returns the presences of a key in a topic. Each meta is deserialized as <typeparamref name="TMeta"/> during enumeration.
     /// </summary>
     /// <exception cref="System.Text.Json.JsonException">
-    /// Thrown during enumeration if a meta cannot be deserialized as <typeparamref name="TMeta"/>.
+    /// Thrown during enumeration if a meta cannot be deserialized as <typeparamref name="TMeta"/>. To skip such metas, use
+    /// <see cref="Metas.OfMeta"/>.
     /// </exception>
     public IEnumerable<Presence<TMeta>> GetByKey<TMeta>(string topic, string key) =>
         GetByKey(topic, key).Select(presence => new Presence<TMeta>(presence, presence.Meta.As<TMeta>()!));
@@ -205,6 +207,15 @@ public sealed partial class Tracker
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;
     }
+
+    /// <summary>
+    /// For tests: waits until this node has processed all earlier calls and all timers that have fired. Reads then show their effects, and
+    /// subscriptions hold their diffs. With a <c>FakeTimeProvider</c>, call it before you advance the clock, so that leases and leave
+    /// graces have started, and again before you assert.
+    /// </summary>
+    /// <remarks>It does not wait for other nodes, clients or event handlers. A node under constant load may never be idle.</remarks>
+    /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
+    public Task WaitForIdleAsync(CancellationToken cancellationToken = default) => IdleProbe.WaitForIdleAsync(_runtime, cancellationToken);
 
     internal NodeDirectory Directory => _runtime.Directory;
 

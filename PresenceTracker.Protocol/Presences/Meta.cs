@@ -1,10 +1,13 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace PresenceTracker.Protocol.Presences;
 
 /// <summary>The metadata of a presence: a small JSON object, stored as the original UTF-8 text. Immutable and thread-safe.</summary>
+[JsonConverter(typeof(MetaJsonConverter))]
 public sealed class Meta
 {
     // Deep enough for any sensible meta, shallow enough that a hostile one cannot exhaust the stack.
@@ -22,7 +25,7 @@ public sealed class Meta
 
     private static readonly JsonDocumentOptions DocumentOptions = new() { MaxDepth = DepthMax, AllowDuplicateProperties = false };
 
-    private Meta(ReadOnlyMemory<byte> utf8) => Utf8 = utf8;
+    private Meta(ReadOnlyMemory<byte> utf8, JsonSerializerOptions? jsonOptions = null) => (Utf8, JsonOptions) = (utf8, jsonOptions);
 
     /// <summary>The text that error messages use to say what a valid meta is.</summary>
     public static string Allowed { get; } =
@@ -33,6 +36,10 @@ public sealed class Meta
 
     /// <summary>The JSON text.</summary>
     public ReadOnlyMemory<byte> Utf8 { get; }
+
+    /// <summary>The JSON options of the tracker that the meta came from; null for the defaults.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public JsonSerializerOptions? JsonOptions { get; }
 
     /// <summary>
     /// Parses a JSON object. Duplicate members and the reserved members <c>phx_ref</c> and <c>phx_ref_prev</c> are rejected. This method
@@ -87,17 +94,28 @@ public sealed class Meta
         return JsonElement.DeepEquals(mine.RootElement, theirs.RootElement);
     }
 
-    /// <summary>
-    /// Deserializes the meta as <typeparamref name="T"/> with the System.Text.Json web defaults. If the type has no settable properties,
-    /// its public fields are set.
-    /// </summary>
+    /// <summary>Deserializes the meta as <typeparamref name="T"/>.</summary>
+    /// <param name="options">
+    /// Default: the JSON options of the tracker that the meta came from, or else the System.Text.Json web defaults. If the type has no
+    /// settable properties, its public fields are set.
+    /// </param>
     /// <exception cref="JsonException">The JSON cannot be deserialized as <typeparamref name="T"/>.</exception>
-    public T? As<T>(JsonSerializerOptions? options = null) => JsonSerializer.Deserialize<T>(Utf8.Span, options ?? ApplicationJson.Options);
+    public T? As<T>(JsonSerializerOptions? options = null) =>
+        JsonSerializer.Deserialize<T>(Utf8.Span, options ?? JsonOptions ?? ApplicationJson.Options);
+
+    /// <summary>Deserializes the meta if possible. Prefer it to <see cref="As"/> for metas from clients, which can send any JSON.</summary>
+    /// <returns>False if the meta does not match <typeparamref name="T"/>.</returns>
+    public bool TryAs<T>([NotNullWhen(true)] out T? meta) =>
+        UntrustedJson.TryRead(Utf8.Span, JsonOptions ?? ApplicationJson.Options, out meta);
+
+    /// <summary>Returns a meta with the same text and these <see cref="JsonOptions"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Meta WithJsonOptions(JsonSerializerOptions? options) => options == JsonOptions ? this : new Meta(Utf8, options);
 
     public override string ToString() => Encoding.UTF8.GetString(Utf8.Span);
 
     /// <summary>Wraps text that was already validated as a meta.</summary>
-    internal static Meta Of(ReadOnlyMemory<byte> utf8) => new(utf8);
+    internal static Meta Of(ReadOnlyMemory<byte> utf8, JsonSerializerOptions? jsonOptions = null) => new(utf8, jsonOptions);
 
     // The parser's message quotes an unknown token in full, however long it is.
     private static string ReasonOf(JsonException malformed) =>

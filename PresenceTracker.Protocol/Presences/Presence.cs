@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace PresenceTracker.Protocol.Presences;
 
@@ -22,6 +24,8 @@ public sealed class Presence
 
     // The length of the ref, or its complement if there is a term. A separate flag would cost every presence 8 bytes too.
     private readonly short _refBytesAndTermFlag;
+
+    private JsonSerializerOptions? _jsonOptions;
 
     public Presence(ReplicaId replica, ulong dot, PresenceId id, string @ref, Meta meta, TimeSpan leaveGrace, int term = 0)
         : this(
@@ -103,6 +107,7 @@ public sealed class Presence
     /// find presences by key, because the strings are not in the CPU cache when such a table grows.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [JsonIgnore]
     public int KeyHash { get; }
 
     /// <summary>The id of the presence's owner, in the form <c>kind:name</c>. Each call allocates a new string.</summary>
@@ -110,6 +115,7 @@ public sealed class Presence
 
     /// <summary><see cref="Owner"/> as it is stored, in UTF-8.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [JsonIgnore]
     public ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(RefBytes, _ownerBytes);
 
     /// <summary>
@@ -120,10 +126,11 @@ public sealed class Presence
 
     /// <summary><see cref="Ref"/> as it is stored, in UTF-8.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
+    [JsonIgnore]
     public ReadOnlyMemory<byte> RefUtf8 => _text.AsMemory(0, RefBytes);
 
     /// <summary>The meta. Each call allocates a new object, but does not copy the text.</summary>
-    public Meta Meta => Meta.Of(_text.AsMemory(MetaStart));
+    public Meta Meta => Meta.Of(_text.AsMemory(MetaStart), _jsonOptions);
 
     /// <summary>
     /// How long the presence stays listed after its connection or its node is lost, in whole milliseconds. Zero for most owners.
@@ -176,6 +183,10 @@ public sealed class Presence
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsNewerThan(Presence other) => Term != other.Term ? Term > other.Term : Node.CompareTo(other.Node) > 0;
+
+    /// <summary>Sets the options that deserialize <see cref="Meta"/>. The tracker calls it before readers can see the presence.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void UseJsonOptions(JsonSerializerOptions? options) => _jsonOptions = options;
 
     public override string ToString() => $"{Topic}/{Key} ({Owner}) {Ref} @{Replica}:{Dot}";
 

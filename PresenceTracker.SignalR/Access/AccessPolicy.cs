@@ -82,8 +82,27 @@ internal sealed class AccessPolicy(
         CancellationToken cancellationToken
     )
     {
+        meta = tracker.WithJsonOptions(meta);
         (await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, cancellationToken), cancellationToken)).Refusal?.Throw();
-        return await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, cancellationToken), cancellationToken);
+        return await StampMetaAsync(caller, topic, key, meta, cancellationToken);
+    }
+
+    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
+    /// <exception cref="PresenceRefusedException">The authorizer rejects the meta, or it does not have the required type.</exception>
+    public async ValueTask<Meta> StampMetaAsync(
+        PresenceCaller caller,
+        string topic,
+        string key,
+        Meta meta,
+        CancellationToken cancellationToken
+    )
+    {
+        meta = tracker.WithJsonOptions(meta);
+        var stamped = await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, cancellationToken), cancellationToken);
+
+        // After stamping, because the type may require a field that only the authorizer sets.
+        options.Value.RequiredMetas.Check(topic, stamped, tracker.JsonSerializerOptions);
+        return stamped;
     }
 
     public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>

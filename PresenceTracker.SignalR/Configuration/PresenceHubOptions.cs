@@ -1,3 +1,5 @@
+using PresenceTracker.SignalR.Configuration;
+
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Access rules, limits and intervals for clients: hub connections, sockets and, where noted, HTTP requests.</summary>
@@ -155,4 +157,19 @@ public sealed class PresenceHubOptions
     /// A healthy node replies within milliseconds. A silent node may be dead, in which case its users are reconnecting to this node.
     /// </remarks>
     internal TimeSpan OpenConnectionsTimeout { get; set; } = TimeSpan.FromSeconds(1);
+
+    internal RequiredMetas RequiredMetas { get; } = new();
+
+    /// <summary>
+    /// Rejects a join or update with <see cref="PresenceErrorCode.InvalidMeta"/> unless its meta deserializes as
+    /// <typeparamref name="TMeta"/> with the tracker's JSON options. Applies to hubs, sockets and the HTTP API, after the authorizer has
+    /// added its fields. Direct calls to <see cref="Tracker"/> are not checked.
+    /// </summary>
+    /// <param name="topicPrefix">The start of the topics' names. Default: all topics. If several match, the longest prefix applies.</param>
+    public PresenceHubOptions RequireMeta<TMeta>(string topicPrefix = "")
+    {
+        ArgumentNullException.ThrowIfNull(topicPrefix);
+        RequiredMetas.Add(topicPrefix, typeof(TMeta));
+        return this;
+    }
 }

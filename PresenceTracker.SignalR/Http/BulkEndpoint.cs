@@ -29,7 +29,7 @@ internal static class BulkEndpoint
         string? lease,
         string? owner,
         Tracker tracker,
-        IPresenceAuthorizer authorizer,
+        AccessPolicy policy,
         HttpContext context
     )
     {
@@ -38,7 +38,7 @@ internal static class BulkEndpoint
         var outcome = new BulkOutcome();
         try
         {
-            await TrackItemsAsync(tracker, authorizer, leaseOwner, outcome, context);
+            await TrackItemsAsync(tracker, policy, leaseOwner, outcome, context);
             return outcome is { Accepted: 0, Failed: > 0 } ? AllRejected(outcome, context.Response) : TypedResults.Ok(outcome);
         }
         catch (Exception failure) when (Problems.IsReportable(failure))
@@ -74,7 +74,7 @@ internal static class BulkEndpoint
 
     private static async Task TrackItemsAsync(
         Tracker tracker,
-        IPresenceAuthorizer authorizer,
+        AccessPolicy policy,
         Owner leaseOwner,
         BulkOutcome outcome,
         HttpContext context
@@ -94,7 +94,7 @@ internal static class BulkEndpoint
 
                 try
                 {
-                    batch.Add(await StampAsync(request, tracker, authorizer, context));
+                    batch.Add(await StampAsync(request, tracker, policy, context));
                 }
                 catch (PresenceException refused)
                 {
@@ -117,15 +117,10 @@ internal static class BulkEndpoint
         await TrackBatchAsync(tracker, batch, outcome, context.RequestAborted);
     }
 
-    private static async ValueTask<TrackRequest> StampAsync(
-        TrackRequest request,
-        Tracker tracker,
-        IPresenceAuthorizer authorizer,
-        HttpContext context
-    )
+    private static async ValueTask<TrackRequest> StampAsync(TrackRequest request, Tracker tracker, AccessPolicy policy, HttpContext context)
     {
         Bans.Check(tracker, request.Topic, request.Key);
-        var meta = await authorizer.StampMetaAsync(
+        var meta = await policy.StampMetaAsync(
             HttpAccess.CallerOf(context),
             request.Topic,
             request.Key,

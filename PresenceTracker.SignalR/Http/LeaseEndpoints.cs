@@ -31,14 +31,14 @@ internal static class LeaseEndpoints
         string? lease,
         string? owner,
         Tracker tracker,
-        IPresenceAuthorizer authorizer,
+        AccessPolicy policy,
         HttpContext context
     )
     {
         var leaseOwner = LeaseOwner.Parse(lease, owner);
         var meta = await RequestBody.ReadMetaAsync(context, tracker.Settings.MetaBytesMax);
         Bans.Check(tracker, topic.Value, key.Value);
-        meta = await authorizer.StampMetaAsync(HttpAccess.CallerOf(context), topic.Value, key.Value, meta, context.RequestAborted);
+        meta = await policy.StampMetaAsync(HttpAccess.CallerOf(context), topic.Value, key.Value, meta, context.RequestAborted);
         var result = await tracker.TrackOrUpdateAsync(topic.Value, key.Value, leaseOwner, meta, cancellationToken: context.RequestAborted);
         return TypedResults.Ok(new TrackedRef(result.Ref!));
     }

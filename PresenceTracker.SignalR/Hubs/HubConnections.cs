@@ -64,7 +64,18 @@ internal sealed class HubConnections(
     }
 
     private (HubClient Client, string? UnsupportedProtocol) Find(HubCallerContext connection) =>
-        _connections.TryGetValue(connection.ConnectionId, out var found) ? found : throw Refusal.ConnectionClosed.ToHubException();
+        connection.ConnectionId is { } id && _connections.TryGetValue(id, out var found)
+            ? found
+            : throw WhyNotFound(connection).ToHubException();
+
+    // Every real connection can be aborted.
+    private static Refusal WhyNotFound(HubCallerContext connection) =>
+        connection.ConnectionAborted.CanBeCanceled
+            ? Refusal.ConnectionClosed
+            : Refusal.Invalid(
+                $"The {nameof(HubCallerContext)} does not belong to a SignalR connection. {nameof(HubPresence)} cannot use a mock. "
+                    + "To test a hub, start it in a TestServer and connect with a HubConnection."
+            );
 
     /// <returns>Null for SignalR's own JSON and MessagePack. Newtonsoft's protocol is also named json, but garbles our payloads.</returns>
     private static string? NameIfUnsupported(IHubProtocol protocol) =>

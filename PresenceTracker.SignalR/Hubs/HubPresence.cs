@@ -40,7 +40,7 @@ public sealed partial class HubPresence
     /// <summary>Joins the topic with a meta that is serialized from an object.</summary>
     /// <inheritdoc cref="JoinAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> JoinAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, Metas.From(meta), CallOrigin.Application));
+        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application));
 
     /// <summary>
     /// Adds the key to the topic's presence list, or replaces its meta, without sending anything to the client. Use it if your client has
@@ -60,7 +60,7 @@ public sealed partial class HubPresence
     /// </summary>
     /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> TrackAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, Metas.From(meta), CallOrigin.ServerTracking));
+        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.ServerTracking));
 
     /// <summary>
     /// Sends the client the topic's presence list and every later change, without adding the client to the list. Ends its presence in the
@@ -86,7 +86,7 @@ public sealed partial class HubPresence
 
     /// <inheritdoc cref="UpdateAsync(HubCallerContext, string, Meta)"/>
     public Task<string> UpdateAsync<TMeta>(HubCallerContext connection, string topic, TMeta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, Metas.From(meta), CallOrigin.Application));
+        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, _tracker.CreateMeta(meta), CallOrigin.Application));
 
     /// <summary>
     /// Ends the connection's presence in the topic immediately, and stops sending the client the topic's presence changes and messages.

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Feeds;
 
@@ -15,7 +14,9 @@ internal sealed partial class ConnectionPresences
     public Task SendAsync<TPayload>(string topic, string name, TPayload payload)
     {
         ArgumentNullException.ThrowIfNull(topic);
-        return SendAsync(topic, name, Serialize(payload), joinable: null, except: null);
+
+        // Serialized here and not by the tracker, because the rate limit needs the size first.
+        return SendAsync(topic, name, MessageCheck.Serialize(payload, _tracker.JsonSerializerOptions), joinable: null, except: null);
     }
 
     /// <summary>
@@ -99,18 +100,4 @@ internal sealed partial class ConnectionPresences
     /// <returns>Completes when no write of the topic's messages is in progress.</returns>
     private Task EndListenerAsync(string topic) =>
         _listeners?.TryRemove(topic, out var listener) == true ? listener.EndAsync() : Task.CompletedTask;
-
-    // Here and not in the tracker, because the rate limit needs the size first.
-    private static byte[] Serialize<TPayload>(TPayload payload)
-    {
-        try
-        {
-            return JsonSerializer.SerializeToUtf8Bytes(payload, ApplicationJson.Options);
-        }
-        catch (Exception unserializable)
-        {
-            var type = payload?.GetType() ?? typeof(TPayload);
-            throw new InvalidPayloadException($"a value of {type}", unserializable.GetBaseException().Message, nameof(payload));
-        }
-    }
 }

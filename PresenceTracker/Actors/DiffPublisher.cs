@@ -30,6 +30,9 @@ internal sealed class DiffPublisher : ReceiveActor
         Receive<Watch>(message => Begin(message.Subscription));
         Receive<Unwatch>(message => End(message.Subscription));
         Receive<ShardStaysDown>(Fail);
+
+        // This actor sends nothing to the others, so it needs no count. Its reply shows that all earlier diffs are published.
+        Receive<IdleProbe>(probe => probe.Reply(handledCount: 0));
     }
 
     private void Begin(Subscribed message)

@@ -64,6 +64,8 @@ internal sealed class NodeRuntime : INodeContext
 
     public TimeProvider Clock { get; }
 
+    public PresenceJsonSetup? Json { get; init; }
+
     public LastSeenTimes LastSeen { get; }
 
     /// <summary>One view for each shard.</summary>

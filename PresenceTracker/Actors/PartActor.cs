@@ -41,6 +41,8 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
 
     private static readonly ConcurrentDictionary<Type, bool> MessageTypes = new();
 
+    private long _handledCount;
+
     protected NodeRuntime Runtime { get; } = runtime;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -57,6 +59,18 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
 
     public virtual void Execute(object effect) =>
         throw new InvalidOperationException($"The {part} actor cannot run the effect {effect.GetType().Name}.");
+
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        if (message is IdleProbe probe)
+        {
+            probe.Reply(_handledCount);
+            return true;
+        }
+
+        _handledCount++;
+        return base.AroundReceive(receive, message);
+    }
 
     /// <summary>
     /// Whether the message may be passed to the part. A part throws for a message that it does not handle, which stops the node. So a

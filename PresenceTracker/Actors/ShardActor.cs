@@ -61,6 +61,8 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         switch (effect)
         {
             case ReplicationEffect.Publish(var batch):
+                Runtime.Json?.ApplyTo(batch.Diffs);
+
                 // Update the view first, so that a subscriber that receives a change can also read it.
                 var keys = _view.Publish(batch);
                 Tell(Part.Publisher, new PublisherMessages.ShardBatch(shard, batch, keys));

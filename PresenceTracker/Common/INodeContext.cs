@@ -10,6 +10,9 @@ internal interface INodeContext
 
     TimeProvider Clock { get; }
 
+    /// <summary>The application's JSON options; null for the defaults.</summary>
+    PresenceJsonSetup? Json { get; }
+
     /// <summary>Completes with the reason when the node has stopped.</summary>
     Task<string> Stopped { get; }
 

@@ -10,9 +10,9 @@ public static class Metas
     /// Serializes a value to a meta with the System.Text.Json web defaults. To support types that keep their data in fields, public fields
     /// are also serialized if the type has no settable properties.
     /// </summary>
+    /// <remarks>If your tracker has JSON options, call <c>Tracker.CreateMeta</c> instead, which applies them.</remarks>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
-    public static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options = null) =>
-        From(value, options ?? ApplicationJson.Options, nameof(value));
+    public static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options = null) => From(value, options, nameof(value));
 
     /// <summary>Parses JSON text as a meta.</summary>
     /// <exception cref="InvalidMetaException">The text is not a JSON object that is a valid meta.</exception>
@@ -24,7 +24,7 @@ public static class Metas
 
     /// <summary>
     /// Returns a copy of the meta with the fields of an object added, for example <c>meta.With(new { role = "host" })</c>. Existing fields
-    /// with the same names, ignoring case, are replaced.
+    /// with the same names, ignoring case, are replaced. The JSON options of the tracker that the meta came from apply.
     /// </summary>
     /// <exception cref="InvalidMetaException">
     /// The value does not serialize to a JSON object, or the merged result is not a valid meta.
@@ -32,7 +32,7 @@ public static class Metas
     public static Meta With<TFields>(this Meta meta, TFields fields)
     {
         var all = JsonNode.Parse(meta.Utf8.Span)!.AsObject();
-        var added = JsonNode.Parse(From(fields, nameof(fields)).Utf8.Span)!.AsObject();
+        var added = JsonNode.Parse(From(fields, meta.JsonOptions, nameof(fields)).Utf8.Span)!.AsObject();
 
         // Readers that ignore case, as System.Text.Json does on the web, could otherwise pick a client's "NAME" over the server's "name".
         var names = added.Select(member => member.Key).ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -46,14 +46,25 @@ public static class Metas
             all[name] = value?.DeepClone();
         }
 
-        return From(all);
+        return From(all).WithJsonOptions(meta.JsonOptions);
+    }
+
+    /// <summary>
+    /// Returns the presences whose metas match <typeparamref name="TMeta"/>, and skips the others. Use it for metas from clients, so that
+    /// one invalid meta cannot fail the whole list. The metas are deserialized during enumeration.
+    /// </summary>
+    public static IEnumerable<Presence<TMeta>> OfMeta<TMeta>(this IEnumerable<Presence> presences)
+    {
+        foreach (var presence in presences)
+        {
+            if (presence.Meta.TryAs<TMeta>(out var meta))
+                yield return new Presence<TMeta>(presence, meta);
+        }
     }
 
     /// <param name="parameter">The name of the public method's parameter that received the value, for the error message.</param>
-    internal static Meta From<TMeta>(TMeta value, string parameter) => From(value, ApplicationJson.Options, parameter);
-
-    private static Meta From<TMeta>(TMeta value, JsonSerializerOptions options, string parameter) =>
-        value as Meta ?? Parse(Serialize(value, options, parameter), parameter);
+    internal static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options, string parameter) =>
+        value as Meta ?? Parse(Serialize(value, options ?? ApplicationJson.Options, parameter), parameter);
 
     private static Meta Parse(ReadOnlySpan<byte> utf8, string parameter) =>
         Meta.TryParse(utf8, out var fault) ?? throw new InvalidMetaException(Excerpt.Of(utf8), fault!, parameter);

@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace PresenceTracker;
 
 /// <summary>Options for a <see cref="PresenceClient"/>.</summary>
@@ -25,6 +27,12 @@ public sealed class PresenceClientOptions
     /// <see cref="RefusedByClusterException"/> with the code <see cref="PresenceErrorCode.Unauthenticated"/>.
     /// </summary>
     public string? Token { get; set; }
+
+    /// <summary>
+    /// The options for reading and writing all typed metas, such as those of a source-generated context. They are
+    /// copied at startup. Default: the web defaults, which use camelCase.
+    /// </summary>
+    public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
     /// <summary>Additional settings in HOCON, for example <c>presence.tls</c>.</summary>
     public string? Hocon { get; set; }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using Akka.Configuration;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Configuration;
@@ -101,6 +102,12 @@ public sealed class PresenceTrackerOptions
     /// not apply to leases. Default: 3 seconds.
     /// </summary>
     public TimeSpan? LeaveGrace { get; set; }
+
+    /// <summary>
+    /// The options for reading and writing all typed metas and message payloads, such as those of a source-generated context. They are
+    /// copied at startup. Default: the web defaults, which use camelCase.
+    /// </summary>
+    public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
     /// <summary>The logger factory for the node. Default: the host's logging, or the console if there is no host.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }

@@ -21,6 +21,7 @@ internal sealed class GatewayActor : ReceiveActor
             Reply(sender => tracker.TrackOrUpdateAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta))
         );
         Receive<TrackerMessage.Update>(m => Reply(sender => tracker.UpdateAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender), m.Meta)));
+        Receive<ITypedWrite>(m => Reply(sender => m.WriteAsync(tracker, m.Owner ?? Owner.Actor(sender))));
         Receive<TrackerMessage.Untrack>(m => Reply(sender => tracker.UntrackAsync(m.Topic, m.Key, m.Owner ?? Owner.Actor(sender))));
         Receive<TrackerMessage.List>(m => Reply(_ => Task.FromResult(tracker.List(m.Topic))));
         Receive<TrackerMessage.Subscribe>(Subscribe);

@@ -27,6 +27,24 @@ public abstract record TrackerMessage
     /// <param name="Owner">Null means the sender.</param>
     public sealed record Update(string Topic, string Key, Meta Meta, Owner? Owner = null) : TrackerMessage;
 
+    /// <summary>Like <see cref="Track"/>, with a meta that is serialized with the tracker's JSON options.</summary>
+    public sealed record Track<TMeta>(string Topic, string Key, TMeta Meta, Owner? Owner = null) : TrackerMessage, ITypedWrite
+    {
+        Task<TrackResult> ITypedWrite.WriteAsync(Tracker tracker, Owner owner) => tracker.TrackAsync(Topic, Key, owner, Meta);
+    }
+
+    /// <summary>Like <see cref="TrackOrUpdate"/>, with a meta that is serialized with the tracker's JSON options.</summary>
+    public sealed record TrackOrUpdate<TMeta>(string Topic, string Key, TMeta Meta, Owner? Owner = null) : TrackerMessage, ITypedWrite
+    {
+        Task<TrackResult> ITypedWrite.WriteAsync(Tracker tracker, Owner owner) => tracker.TrackOrUpdateAsync(Topic, Key, owner, Meta);
+    }
+
+    /// <summary>Like <see cref="Update"/>, with a meta that is serialized with the tracker's JSON options.</summary>
+    public sealed record Update<TMeta>(string Topic, string Key, TMeta Meta, Owner? Owner = null) : TrackerMessage, ITypedWrite
+    {
+        Task<TrackResult> ITypedWrite.WriteAsync(Tracker tracker, Owner owner) => tracker.UpdateAsync(Topic, Key, owner, Meta);
+    }
+
     /// <summary>Removes a presence. The reply is a <see cref="TrackResult"/>.</summary>
     /// <param name="Owner">Null means the sender.</param>
     public sealed record Untrack(string Topic, string Key, Owner? Owner = null) : TrackerMessage;
@@ -51,7 +69,7 @@ public abstract record TrackerMessage
 
     /// <summary>Publishes a message to the topic's message subscribers on every node. There is no reply unless it fails.</summary>
     /// <param name="Name">The message name, such as <c>typing</c>.</param>
-    /// <param name="Payload">The payload, which is serialized to JSON.</param>
+    /// <param name="Payload">The payload, which is serialized with the tracker's JSON options.</param>
     /// <param name="Sender">Identifies the sender, for example by its key.</param>
     public sealed record Publish(string Topic, string Name, object? Payload = null, string? Sender = null) : TrackerMessage;
 

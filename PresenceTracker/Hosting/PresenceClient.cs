@@ -87,6 +87,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
             HoconDocument = HoconDocument.Parse(ClientConfig.Hocon, nameof(ClientConfig), []),
             Hocon = options.Hocon,
             Token = options.Token,
+            JsonSerializerOptions = options.JsonSerializerOptions,
         };
         if (ClientConfig.FaultsOf(options).AddRange(nodeOptions.Faults()) is { IsEmpty: false } faults)
         {
@@ -126,7 +127,9 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         string key,
         TMeta meta,
         CancellationToken cancellationToken = default
-    ) => await TrackOrUpdateAsync(topic, key, Metas.From(meta, nameof(meta)), cancellationToken).ConfigureAwait(false);
+    ) =>
+        await TrackOrUpdateAsync(topic, key, Metas.From(meta, PresenceJsonSetup.Of(_system)?.Options, nameof(meta)), cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>Immediately removes a presence that this program tracked.</summary>
     /// <exception cref="LimitExceededException">The topic or key is too long, or 10,000 calls are already pending.</exception>

@@ -131,7 +131,9 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         var config = configuration.Config;
         try
         {
-            var nodeSetup = new SystemSetup(configuration.Settings, options.AnswerWait);
+            var nodeSetup = ActorSystemSetup.Create(new SystemSetup(configuration.Settings, options.AnswerWait));
+            if (options.JsonSerializerOptions is { } json)
+                nodeSetup = nodeSetup.WithSetup(new PresenceJsonSetup(json));
             var system = options.TimeProvider is { } clock
                 ? TimeProviderScheduler.CreateSystem(clock, schedulerConfig =>
                     Create(schedulerConfig.WithFallback(config), configuration, nodeSetup, loggers)
@@ -156,7 +158,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         }
     }
 
-    private static ActorSystem Create(Config config, NodeConfiguration configuration, SystemSetup nodeSetup, ILoggerFactory? loggers)
+    private static ActorSystem Create(Config config, NodeConfiguration configuration, ActorSystemSetup nodeSetup, ILoggerFactory? loggers)
     {
         // By default, each DotNetty thread that has served a connection keeps a 16 MB buffer arena, which counts toward a container's
         // memory limit. DotNetty reads this variable on first use.
@@ -164,7 +166,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             Environment.SetEnvironmentVariable(HeapArenasVariable, "1");
 
         var logger = ConfigurationFactory.ParseString(loggers is null ? ConsoleLogger.Config : HostLogger.Config);
-        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config.WithFallback(logger)));
+        var setup = nodeSetup.WithSetup(BootstrapSetup.Create().WithConfig(config.WithFallback(logger)));
         var logging = loggers is null ? null : new LoggerFactorySetup(loggers);
         if (logging is not null)
         {
@@ -176,7 +178,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             setup = setup.WithSetup(tls.ToSetup());
         }
 
-        var system = ActorSystem.Create(PresenceTrackerOptions.SystemName, setup.WithSetup(nodeSetup));
+        var system = ActorSystem.Create(PresenceTrackerOptions.SystemName, setup);
         logging?.HasStarted = true;
         return system;
     }

@@ -70,6 +70,7 @@ public sealed class PresenceTrackerExtension : IExtension
         var runtime = new NodeRuntime(settings, new NodeId(address, NewIncarnation(system, settings)), new SchedulerClock(system.Scheduler))
         {
             Ports = new PeerPorts(HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config) },
+            Json = PresenceJsonSetup.Of(system),
             AnswerWait = nodeSetup.HasValue ? nodeSetup.Value.AnswerWait : LeaseActor.Options.AnswerWait,
         };
         runtime.Ports.DialFailed = error => runtime.Background.ReportFailure("port-probe", error);

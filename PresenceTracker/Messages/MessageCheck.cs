@@ -21,12 +21,12 @@ internal static class MessageCheck
     }
 
     /// <exception cref="InvalidPayloadException">The value does not serialize to JSON.</exception>
-    public static byte[] Serialize<TPayload>(TPayload payload)
+    public static byte[] Serialize<TPayload>(TPayload payload, JsonSerializerOptions options)
     {
         // Serialization runs the caller's getters and converters, which can throw any exception.
         try
         {
-            return JsonSerializer.SerializeToUtf8Bytes(payload, ApplicationJson.Options);
+            return JsonSerializer.SerializeToUtf8Bytes(payload, options);
         }
         catch (Exception unserializable)
         {

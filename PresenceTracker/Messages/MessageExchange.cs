@@ -112,7 +112,7 @@ internal sealed class MessageExchange
     /// <summary>Delivers a message to this node's subscribers, and counts the copies dropped because of full queues.</summary>
     public void Deliver(TopicMessage message)
     {
-        var dropped = Readers.Deliver(message);
+        var dropped = Readers.Deliver(message.WithJsonOptions(_node.Json?.Options ?? ApplicationJson.Options));
         if (dropped > 0)
             Metrics.MessagesUnread(dropped);
     }

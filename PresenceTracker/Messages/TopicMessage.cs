@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace PresenceTracker.Messages;
 
@@ -10,6 +12,9 @@ namespace PresenceTracker.Messages;
 /// <param name="sender">Identifies the sender, for example by its key. Optional.</param>
 public sealed class TopicMessage(string topic, string name, ReadOnlyMemory<byte> payload, string? sender = null)
 {
+    // The options of the tracker that delivered the message; null until then.
+    private JsonSerializerOptions? _jsonOptions;
+
     /// <summary>The topic that the message was published to.</summary>
     public string Topic { get; } = topic;
 
@@ -17,18 +22,32 @@ public sealed class TopicMessage(string topic, string name, ReadOnlyMemory<byte>
     public string Name { get; } = name;
 
     /// <summary>The content of the message, as UTF-8 encoded JSON.</summary>
+    [JsonConverter(typeof(PayloadJsonConverter))]
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
     /// <summary>The sender, as specified by the publisher; null if none was specified.</summary>
     public string? Sender { get; } = sender;
 
-    /// <summary>
-    /// Deserializes the payload as <typeparamref name="T"/> with the System.Text.Json web defaults. To support types that keep their data
-    /// in fields, public fields are also deserialized if the type has no settable properties.
-    /// </summary>
+    /// <summary>Deserializes the payload as <typeparamref name="T"/>.</summary>
+    /// <param name="options">
+    /// Default: the JSON options of the tracker that delivered the message, or else the System.Text.Json web defaults. If the type has no
+    /// settable properties, its public fields are set.
+    /// </param>
     /// <exception cref="JsonException">The JSON cannot be deserialized as <typeparamref name="T"/>.</exception>
     public T? As<T>(JsonSerializerOptions? options = null) =>
-        JsonSerializer.Deserialize<T>(Payload.Span, options ?? ApplicationJson.Options);
+        JsonSerializer.Deserialize<T>(Payload.Span, options ?? _jsonOptions ?? ApplicationJson.Options);
+
+    /// <summary>Deserializes the payload if possible. Prefer it to <see cref="As"/> for clients' messages, which can be any JSON.</summary>
+    /// <returns>False if the payload is null or does not match <typeparamref name="T"/>.</returns>
+    public bool TryAs<T>([NotNullWhen(true)] out T? payload) =>
+        UntrustedJson.TryRead(Payload.Span, _jsonOptions ?? ApplicationJson.Options, out payload);
 
     public override string ToString() => $"{Name} in {Topic}: {Encoding.UTF8.GetString(Payload.Span)}";
+
+    /// <returns>This instance, or a copy if a tracker with other options has already delivered it.</returns>
+    internal TopicMessage WithJsonOptions(JsonSerializerOptions options)
+    {
+        Interlocked.CompareExchange(ref _jsonOptions, options, null);
+        return _jsonOptions == options ? this : new TopicMessage(Topic, Name, Payload, Sender) { _jsonOptions = options };
+    }
 }

@@ -55,6 +55,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
     private static readonly ConditionalWeakTable<ExtendedActorSystem, KnownSenders> SendersBySystem = [];
 
     private readonly StrongBox<long> _refused = RefusedBySystem.GetValue(system, _ => new StrongBox<long>());
+    private readonly PresenceJsonSetup? _json = PresenceJsonSetup.Of(system);
 
     static PresenceSerializer()
     {
@@ -189,6 +190,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         try
         {
             var message = Decode(bytes, manifest);
+            _json?.ApplyTo(EventsForApplication(message));
             return message is Envelope envelope ? envelope with { Bytes = bytes.Length } : message;
         }
         catch (WireFormatException)
@@ -199,6 +201,15 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
     }
 
     internal static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+
+    // These events reach the application without passing through a shard, which applies the JSON options to all other presences.
+    private static ImmutableArray<PresenceEvent> EventsForApplication(object message) =>
+        message switch
+        {
+            PresenceNews news => news.Events,
+            ClientEnvelope { Message: ClientMessage.News news } => news.Events,
+            _ => [],
+        };
 
     // Akka.NET passes an empty manifest as null.
     private object Decode(byte[] bytes, string? manifest)

@@ -1,0 +1,95 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace PresenceTracker.Tests.Library.Api;
+
+/// <summary>Applications can test timeouts with a fake clock and without polling.</summary>
+public sealed class WaitForIdleTests : EdgeTest
+{
+    // A missed message would only fail some of the attempts.
+    private const int Attempts = 100;
+
+    private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly Tracker _tracker;
+
+    public WaitForIdleTests() =>
+        _tracker = DisposeAfterTest(
+            PresenceNode.StartInMemory(new PresenceTrackerOptions { TimeProvider = _time, Hocon = "akka.loglevel = OFF" })
+        ).Tracker;
+
+    [Fact]
+    public async Task A_lost_connection_is_listed_for_exactly_the_leave_grace()
+    {
+        for (var attempt = 0; attempt < Attempts; attempt++)
+        {
+            await _tracker.TrackAsync($"room:{attempt}", "ann", Owner.Connection("c1"));
+            _tracker.ConnectionLost("c1");
+            var lostAt = _time.GetUtcNow();
+
+            await AssertAnnLeavesAfterAsync(TimeSpan.FromSeconds(3));
+            Assert.Equal(lostAt, _tracker.LastSeen("ann"));
+        }
+    }
+
+    [Fact]
+    public async Task A_lease_expires_exactly_its_duration_after_the_last_renewal()
+    {
+        var duration = TimeSpan.FromSeconds(30);
+        for (var attempt = 0; attempt < Attempts; attempt++)
+        {
+            await _tracker.TrackAsync($"room:{attempt}", "ann", Owner.Lease(duration, "backend"));
+            await AdvanceAsync(duration / 2);
+            await _tracker.TrackAsync($"room:{attempt}", "ann", Owner.Lease(duration, "backend"));
+
+            await AssertAnnLeavesAfterAsync(duration);
+        }
+    }
+
+    [Fact]
+    public async Task One_large_step_ends_thousands_of_presences_with_different_deadlines_and_a_ban()
+    {
+        await _tracker.TrackManyAsync([
+            .. Enumerable
+                .Range(1, 6_000)
+                .Select(i => new TrackRequest(
+                    Room,
+                    $"user{i}",
+                    i % 2 == 0 ? Owner.Connection("c1") : Owner.Lease(TimeSpan.FromSeconds(i), "backend"),
+                    Meta.Empty,
+                    TimeSpan.FromSeconds(i)
+                )),
+        ]);
+        await _tracker.BanAsync("bob", TimeSpan.FromMinutes(10), "spam").InTime();
+        _tracker.ConnectionLost("c1");
+
+        await AdvanceAsync(TimeSpan.FromHours(2));
+
+        Assert.Equal(0, _tracker.Count(Room).Keys);
+        Assert.Null(_tracker.FindBan(Room, "bob"));
+    }
+
+    [Fact]
+    public async Task Waiting_on_a_stopped_tracker_throws()
+    {
+        await _tracker.Ready.InTime();
+        await _tracker.LeaveAsync().InTime();
+
+        await Assert.ThrowsAsync<TrackerStoppedException>(() => _tracker.WaitForIdleAsync().InTime());
+    }
+
+    private async Task AssertAnnLeavesAfterAsync(TimeSpan duration)
+    {
+        await AdvanceAsync(duration - Millisecond);
+        Assert.True(_tracker.IsOnline("ann"));
+        await AdvanceAsync(Millisecond);
+        Assert.False(_tracker.IsOnline("ann"));
+    }
+
+    private async Task AdvanceAsync(TimeSpan duration)
+    {
+        await _tracker.WaitForIdleAsync().InTime();
+        _time.Advance(duration);
+        await _tracker.WaitForIdleAsync().InTime();
+    }
+}

@@ -1,0 +1,60 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Akka.Actor.Setup;
+
+namespace PresenceTracker;
+
+/// <summary>
+/// Sets the JSON options for metas and message payloads in an actor system that you create. Add it to the system's
+/// <see cref="ActorSystemSetup"/>.
+/// </summary>
+public sealed class PresenceJsonSetup : Setup
+{
+    /// <param name="options">They are copied. Types that their source-generated context does not list use reflection.</param>
+    public PresenceJsonSetup(JsonSerializerOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        Options = new JsonSerializerOptions(options)
+        {
+            TypeInfoResolver = JsonTypeInfoResolver.Combine(options.TypeInfoResolver, ApplicationJson.Options.TypeInfoResolver),
+
+            // Indentation would count toward the size limits, and be sent to every node and client.
+            WriteIndented = false,
+        };
+        Options.MakeReadOnly();
+    }
+
+    internal JsonSerializerOptions Options { get; }
+
+    /// <returns>Null if the system uses the default options.</returns>
+    internal static PresenceJsonSetup? Of(ActorSystem system) =>
+        system.Settings.Setup.Get<PresenceJsonSetup>() is { HasValue: true } setup ? setup.Value : null;
+
+    /// <summary>Applies the options to every presence that the diffs add to their topics.</summary>
+    internal void ApplyTo(ImmutableArray<TopicDiff> diffs)
+    {
+        foreach (var diff in diffs)
+        {
+            ApplyTo(diff.Events);
+            foreach (var presence in diff.Exchanged)
+                ApplyTo(presence);
+        }
+    }
+
+    internal void ApplyTo(ImmutableArray<PresenceEvent> events)
+    {
+        foreach (var change in events)
+        {
+            ApplyTo(change.Presence);
+            if (change.Previous is { } previous)
+                ApplyTo(previous);
+        }
+    }
+
+    private void ApplyTo(Presence presence)
+    {
+        // The tracker's own metas have the same format on every node, whatever the application's options are.
+        if (presence.Topic is not (ReservedTopics.Bans or ReservedTopics.Handlers))
+            presence.UseJsonOptions(Options);
+    }
+}
