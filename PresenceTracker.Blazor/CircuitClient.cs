@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Security.Claims;
 using Microsoft.AspNetCore.Components.Authorization;
+using PresenceTracker.Errors;
 using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Blazor;
@@ -33,6 +35,9 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
 
     public PresenceCaller Caller => _caller;
 
+    /// <summary>The keys that the page must not show. Usable after a component has subscribed, until its grant is revoked.</summary>
+    public HiddenKeysSource HiddenKeys { get; private set; } = new();
+
     /// <summary>Authorizes a subscription, and stores it as a grant. It replaces the previous grant of the same <c>holder</c>.</summary>
     /// <param name="key">The key that joins; null to only read.</param>
     /// <returns>Null if the subscription is allowed.</returns>
@@ -47,7 +52,10 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
             session.FollowKey(key);
         var epoch = session.Epoch;
         _grants[holder] = grant;
-        if (await session.CheckAsync(grant).ConfigureAwait(false) is { } refusal)
+        var refusal = await session.CheckAsync(grant).ConfigureAwait(false);
+        if (IsReader(holder))
+            refusal ??= await TryLoadHiddenKeysAsync(session).ConfigureAwait(false);
+        if (refusal is not null)
         {
             _grants.TryRemove(KeyValuePair.Create(holder, grant));
             return refusal;
@@ -71,6 +79,13 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
 
     public void Unsubscribe(object holder) => _grants.TryRemove(holder, out _);
 
+    public bool TryEndReads(Refusal reason)
+    {
+        foreach (var (_, grant) in _grants.Where(entry => IsReader(entry.Key)))
+            sessions.Background.Observe(nameof(CircuitClient), grant.RevokeAsync(reason));
+        return true;
+    }
+
     public Task CloseAsync(Refusal reason)
     {
         lock (_gate)
@@ -89,6 +104,22 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
             _isDisposed = true;
             _session?.Dispose();
             users?.AuthenticationStateChanged -= OnUserChanged;
+        }
+    }
+
+    // A CircuitTopic only lists the page's user. Every other holder is a component that shows presences.
+    private static bool IsReader(object holder) => holder is not CircuitTopic;
+
+    private async Task<Refusal?> TryLoadHiddenKeysAsync(ClientSession session)
+    {
+        try
+        {
+            HiddenKeys = await session.LoadHiddenKeysAsync().ConfigureAwait(false);
+            return null;
+        }
+        catch (PresenceException failure)
+        {
+            return Refusal.Of(failure);
         }
     }
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
 using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
+using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.Blazor;
@@ -27,6 +28,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private static readonly TimeSpan RenderIntervalMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RenderIntervalMax = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RenderIntervalPerKey = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1);
 
     private CancellationTokenSource? _end;
     private (string Topic, string? Key)? _watched;
@@ -102,7 +104,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         if (_watched != watched)
             await WatchAsync(watched);
         else if (_room is not null)
-            _room = Tracker.List(Topic);
+            _room = ListVisible(Topic);
 
         // The parameters changed or the component was disposed during the await.
         if (_watched != watched)
@@ -155,6 +157,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
                 Unfollow();
                 Circuit.Client.Unsubscribe(this);
                 (_room, _removalReason) = (null, TextOf(Circuit.TextOf(revoked, watched.Topic, watched.Key)));
+                RetryIfTemporary(revoked, watched);
                 StateHasChanged();
             }));
         if (end.IsCancellationRequested)
@@ -162,11 +165,33 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
         _removalReason = refusal?.Message;
         if (refusal is not null)
+        {
+            RetryIfTemporary(refusal, watched);
             return;
+        }
 
-        _room = Tracker.List(watched.Topic);
+        _room = ListVisible(watched.Topic);
         if (RendererInfo.IsInteractive)
             Circuit.Background.Observe(nameof(PresenceList), FollowAsync(watched.Topic, end));
+    }
+
+    private TopicView ListVisible(string topic) => Circuit.Client.HiddenKeys.Current.Filter(Tracker.List(topic));
+
+    private void RetryIfTemporary(Refusal refusal, (string Topic, string? Key) watched)
+    {
+        if (refusal.Code == PresenceErrorCode.Unavailable && RendererInfo.IsInteractive)
+            Circuit.Background.Observe(nameof(PresenceList), RetryAsync((_end ??= new CancellationTokenSource()).Token));
+
+        async Task RetryAsync(CancellationToken end)
+        {
+            // Jittered, because an authorizer that fails does so for many pages at once.
+            await Task.Delay(RetryDelayMin * (1 + (2 * Random.Shared.NextDouble())), CancellationToken.None);
+            if (!end.IsCancellationRequested)
+            {
+                await WatchAsync(watched);
+                StateHasChanged();
+            }
+        }
     }
 
     private static string TextOf(string reason) => reason.Length == 0 ? "removed" : reason;
@@ -235,14 +260,13 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         {
             await using var subscriber = new PageSubscriber(await AcquireFeedAsync(topic, end));
             subscriber.Start();
-            var shown = await ShowAsync(topic, end);
-            await foreach (var state in subscriber.States.ReadAllAsync(end))
+            var hiddenKeys = Circuit.Client.HiddenKeys;
+            var changes = hiddenKeys.MergeWith(subscriber.States.ReadAllAsync(end), hiddenKeys.Current, end);
+            await ShowChangesAsync(topic, end);
+            await foreach (var _ in changes)
             {
-                if (state.Version > shown.Version)
-                {
-                    shown = await ShowAsync(topic, end);
+                if (await ShowChangesAsync(topic, end) is { } shown)
                     await Task.Delay(RenderIntervalOf(shown), end);
-                }
             }
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
@@ -275,19 +299,28 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
     }
 
-    private async Task<TopicView> ShowAsync(string topic, CancellationToken end)
+    /// <returns>The rendered list; null if nothing has changed for this user.</returns>
+    private async Task<TopicView?> ShowChangesAsync(string topic, CancellationToken end)
     {
-        var room = Tracker.List(topic);
+        TopicView? shown = null;
         await InvokeAsync(() =>
         {
-            if (!end.IsCancellationRequested)
+            if (!end.IsCancellationRequested && ListVisible(topic) is var room && !IsDisplayed(room))
             {
-                _room = room;
+                shown = _room = room;
                 StateHasChanged();
             }
         });
-        return room;
+        return shown;
     }
+
+    // Even an identical render sends the browser a message, which would reveal that a hidden user is active.
+    private bool IsDisplayed(TopicView room) =>
+        room == _room
+        || (
+            room.MetaCount == _room!.MetaCount
+            && (room.MetaCount == 0 || (!Circuit.Client.HiddenKeys.Current.IsEmpty && TopicDiff.Between(_room, room).Events.IsEmpty))
+        );
 
     private void ShowRemoval(string topic, string reason) =>
         Circuit.Background.Observe(

@@ -20,6 +20,9 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
 
     public ulong SinceVersion => sinceVersion;
 
+    /// <summary>Whether these changes were filtered for one subscriber, and so are not shared.</summary>
+    public bool IsPrivate { get; private init; }
+
     public IEnumerable<PresenceEvent> Events => diffs.SelectMany(diff => diff.Events);
 
     /// <summary>A single diff, without the changes that cancel out.</summary>
@@ -32,6 +35,34 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
     /// <summary>The keys that entered or left the topic, in order.</summary>
     public KeyTransition[] Keys => _forms.GetOrAdd((int)Form.Keys, diffs, static all => all.SelectMany(KeyTransition.AllIn).ToArray());
 
+    /// <returns>This object, with its shared encodings, if no hidden key has changed.</returns>
+    public FeedChanges Without(HiddenKeys hidden) => hidden.IsEmpty || !Affects(hidden) ? this : Filter(hidden);
+
+    private bool Affects(HiddenKeys hidden)
+    {
+        foreach (var diff in diffs)
+        {
+            foreach (var change in diff.Events)
+            {
+                if (hidden.Contains(change.Presence.Key))
+                    return true;
+            }
+        }
+
+        return false;
+    }
+
+    private FeedChanges Filter(HiddenKeys hidden)
+    {
+        var visible = diffs.ConvertAll(diff =>
+            diff with
+            {
+                Events = diff.Events.RemoveAll(change => hidden.Contains(change.Presence.Key)),
+            }
+        );
+        return new FeedChanges(batch, sinceVersion, visible) { IsPrivate = true };
+    }
+
     private EncodedDiff[] EncodeMerged() => [Encode(batch.After, diffs is [var only] ? only.Events : Events.ToList())];
 
     private EncodedDiff[] EncodeSeparately() => [.. diffs.Select(diff => Encode(diff.After, diff.Events))];
@@ -40,7 +71,11 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
     {
         var message = FeedMessage.Diff(after, events, batch.Fields);
         if (message is not null)
+        {
+            message.IsPrivate = IsPrivate;
             batch.Metrics.Encoded(message);
+        }
+
         return new EncodedDiff(after, message);
     }
 }

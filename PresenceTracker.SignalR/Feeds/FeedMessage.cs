@@ -35,9 +35,6 @@ internal sealed class FeedMessage : SharedPayload
     /// <summary>The topic snapshot in a state message; null for other messages.</summary>
     public TopicView? View { get; private init; }
 
-    /// <summary>The version of the topic after a state or a diff.</summary>
-    public ulong Version { get; private init; }
-
     /// <summary>Encodes a <see cref="ChunkedState"/>; null for other messages.</summary>
     public Func<MetaExtras, IEnumerable<ReadOnlyMemory<byte>>>? Chunks { get; private init; }
 
@@ -61,17 +58,11 @@ internal sealed class FeedMessage : SharedPayload
         )
         {
             View = view,
-            Version = view.Version,
         };
 
     /// <summary>A state that is encoded as each client reads it. Its <see cref="Payload"/> is empty.</summary>
     public static FeedMessage ChunkedState(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
-        new(StateName, view.Topic, PresencePayload.Empty)
-        {
-            View = view,
-            Version = view.Version,
-            Chunks = extras => PhoenixJson.StateChunks(view, extras, fields),
-        };
+        new(StateName, view.Topic, PresencePayload.Empty) { View = view, Chunks = extras => PhoenixJson.StateChunks(view, extras, fields) };
 
     /// <param name="fields">The enricher's fields, by key.</param>
     /// <returns>Null if the changes cancel out.</returns>
@@ -85,10 +76,7 @@ internal sealed class FeedMessage : SharedPayload
                 after.Topic,
                 (extras, escapeKeys) => PresencePayload.Diff(diff, fields, extras, escapeKeys),
                 diff.HasKey(PrototypeNames.NeedsEscaping)
-            )
-            {
-                Version = after.Version,
-            };
+            );
     }
 
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));

@@ -16,4 +16,11 @@ internal sealed class FeedSnapshot(TopicView view, IReadOnlyDictionary<string, M
     /// <summary>The state for a client that can receive a large one in chunks.</summary>
     public FeedMessage StreamedState =>
         field ??= PhoenixJson.EstimateBytes(view) > PhoenixJson.BufferedStateBytesMax ? FeedMessage.ChunkedState(view, fields) : State;
+
+    /// <summary>Returns a snapshot for one client, with an encoding of its own.</summary>
+    public FeedSnapshot Without(HiddenKeys hidden)
+    {
+        var visible = hidden.Filter(view);
+        return new FeedSnapshot(visible, fields, () => FeedMessage.State(visible, fields));
+    }
 }

@@ -34,6 +34,9 @@ internal sealed class HiddenKeys : IReadOnlyCollection<string>
             ? topic.After(present.SelectMany(key => topic.GetByKey(key)).Select(gone => PresenceEvent.Left(gone, LeaveReason.Unobserved)))!
             : topic;
 
+    /// <summary>Returns those of the keys that are not hidden.</summary>
+    public IReadOnlyList<string> Filter(IReadOnlyList<string> keys) => IsEmpty ? keys : [.. keys.Where(key => !Contains(key))];
+
     /// <summary>Counts the keys and presences that the viewer sees.</summary>
     public TopicCount CountVisible(TopicView topic)
     {

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>Holds the current hidden keys of one client, and notifies its subscriptions of a change. Thread-safe.</summary>
@@ -5,6 +7,7 @@ internal sealed class HiddenKeysSource
 {
     private readonly Lock _gate = new();
     private volatile HiddenKeys? _current;
+    private TaskCompletionSource? _nextChange;
     private int _sequence;
 
     /// <summary>Raised on any thread after <see cref="Current"/> has changed. Handlers must not block or throw.</summary>
@@ -27,8 +30,56 @@ internal sealed class HiddenKeysSource
                 return;
 
             _current = keys;
+            _nextChange?.SetResult();
+            _nextChange = null;
         }
 
-        Changed?.Invoke();
+        // Suppress the execution context, so that the work that handlers start, such as calling the enricher, does not run as this client.
+        using (ExecutionContext.SuppressFlow())
+            Changed?.Invoke();
+    }
+
+    /// <summary>Yields each item with the hidden keys that apply to it. A change of those keys is yielded with a null item.</summary>
+    /// <param name="hidden">The hidden keys that the reader has applied so far.</param>
+    public async IAsyncEnumerable<(T? Item, HiddenKeys Hidden)> MergeWith<T>(
+        IAsyncEnumerable<T> items,
+        HiddenKeys hidden,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+        where T : class
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await using var reader = items.GetAsyncEnumerator(end.Token);
+        var next = reader.MoveNextAsync().AsTask();
+        try
+        {
+            while (true)
+            {
+                await Task.WhenAny(next, WhenChangedFrom(hidden));
+                if (hidden != Current)
+                {
+                    yield return (null, hidden = Current);
+                    continue;
+                }
+
+                if (!await next)
+                    yield break;
+
+                yield return (reader.Current, hidden);
+                next = reader.MoveNextAsync().AsTask();
+            }
+        }
+        finally
+        {
+            // An enumerator must not be disposed while it is still waiting.
+            await end.CancelAsync();
+            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private Task WhenChangedFrom(HiddenKeys hidden)
+    {
+        lock (_gate)
+            return hidden == _current ? (_nextChange ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
     }
 }

@@ -3,7 +3,8 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>Sends one connection which of its keys are online, and then each change once the previous one has been written.</summary>
-internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys, PresenceSource source) : IAsyncDisposable
+internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys, PresenceSource source, HiddenKeysSource hiddenKeys)
+    : IAsyncDisposable
 {
     private readonly CancellationTokenSource _end = new();
     private KeySubscription? _subscription;
@@ -22,6 +23,11 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
         await (_subscription?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
+    private static KeyDiff Without(KeyDiff diff, HiddenKeys hidden) => new(hidden.Filter(diff.CameOnline), hidden.Filter(diff.WentOffline));
+
+    private static KeyDiff Between(IReadOnlyList<string> before, IReadOnlyList<string> after) =>
+        new([.. after.Except(before)], [.. before.Except(after)]);
+
     private async Task SendAsync()
     {
         try
@@ -32,13 +38,17 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
                 await SubscribeAsync();
             }
 
-            await source.SendAsync(FeedMessage.KeysState(_subscription!.TakeSnapshot()));
-            await foreach (var diff in _subscription.Diffs(_end.Token))
+            var (online, applied) = (_subscription!.TakeSnapshot(), hiddenKeys.Current);
+            await source.SendAsync(FeedMessage.KeysState(applied.Filter(online)));
+            await foreach (var (diff, hidden) in hiddenKeys.MergeWith(_subscription.Diffs(), applied, _end.Token))
             {
                 if (_end.IsCancellationRequested)
                     return;
 
-                await source.SendAsync(FeedMessage.KeysDiff(diff));
+                var visible = diff is null ? Between(applied.Filter(online), hidden.Filter(online)) : Without(diff, hidden);
+                (online, applied) = (diff is null ? online : _subscription.ReaderState, hidden);
+                if (visible.CameOnline.Count + visible.WentOffline.Count > 0)
+                    await source.SendAsync(FeedMessage.KeysDiff(visible));
             }
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)

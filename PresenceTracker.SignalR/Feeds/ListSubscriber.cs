@@ -6,14 +6,10 @@ namespace PresenceTracker.SignalR.Feeds;
 /// Sends a client the whole list of a topic: its state, and then diffs. When too many diffs or bytes wait for the client, it skips changes,
 /// and catches up with a single diff after the client has read what is queued. Thread-safe.
 /// </summary>
-internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox) : FeedSubscriber(feed)
+internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox, HiddenKeysSource hiddenKeys)
+    : DiffSubscriber(feed, hiddenKeys)
 {
-    private readonly Lock _gate = new();
     private readonly PresenceSource _source = new(client, outbox, feed.Metrics);
-
-    // The topic as the client will have it after reading what is queued.
-    private TopicView? _seen;
-    private bool _isBehind;
 
     public override bool NeedsPayloads => true;
 
@@ -23,80 +19,91 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox)
     /// <summary>How many diffs can wait for the client. Subscribers share them, so this bounds what a topic keeps in memory.</summary>
     protected virtual int QueuedMax => 64;
 
-    public override void OnSnapshot(FeedSnapshot snapshot)
-    {
-        var state = StateOf(snapshot);
-        lock (_gate)
-        {
-            _seen = state.View!;
-            _source.Outbox.TrySend(_source, state);
-            if (_seen.Version < Feed.View.Version)
-                FallBehind();
-        }
-    }
-
-    public override void OnBatch(FeedBatch batch)
-    {
-        lock (_gate)
-        {
-            if (IsEnded || _isBehind || batch.Since(_seen!) is not { } changes)
-                return;
-
-            foreach (var (after, message) in IsBatched ? changes.Merged : changes.Separate)
-            {
-                if (message is not null && (Queued == QueuedMax || !_source.Outbox.TrySend(_source, message)))
-                {
-                    OnLagged();
-                    FallBehind();
-                    return;
-                }
-
-                _seen = after;
-            }
-        }
-    }
-
     public override void OnFeedFailed() => _source.Abort();
 
     protected virtual FeedMessage StateOf(FeedSnapshot snapshot) => snapshot.State;
 
     protected virtual void OnLagged() => Feed.Metrics.Lagged();
 
-    protected override Task StopAsync() => _source.EndAsync();
-
-    private void FallBehind()
+    protected override TopicView SendSnapshot(FeedSnapshot snapshot, HiddenKeys hidden)
     {
-        _isBehind = true;
-        if (_source.Outbox.AddPlaceholder(_source) is { } placeholder)
-            _ = CatchUpAsync(placeholder);
+        // The shared state can show an earlier version than the snapshot, so both are checked.
+        if (!hidden.PresentIn(snapshot.View).Any() && StateOf(snapshot) is var shared && !hidden.PresentIn(shared.View!).Any())
+        {
+            _source.Outbox.TrySend(_source, shared);
+            return shared.View!;
+        }
+
+        _ = SendPrivateAsync(() =>
+        {
+            var visible = snapshot.Without(hidden);
+            return Task.FromResult(new PrivatePayload(visible.View, () => StateOf(visible)));
+        });
+        return snapshot.View;
     }
 
-    private async Task CatchUpAsync(OutboxEntry placeholder)
+    protected override bool TrySendChanges(FeedChanges changes, ref TopicView seen)
     {
-        var (writer, finished) = (_source.Outbox, placeholder.Finished!.Task);
+        // A large private diff is sent as a catch-up, which waits for memory.
+        if (changes.IsPrivate && PhoenixJson.EstimateBytes(changes.Events.Select(change => change.Presence)) > SharedPayload.LargeBytes)
+            return false;
+
+        foreach (var (after, message) in IsBatched ? changes.Merged : changes.Separate)
+        {
+            if (message is not null && (Queued == QueuedMax || !_source.Outbox.TrySend(_source, message)))
+            {
+                OnLagged();
+                return false;
+            }
+
+            seen = after;
+        }
+
+        return true;
+    }
+
+    protected override void ScheduleCatchUp() =>
+        _ = SendPrivateAsync(async () =>
+        {
+            var missed = CatchUp();
+            var presences = missed.Events.Select(change => change.Presence);
+            var fields = await Feed.EnrichAsync(presences.Select(presence => presence.Key));
+            return new PrivatePayload(presences, () => FeedMessage.Diff(missed.After, missed.Events, fields));
+        });
+
+    protected override Task StopSendingAsync() => _source.EndAsync();
+
+    /// <summary>
+    /// Queues a payload that no other client shares. It is prepared after the client has read what is queued before it, and a large one is
+    /// not encoded until the node has memory for it.
+    /// </summary>
+    private async Task SendPrivateAsync(Func<Task<PrivatePayload>> prepare)
+    {
+        var writer = _source.Outbox;
+        if (writer.AddPlaceholder(_source) is not { } placeholder)
+            return;
+
+        var finished = placeholder.Finished!.Task;
         try
         {
             await placeholder.Reached!.Task.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             if (finished.IsCompleted)
                 return;
 
-            var missed = SkipToCurrentView();
-            var fields = await Feed.EnrichAsync(missed.Events.Select(change => change.Presence.Key));
-
-            // This diff is not shared, so a large one is not encoded until the node has memory for it.
-            var bytes = PhoenixJson.EstimateBytes(missed.Events.Select(change => change.Presence));
+            var payload = await prepare();
+            var bytes = PhoenixJson.EstimateBytes(payload.Presences);
             using var memory = bytes > SharedPayload.LargeBytes ? writer.Budget.CatchUps.Reserve(writer, Feed.Topic, bytes) : null;
             if (memory is not null && await Task.WhenAny(finished, memory.Task) == finished)
                 return;
 
-            var diff = FeedMessage.Diff(missed.After, missed.Events, fields);
-            if (diff is not null)
+            var message = payload.Encode();
+            if (message is not null)
             {
-                diff.TryClaimReservation();
-                Feed.Metrics.Encoded(diff);
+                message.TryClaimReservation();
+                Feed.Metrics.Encoded(message);
             }
 
-            writer.Fill(placeholder, diff);
+            writer.Fill(placeholder, message);
             await finished;
         }
         catch (Exception failure)
@@ -105,17 +112,6 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox)
         }
     }
 
-    // The feed sets its view before it delivers the batch, so no change is lost. Later diffs queue up after the placeholder.
-    private TopicDiff SkipToCurrentView()
-    {
-        TopicView before;
-        TopicView after;
-        lock (_gate)
-        {
-            (before, after) = (_seen!, Feed.View);
-            (_seen, _isBehind) = (after, false);
-        }
-
-        return TopicDiff.Between(before, after);
-    }
+    /// <param name="Encode">Returns null if there is nothing to send.</param>
+    private sealed record PrivatePayload(IEnumerable<Presence> Presences, Func<FeedMessage?> Encode);
 }

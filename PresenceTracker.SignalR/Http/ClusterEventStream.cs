@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using PresenceTracker.Handlers;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 using PresenceTracker.Subscriptions;
 
@@ -28,6 +29,10 @@ internal sealed class ClusterEventStream(
 
     private readonly HashSet<string> _skippedWhileBanned = new(StringComparer.Ordinal);
 
+    // The events that have been written lead to these topics, without these keys.
+    private readonly IEnumerable<TopicView>[] _topicsByShard = events.TopicsByShard();
+    private HiddenKeys _hidden = client.Session.HiddenKeys.Current;
+
     public Task ExecuteAsync(HttpContext httpContext) => EventStream.ServeAsync(httpContext, client, slots, async (writer, end) =>
         {
             await using (events)
@@ -36,8 +41,8 @@ internal sealed class ClusterEventStream(
                 await WriteSnapshotAsync(writer, end.Token);
                 await writer.WriteAsync("event: synced\ndata: {}\n\n"u8.ToArray(), end.Token);
                 await writer.WriteAllAsync(
-                    events.Events(end.Token),
-                    item => WriteEventAsync(writer, item.Change, item.Key, end.Token),
+                    client.Session.HiddenKeys.MergeWith(events.Batches(), _hidden),
+                    next => WriteEventsAsync(writer, next.Item is { } batch ? Apply(batch) : Apply(next.Hidden), end.Token),
                     end
                 );
             }
@@ -47,9 +52,9 @@ internal sealed class ClusterEventStream(
     private async Task WriteSnapshotAsync(EventStreamWriter writer, CancellationToken end)
     {
         var frames = new ArrayBufferWriter<byte>();
-        foreach (var topic in events.TakeSnapshot())
+        foreach (var topic in events.TakeSnapshot().Select(_hidden.Filter))
         {
-            if (!await MayReceiveAsync(topic.Topic, end))
+            if (topic.KeyCount == 0 || !await MayReceiveAsync(topic.Topic, end))
                 continue;
 
             foreach (var presence in topic)
@@ -66,14 +71,39 @@ internal sealed class ClusterEventStream(
         await writer.WriteAsync(frames.WrittenMemory, end);
     }
 
-    private async Task WriteEventAsync(EventStreamWriter writer, PresenceEvent change, KeyChange key, CancellationToken end)
+    private IEnumerable<HandlerEvent> Apply(EventBatch batch)
     {
-        if (!await MayReceiveAsync(change.Presence.Topic, end))
-            return;
+        _topicsByShard[batch.Shard] = batch.Topics;
+        return batch.Events.Where(item => !_hidden.Contains(item.Change.Presence.Key));
+    }
 
-        var frame = new ArrayBufferWriter<byte>();
-        Write(frame, change, key, name: null);
-        await writer.WriteAsync(frame.WrittenMemory, end);
+    /// <returns>An ordinary leave for each presence that is hidden from now on, and a join for each that no longer is.</returns>
+    private IEnumerable<HandlerEvent> Apply(HiddenKeys hidden)
+    {
+        var (previous, now) = (_hidden, client.Session.Registry.Time.GetUtcNow());
+        _hidden = hidden;
+        return from topic in _topicsByShard.SelectMany(topics => topics)
+            let before = previous.Filter(topic)
+            let after = hidden.Filter(topic)
+            where before != after
+            from item in HandlerEvent.Of(TopicDiff.Between(before, after), now)
+            select item with
+            {
+                Change = item.Change with { Reason = LeaveReason.Untracked },
+            };
+    }
+
+    private async Task WriteEventsAsync(EventStreamWriter writer, IEnumerable<HandlerEvent> items, CancellationToken end)
+    {
+        foreach (var (change, key) in items)
+        {
+            if (!await MayReceiveAsync(change.Presence.Topic, end))
+                continue;
+
+            var frame = new ArrayBufferWriter<byte>();
+            Write(frame, change, key, name: null);
+            await writer.WriteAsync(frame.WrittenMemory, end);
+        }
     }
 
     private async ValueTask<bool> MayReceiveAsync(string topic, CancellationToken end)

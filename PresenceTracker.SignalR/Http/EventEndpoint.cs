@@ -45,6 +45,9 @@ internal static class EventEndpoint
             return new EventStreamRetry(tracker.WhyNotReady is { } why ? Refusal.NotReady with { Message = why } : Refusal.Stopping);
         }
 
+        if (await client.TryLoadHiddenKeysAsync() is { } retry)
+            return retry;
+
         return await slots.OpenAsync(async () =>
             new ClusterEventStream(
                 await tracker.SubscribeEventsAsync(prefix ?? "", context.RequestAborted),

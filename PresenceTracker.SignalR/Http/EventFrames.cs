@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
@@ -11,10 +10,15 @@ internal static class EventFrames
 {
     public static ReadOnlyMemory<byte> KeepAlive { get; } = ": keep-alive\n\n"u8.ToArray();
 
-    /// <summary>Returns the pieces of a state or diff event. Streams with the same extras share an event that has one piece.</summary>
+    /// <summary>Returns the start of a state or diff event, up to its data.</summary>
+    /// <param name="id">Counts the events of one stream. The topic's version would reveal the activity of hidden users.</param>
+    public static string PresenceHead(FeedMessage message, long id) =>
+        string.Create(CultureInfo.InvariantCulture, $"{(message.IsState ? "retry: 1000\n" : "")}event: {message.Name}\nid: {id}\ndata: ");
+
+    /// <summary>Returns the pieces that follow <see cref="PresenceHead"/>. Streams with the same extras share a single piece.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> Presence(FeedMessage message, MetaExtras extras) =>
         message.Chunks is { } chunks
-            ? chunks(extras).Prepend(HeadOf(message)).Append("\n\n"u8.ToArray())
+            ? chunks(extras).Append("\n\n"u8.ToArray())
             : [message.Encoded(FeedFormat.EventStream + (int)extras, Encode)];
 
     /// <summary>
@@ -27,13 +31,5 @@ internal static class EventFrames
     public static byte[] Closed(Refusal reason) => [.. "event: closed\ndata: "u8, .. PresencePayload.Notice(reason).Utf8, .. "\n\n"u8];
 
     private static byte[] Encode(FeedMessage message, FeedFormat format) =>
-        [.. HeadOf(message), .. message.PayloadWith((MetaExtras)(format - FeedFormat.EventStream)).Utf8, .. "\n\n"u8];
-
-    private static byte[] HeadOf(FeedMessage message)
-    {
-        var retry = message.IsState ? "retry: 1000\n" : "";
-        return Encoding.UTF8.GetBytes(
-            string.Create(CultureInfo.InvariantCulture, $"{retry}event: {message.Name}\nid: {message.Version}\ndata: ")
-        );
-    }
+        [.. message.PayloadWith((MetaExtras)(format - FeedFormat.EventStream)).Utf8, .. "\n\n"u8];
 }

@@ -36,7 +36,7 @@ internal sealed class EventStream(
         {
             var session = client.Session;
             var sink = new Sink(writer, session, extras, end.Token);
-            var subscriber = new Subscriber(feed ?? await AcquireWhenReadyAsync(writer, end.Token), sink, session.Outbox, feeds.Tracker);
+            var subscriber = new Subscriber(feed ?? await AcquireWhenReadyAsync(writer, end.Token), sink, session, feeds.Tracker);
             try
             {
                 // A node that was not ready did not know the bans.
@@ -125,7 +125,8 @@ internal sealed class EventStream(
         failure is OperationCanceledException or TimeoutException or IOException or TrackerStoppedException or ShardUnavailableException;
 
     /// <summary>Backends expect every change, so a stream is not batched, and has the queue limit of a tracker subscription.</summary>
-    private sealed class Subscriber(TopicFeed feed, Sink sink, Outbox outbox, Tracker tracker) : ListSubscriber(feed, sink, outbox)
+    private sealed class Subscriber(TopicFeed feed, Sink sink, ClientSession session, Tracker tracker)
+        : ListSubscriber(feed, sink, session.Outbox, session.HiddenKeys)
     {
         public override bool IsBatched => false;
 
@@ -141,6 +142,7 @@ internal sealed class EventStream(
             IMessageSink
     {
         private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private long _lastEventId;
 
         public MessageListener? Listener { get; set; }
 
@@ -154,11 +156,11 @@ internal sealed class EventStream(
             // Messages queue up after the state, and a client that has read the state misses none.
             if (message.IsState)
                 Listener?.Start();
-            return WriteAsync(EventFrames.Presence(message, extras));
+            return WriteAsync(EventFrames.PresenceHead(message, ++_lastEventId), EventFrames.Presence(message, extras));
         }
 
         public ValueTask SendAsync(SharedMessage message) =>
-            WriteAsync([message.Encoded(WireFormat.EventStream, static (message, _) => EventFrames.Message(message))]);
+            WriteAsync(head: "", [message.Encoded(WireFormat.EventStream, static (message, _) => EventFrames.Message(message))]);
 
         // The event of a large diff is not encoded until the node has memory for it.
         public CopyLimiter.Reservation? ReserveCopy(FeedMessage message) =>
@@ -172,12 +174,12 @@ internal sealed class EventStream(
             return default;
         }
 
-        private async ValueTask WriteAsync(IEnumerable<ReadOnlyMemory<byte>> chunks)
+        private async ValueTask WriteAsync(string head, IEnumerable<ReadOnlyMemory<byte>> chunks)
         {
             try
             {
                 if (!Aborted.IsCompleted)
-                    await writer.WriteAsync(chunks, end);
+                    await writer.WriteAsync(head, chunks, end);
             }
             catch (Exception failure) when (IsEnd(failure))
             {

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
@@ -61,15 +63,19 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
     }
 
     /// <exception cref="TimeoutException">The client does not read.</exception>
-    public Task WriteAsync(ReadOnlyMemory<byte> frame, CancellationToken cancellationToken) => WriteAsync([frame], cancellationToken);
+    public Task WriteAsync(ReadOnlyMemory<byte> frame, CancellationToken cancellationToken) =>
+        WriteAsync(head: "", [frame], cancellationToken);
 
     /// <summary>Writes the pieces of one event.</summary>
+    /// <param name="head">Sent in the same write as the first piece.</param>
     /// <exception cref="TimeoutException">The client does not read.</exception>
-    public async Task WriteAsync(IEnumerable<ReadOnlyMemory<byte>> chunks, CancellationToken cancellationToken)
+    public async Task WriteAsync(string head, IEnumerable<ReadOnlyMemory<byte>> chunks, CancellationToken cancellationToken)
     {
         await _writeLock.WaitAsync(cancellationToken);
         try
         {
+            if (head.Length > 0)
+                Encoding.UTF8.GetBytes(head, context.Response.BodyWriter);
             foreach (var chunk in chunks)
             {
                 for (var offset = 0; offset < chunk.Length; offset += WriteBytesMax)

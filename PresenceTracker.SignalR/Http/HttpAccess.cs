@@ -7,6 +7,9 @@ namespace PresenceTracker.SignalR.Http;
 /// <summary>Applies the <see cref="AccessPolicy"/> to HTTP requests. A request with the API key in its header passes every check.</summary>
 internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRegistry sessions, IOptions<PresenceApiOptions> options)
 {
+    /// <summary>Marks the data endpoints of the admin page.</summary>
+    public static object AdminPageMetadata { get; } = new();
+
     public static PresenceCaller CallerOf(HttpContext context) =>
         new(context.Connection.Id, context.User.FindFirstValue(ClaimTypes.NameIdentifier), context.User);
 
@@ -37,10 +40,12 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     /// <exception cref="PresenceRefusedException">The caller may not read the topic.</exception>
     public async Task CheckTopicAsync(HttpContext context, string topic) => (await RefusalToListAsync(context, topic))?.Throw();
 
-    /// <summary>The keys that appear offline to the caller.</summary>
+    /// <summary>The keys that appear offline to the caller. Nothing is hidden from a backend, or on the admin page.</summary>
     /// <inheritdoc cref="ClientSession.FetchHiddenKeysAsync" path="/exception"/>
     public ValueTask<HiddenKeys> HiddenKeysAsync(HttpContext context) =>
-        HasApiKey(context) ? new(HiddenKeys.None) : ClientSession.FetchHiddenKeysAsync(sessions, policy, CallerOf(context));
+        HasApiKey(context) || context.GetEndpoint()?.Metadata.Contains(AdminPageMetadata) == true
+            ? new(HiddenKeys.None)
+            : ClientSession.FetchHiddenKeysAsync(sessions, policy, CallerOf(context));
 
     /// <summary>The rate limiter of the user or, for an anonymous caller, of the IP address.</summary>
     /// <returns>Null for a backend.</returns>
@@ -75,15 +80,11 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         && !HasApiKey(context)
         && (!policy.HasAuthorizer || (RequesterOf(context).IsAnonymous && await policy.CanAuthenticateAsync()));
 
-    /// <returns>Those of the key's topics that the caller may list.</returns>
     /// <exception cref="PresenceRefusedException">The caller may not see whether the key is online.</exception>
-    public async Task<IReadOnlyList<string>> CheckKeyAsync(HttpContext context, string key, IReadOnlyList<string> topics)
+    public async Task CheckKeyAsync(HttpContext context, string key)
     {
-        if (HasApiKey(context))
-            return topics;
-
-        (await policy.CheckKeysAsync(RequesterOf(context), [key], context.RequestAborted))?.Throw();
-        return await ListableAsync(context, topics);
+        if (!HasApiKey(context))
+            (await policy.CheckKeysAsync(RequesterOf(context), [key], context.RequestAborted))?.Throw();
     }
 
     /// <returns>Those of the topics that the caller may list.</returns>

@@ -28,7 +28,11 @@ internal static class KeyEndpoints
 
         // Reject an invalid key, because an empty result would hide the mistake.
         tracker.Settings.CheckKey(key.Value);
-        var topics = await access.CheckKeyAsync(context, key.Value, tracker.TopicsOf(key.Value));
+        await access.CheckKeyAsync(context, key.Value);
+        if ((await access.HiddenKeysAsync(context)).Contains(key.Value))
+            return TypedResults.Ok(new KeyTopicList(key.Value, [], LastSeen: null));
+
+        var topics = await access.ListableAsync(context, tracker.TopicsOf(key.Value));
         return TypedResults.Ok(new KeyTopicList(key.Value, topics, tracker.LastSeen(key.Value)));
     }
 }

@@ -10,12 +10,19 @@ internal static class NodeEndpoints
 {
     /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
     public static void MapNodes(this IEndpointRouteBuilder api, string namePrefix = "") =>
-        api.MapGet("nodes", Get)
+        api.MapGet("nodes", GetAsync)
             .WithName(namePrefix + "ListNodes")
             .WithSummary("Lists the nodes that this node knows, starting with itself.");
 
-    private static Ok<NodeList> Get(Tracker tracker) =>
-        TypedResults.Ok(new NodeList(tracker.Self.Address, [.. tracker.Nodes.Select(NodeEntry.From)]));
+    private static async Task<Ok<NodeList>> GetAsync(Tracker tracker, HttpAccess access, HttpContext context)
+    {
+        var hidden = await access.HiddenKeysAsync(context);
+        var hiddenByNode = hidden.SelectMany(key => tracker.GetByKey(key)).ToLookup(presence => presence.Node.Address);
+        var nodes = tracker
+            .Nodes.Select(NodeEntry.From)
+            .Select(node => node with { Presences = Math.Max(0, node.Presences - hiddenByNode[node.Address].Count()) });
+        return TypedResults.Ok(new NodeList(tracker.Self.Address, [.. nodes]));
+    }
 }
 
 /// <param name="Self">The address of the responding node.</param>

@@ -64,7 +64,8 @@ internal static class OperatorEndpoints
         if (topic is not null)
             await access.CheckTopicAsync(context, topic);
 
-        var found = Find(topic, key, owner, tracker, allowTopicOnly: true);
+        var hidden = await access.HiddenKeysAsync(context);
+        var found = Find(topic, key, owner, tracker, allowTopicOnly: true).Where(presence => !hidden.Contains(presence.Key)).ToList();
         var listable = (
             await access.ListableAsync(context, found.Select(presence => presence.Topic).Distinct(StringComparer.Ordinal))
         ).ToHashSet(StringComparer.Ordinal);

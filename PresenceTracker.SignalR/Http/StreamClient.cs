@@ -1,3 +1,5 @@
+using PresenceTracker.SignalR.Feeds;
+
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>The session of an event stream. A stream cannot unsubscribe from a single topic, so any revocation closes it.</summary>
@@ -32,6 +34,25 @@ internal sealed class StreamClient : ISessionClient
 
     /// <summary>Canceled when the session is closed.</summary>
     public CancellationToken Closed => _closed.Token;
+
+    /// <summary>Call it before the stream starts. Nothing is hidden from a backend.</summary>
+    /// <returns>Null on success; otherwise a response that makes the client retry.</returns>
+    /// <exception cref="PresenceRefusedException">The failure is not temporary.</exception>
+    public async Task<EventStreamRetry?> TryLoadHiddenKeysAsync()
+    {
+        try
+        {
+            if (Credentials.IsBackend)
+                Session.HiddenKeys.Set(HiddenKeys.None, sequence: 0);
+            else
+                await Session.LoadHiddenKeysAsync();
+            return null;
+        }
+        catch (PresenceRefusedException failure) when (failure.Code == PresenceErrorCode.Unavailable)
+        {
+            return new EventStreamRetry(Refusal.Of(failure));
+        }
+    }
 
     public Task CloseAsync(Refusal reason) => _closed.CancelAsync();
 

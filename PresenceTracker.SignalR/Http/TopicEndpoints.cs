@@ -47,7 +47,7 @@ internal static class TopicEndpoints
     {
         var (name, extras) = (NameOf(topic, tracker), ExtrasOf(nodes, since));
         await access.CheckTopicAsync(context, name);
-        var view = tracker.List(name);
+        var view = (await access.HiddenKeysAsync(context)).Filter(tracker.List(name));
         var fields = await enricher.FetchAsync(view.Topic, view.Keys);
         if (PhoenixJson.EstimateBytes(view) > BufferedListBytesMax)
         {
@@ -79,7 +79,7 @@ internal static class TopicEndpoints
     {
         var name = NameOf(topic, tracker);
         await access.CheckTopicAsync(context, name);
-        return TypedResults.Ok(tracker.Count(name));
+        return TypedResults.Ok((await access.HiddenKeysAsync(context)).CountVisible(tracker.List(name)));
     }
 
     private static async Task<IResult> EventsAsync(
@@ -104,6 +104,9 @@ internal static class TopicEndpoints
         // Before the check, so that a ban during the check finds the session.
         var client = access.OpenStream(context, () => [name]);
         await access.CheckTopicAsync(context, name);
+        if (await client.TryLoadHiddenKeysAsync() is { } retry)
+            return retry;
+
         return await slots.OpenAsync(async () =>
         {
             // Subscribe before the response starts, so that a failure can be reported. On a node that is not ready, the stream waits.

@@ -17,19 +17,29 @@ internal static class TopicListEndpoint
 
     /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
     public static void MapTopicList(this IEndpointRouteBuilder api, string namePrefix = "") =>
-        api.MapGet("topics", Get)
+        api.MapGet("topics", GetAsync)
             .AddEndpointFilter<ReadyFilter>()
             .WithName(namePrefix + "ListTopics")
             .WithSummary("Lists the topics that have presences, with their counts, in ordinal order.");
 
     /// <param name="after">The last topic of the previous page.</param>
-    private static Ok<TopicPage> Get(string? prefix, string? after, string? limit, Tracker tracker)
+    private static async Task<Ok<TopicPage>> GetAsync(
+        string? prefix,
+        string? after,
+        string? limit,
+        Tracker tracker,
+        HttpAccess access,
+        HttpContext context
+    )
     {
-        // Reserved topics are hidden. Fetch extra topics to make up for them, because a short page would look like the last one.
         var topicsMax = LimitOf(limit);
+        var hidden = await access.HiddenKeysAsync(context);
+
+        // Reserved topics and those with only hidden keys are left out. Fetch extra ones, because a short page would look like the last.
         var topics = tracker
-            .Topics(prefix ?? "", after, topicsMax + HiddenTopics.Length)
-            .Where(topic => !HiddenTopics.Contains(topic.Topic))
+            .Topics(prefix ?? "", after, topicsMax + HiddenTopics.Length + hidden.Sum(key => tracker.TopicsOf(key).Count))
+            .Select(hidden.Filter)
+            .Where(topic => topic.KeyCount > 0 && !HiddenTopics.Contains(topic.Topic))
             .Take(topicsMax);
         return TypedResults.Ok(new TopicPage([.. topics.Select(topic => new TopicEntry(topic.Topic, topic.KeyCount, topic.MetaCount))]));
     }

@@ -7,11 +7,12 @@ namespace PresenceTracker.SignalR.Hubs;
 /// Runs the callbacks of <see cref="UserTrackingOptions"/> for one connection. Every node sees every change and serves only its own
 /// clients, so each client gets each event once. The callbacks run in a loop of their own, so a slow one delays no other client.
 /// </summary>
-internal sealed class UserEventSubscriber : FeedSubscriber
+internal sealed class UserEventSubscriber : DiffSubscriber
 {
+    private const int PrivateBatchKeysMax = 64;
+
     private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly Lock _gate = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<KeyTransition[]> _batches;
     private readonly HubClient _client;
@@ -20,10 +21,6 @@ internal sealed class UserEventSubscriber : FeedSubscriber
     private readonly UserTrackingOptions _options;
     private readonly UserTrackingLog _log;
     private TopicView? _snapshot;
-
-    // The topic as the client will have it after the queued batches.
-    private TopicView? _seen;
-    private bool _isBehind;
 
     /// <param name="batchesMax">How many batches can wait for the callbacks. After that, they receive only the net change.</param>
     public UserEventSubscriber(
@@ -34,7 +31,7 @@ internal sealed class UserEventSubscriber : FeedSubscriber
         UserTrackingLog log,
         int batchesMax
     )
-        : base(feed)
+        : base(feed, client.Session.HiddenKeys)
     {
         (_client, _options, _log) = (client, options, log);
         _batches = Channel.CreateBounded<KeyTransition[]>(batchesMax);
@@ -46,27 +43,6 @@ internal sealed class UserEventSubscriber : FeedSubscriber
     public Task Started => _started.Task;
 
     public override int Queued => _batches.Reader.Count;
-
-    public override void OnSnapshot(FeedSnapshot snapshot)
-    {
-        _snapshot = _seen = snapshot.View;
-        _started.TrySetResult();
-    }
-
-    public override void OnBatch(FeedBatch batch)
-    {
-        lock (_gate)
-        {
-            if (IsEnded || _isBehind || batch.Since(_seen!) is not { } changes)
-                return;
-
-            _isBehind = changes.Keys.Length > 0 && !_batches.Writer.TryWrite(changes.Keys);
-            if (_isBehind)
-                Feed.Metrics.Lagged();
-            else
-                _seen = batch.After;
-        }
-    }
 
     public override void OnFeedFailed() => _client.Abort();
 
@@ -86,8 +62,31 @@ internal sealed class UserEventSubscriber : FeedSubscriber
         }
     }
 
+    protected override TopicView SendSnapshot(FeedSnapshot snapshot, HiddenKeys hidden)
+    {
+        _snapshot = hidden.Filter(snapshot.View);
+        _started.TrySetResult();
+        return snapshot.View;
+    }
+
+    protected override bool TrySendChanges(FeedChanges changes, ref TopicView seen)
+    {
+        // The queue is bounded only in batches, so a long one that other clients do not share must not wait in it.
+        if (changes is { IsPrivate: true, Keys.Length: > PrivateBatchKeysMax })
+            return false;
+
+        if (changes.Keys.Length == 0 || _batches.Writer.TryWrite(changes.Keys))
+            return true;
+
+        Feed.Metrics.Lagged();
+        return false;
+    }
+
+    // The empty batch wakes the loop. If the queue is full, the loop is running anyway.
+    protected override void ScheduleCatchUp() => _batches.Writer.TryWrite([]);
+
     // Waits neither for the application's callback nor for a slow client, whose connection has other uses.
-    protected override Task StopAsync()
+    protected override Task StopSendingAsync()
     {
         _source.End();
         _batches.Writer.TryComplete();
@@ -111,18 +110,13 @@ internal sealed class UserEventSubscriber : FeedSubscriber
 
     private KeyTransition[]? TakeBatch()
     {
-        TopicView before;
-        TopicView after;
-        lock (_gate)
+        lock (Gate)
         {
-            if (_batches.Reader.TryRead(out var batch) || !_isBehind)
+            if (_batches.Reader.TryRead(out var batch) || !IsBehind)
                 return batch;
-
-            (before, after) = (_seen!, Feed.View);
-            (_seen, _isBehind) = (after, false);
         }
 
-        return [.. KeyTransition.AllIn(TopicDiff.Between(before, after))];
+        return [.. KeyTransition.AllIn(CatchUp())];
     }
 
     private async Task CallAsync<T>(Func<HubRecipient, T, Task>? callback, T argument)

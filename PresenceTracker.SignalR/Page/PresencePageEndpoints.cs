@@ -40,6 +40,7 @@ public static class PresencePageEndpoints
 
         var access = ActivatorUtilities.CreateInstance<PageAccess>(endpoints.ServiceProvider);
         var data = page.MapGroup("/data")
+            .WithMetadata(HttpAccess.AdminPageMetadata)
             .AddEndpointFilter<ProblemsFilter>()
             .AddEndpointFilter(HttpAccess.RejectExpiredToken)
             .AddEndpointFilter(access);

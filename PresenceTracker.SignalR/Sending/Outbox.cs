@@ -42,8 +42,8 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
     {
         lock (_gate)
         {
-            // A presence source's first pending payload is exempt from the limit. So are awaited payloads, which cannot pile up.
-            var isCounted = source.Overflow != Overflow.Collapse || (source.Pending > 0 && finished is null);
+            // A presence source's first pending payload is exempt from the limit, if shared. So are awaited payloads, which cannot pile up.
+            var isCounted = source.Overflow != Overflow.Collapse || ((source.Pending > 0 || payload.IsPrivate) && finished is null);
             var isDiscarded = source.IsEnded || (_isClosed && source.Overflow != Overflow.Disconnect);
             if (isDiscarded || (isCounted && !TryMakeRoom(source, payload)))
             {

@@ -14,6 +14,9 @@ internal abstract class SharedPayload(long bytes)
     /// <summary>The size that counts against the limit of each connection that waits for it.</summary>
     public virtual long QueuedBytes => Bytes;
 
+    /// <summary>Whether it was encoded for one connection only. Set it before the payload is sent.</summary>
+    public bool IsPrivate { get; set; }
+
     public bool IsLarge => Bytes > LargeBytes;
 
     /// <summary>The size that counts against the pool.</summary>

@@ -45,7 +45,12 @@ internal sealed partial class ClientSession
     // Every subscription depends on the keys, so a failure closes the connection. The client then reconnects.
     private async Task ReloadHiddenKeysAsync()
     {
-        if (_hiddenKeysLoad is not null && ClosedFor is null && await TryLoadHiddenKeysAsync() is { } failure)
+        if (
+            _hiddenKeysLoad is not null
+            && ClosedFor is null
+            && await TryLoadHiddenKeysAsync() is { } failure
+            && !_client.TryEndReads(failure)
+        )
             Close(failure);
     }
 

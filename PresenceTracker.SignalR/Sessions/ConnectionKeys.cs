@@ -12,7 +12,7 @@ internal sealed record WatchedKeys(string[] Keys, ImmutableDictionary<string, Re
 }
 
 /// <summary>Sends one connection the changes of the keys that it watches. Not thread-safe.</summary>
-internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, Outbox outbox) : IAsyncDisposable
+internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, ClientSession session) : IAsyncDisposable
 {
     private volatile WatchedKeys _watched = WatchedKeys.None;
     private KeyFeed? _feed;
@@ -28,7 +28,10 @@ internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, Outbox
             tracker.Settings.CheckKey(key);
 
         var allowed = watched.Rejected is { IsEmpty: false } rejected ? [.. watched.Keys.Except(rejected.Keys)] : watched.Keys;
-        var feed = allowed.Length == 0 ? null : new KeyFeed(tracker, allowed, new PresenceSource(client, outbox));
+        var feed =
+            allowed.Length == 0
+                ? null
+                : new KeyFeed(tracker, allowed, new PresenceSource(client, session.Outbox), await session.LoadHiddenKeysAsync());
         if (feed is not null && tracker.Ready.IsCompleted)
             await feed.SubscribeAsync();
 
@@ -37,7 +40,7 @@ internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, Outbox
         await (before?.DisposeAsync() ?? ValueTask.CompletedTask);
         if (reportsRejected)
         {
-            var source = new PresenceSource(client, outbox);
+            var source = new PresenceSource(client, session.Outbox);
             await source.SendAsync(FeedMessage.KeysRejected(watched.Rejected!));
             if (feed is null)
                 await source.SendAsync(FeedMessage.KeysState([]));

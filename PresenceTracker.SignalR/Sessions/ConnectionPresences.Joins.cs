@@ -52,6 +52,7 @@ internal sealed partial class ConnectionPresences
 
             if (subscribe is not null)
             {
+                await Session.LoadHiddenKeysAsync();
                 var subscriber = subscribe(await _feeds.AcquireAsync(topic));
                 _userFeed = new UserFeed(topic, key, subscriber);
                 subscriber.Start();
@@ -115,6 +116,9 @@ internal sealed partial class ConnectionPresences
 
         var meta = await AuthorizeAsync(request, before);
 
+        if (request.Feed is not (null or FeedKind.None))
+            await Session.LoadHiddenKeysAsync();
+
         // Subscribe, track, then start: a client that cannot subscribe is never listed, and its first state contains itself.
         var follower = request.Feed is { } kind ? await NewFollowerAsync(topic, kind) : null;
         JoinedTopic joined;
@@ -173,7 +177,7 @@ internal sealed partial class ConnectionPresences
     private async Task<ITopicFollower> NewFollowerAsync(string topic, FeedKind kind) =>
         kind switch
         {
-            FeedKind.Members => new ListSubscriber(await _feeds.AcquireAsync(topic), _client, Session.Outbox),
+            FeedKind.Members => new ListSubscriber(await _feeds.AcquireAsync(topic), _client, Session.Outbox, Session.HiddenKeys),
             FeedKind.Count => new CountFeed(topic, _tracker, _feeds.Options.CountInterval, new PresenceSource(_client, Session.Outbox)),
             _ => NoFeed.Instance,
         };

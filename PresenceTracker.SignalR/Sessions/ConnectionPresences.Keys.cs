@@ -64,6 +64,8 @@ internal sealed partial class ConnectionPresences
         if (ChangedList() is null)
             return;
 
+        // Waits for a reload of the hidden keys here, because applying the list has a short deadline.
+        await Session.LoadHiddenKeysAsync();
         var applied = ExclusiveAsync(async () =>
         {
             if (ChangedList() is { } changed)

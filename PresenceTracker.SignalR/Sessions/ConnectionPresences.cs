@@ -41,7 +41,7 @@ internal sealed partial class ConnectionPresences
         _owner = Owner.Connection(client.Caller.ConnectionId);
         _end = CancellationTokenSource.CreateLinkedTokenSource(client.Aborted);
         Session = new ClientSession(sessions, client.Caller.ConnectionId, client, policy, Grants) { PresenceRemoved = OnPresenceRemoved };
-        _keys = new ConnectionKeys(tracker, client, Session.Outbox);
+        _keys = new ConnectionKeys(tracker, client, Session);
     }
 
     /// <summary>The endpoint starts it, and <see cref="CloseAsync"/> ends it.</summary>
@@ -63,7 +63,7 @@ internal sealed partial class ConnectionPresences
             ArgumentNullException.ThrowIfNull(topic);
             await _tracker.Ready.WaitAsync(_end.Token);
             await Session.CheckListAsync(topic, _end.Token);
-            var view = _tracker.List(topic);
+            var view = (await Session.LoadHiddenKeysAsync()).Current.Filter(_tracker.List(topic));
             var fields = await _feeds.Enricher.FetchAsync(topic, view.Keys);
             var extras = _client.WantsSince ? MetaExtras.Since : MetaExtras.None;
             var state = await _client.CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () =>
@@ -73,15 +73,17 @@ internal sealed partial class ConnectionPresences
             return state;
         });
 
-    /// <summary>Looks up a value for each key, if the client may watch them.</summary>
+    /// <summary>Looks up a value for each key, if the client may watch them. A hidden key gets the default value.</summary>
     public Task<IReadOnlyDictionary<string, T>> AskAsync<T>(IReadOnlyCollection<string> keys, Func<string, T> answer) =>
         ExclusiveAsync(async () =>
         {
             ArgumentNullException.ThrowIfNull(keys);
             await Session.CheckKeysAsync(keys, _end.Token);
             await _tracker.Ready.WaitAsync(_end.Token);
+            var hidden = (await Session.LoadHiddenKeysAsync()).Current;
             return (IReadOnlyDictionary<string, T>)
-                keys.Distinct(StringComparer.Ordinal).ToDictionary(key => key, answer, StringComparer.Ordinal);
+                keys.Distinct(StringComparer.Ordinal)
+                    .ToDictionary(key => key, key => hidden.Contains(key) ? default! : answer(key), StringComparer.Ordinal);
         });
 
     /// <summary>Watches these keys and no others.</summary>

@@ -20,6 +20,10 @@ internal interface ISessionClient
     /// <summary>Forgets an expired token that arrived on the open connection, if the connection is to stay open.</summary>
     void DropExpiredToken() { }
 
+    /// <summary>Ends every subscription that shows presences, for a client that cannot reconnect to recover from a failure.</summary>
+    /// <returns>False if the connection must close instead.</returns>
+    bool TryEndReads(Refusal reason) => false;
+
     /// <summary>Stops all delivery before it returns its task, then reports the reason to the client and closes the connection.</summary>
     Task CloseAsync(Refusal reason);
 

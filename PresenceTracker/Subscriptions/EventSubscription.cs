@@ -53,28 +53,8 @@ public sealed class EventSubscription : IAsyncDisposable
     /// </summary>
     /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
     /// <exception cref="ShardUnavailableException">A shard is permanently down after repeated crashes.</exception>
-    public async IAsyncEnumerable<(PresenceEvent Change, KeyChange Key)> Events(
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
-    )
-    {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposal.Token);
-
-        // A capacity of one keeps the backlog in the shard subscriptions, which handle overflow.
-        var events = Channel.CreateBounded<HandlerEvent>(1);
-        var reading = ReadAllAsync(events.Writer, stop.Token);
-        try
-        {
-            await foreach (var (change, key) in events.Reader.ReadAllAsync(cancellationToken))
-            {
-                yield return (change, key);
-            }
-        }
-        finally
-        {
-            await stop.CancelAsync().ConfigureAwait(false);
-            await reading.ConfigureAwait(false);
-        }
-    }
+    public IAsyncEnumerable<(PresenceEvent Change, KeyChange Key)> Events(CancellationToken cancellationToken = default) =>
+        ReadAsync((_, diff) => EventsOf(diff).Select(item => (item.Change, item.Key)), cancellationToken);
 
     /// <inheritdoc cref="Subscription.LimitQueue"/>
     public void LimitQueue(Func<TopicDiff, IDisposable?> reserve)
@@ -104,7 +84,48 @@ public sealed class EventSubscription : IAsyncDisposable
         }
     }
 
-    private async Task ReadAllAsync(ChannelWriter<HandlerEvent> events, CancellationToken stop)
+    /// <summary>The subscribed topics of each shard at the start. Call it before <see cref="Batches"/>.</summary>
+    internal IEnumerable<TopicView>[] TopicsByShard() => [.. _shards.Select(TopicsOf)];
+
+    /// <summary>An alternative to <see cref="Events"/>, for a reader that also needs the state that the events lead to.</summary>
+    internal IAsyncEnumerable<EventBatch> Batches(CancellationToken cancellationToken = default) =>
+        ReadAsync<EventBatch>((shard, diff) => [new(shard.Shard, EventsOf(diff), TopicsOf(shard))], cancellationToken);
+
+    private IEnumerable<TopicView> TopicsOf(ShardSubscription shard) =>
+        shard.ReaderState.Topics.Values.Where(topic => IsWanted(topic.Topic));
+
+    private IEnumerable<HandlerEvent> EventsOf(ShardDiff diff) =>
+        diff.Topics.Where(topic => IsWanted(topic.Topic)).SelectMany(topic => HandlerEvent.Of(topic, diff.At));
+
+    private async IAsyncEnumerable<T> ReadAsync<T>(
+        Func<ShardSubscription, ShardDiff, IEnumerable<T>> itemsOf,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposal.Token);
+
+        // A capacity of one keeps the backlog in the shard subscriptions, which handle overflow.
+        var items = Channel.CreateBounded<T>(1);
+        var reading = ReadAllAsync(items.Writer, itemsOf, stop.Token);
+        try
+        {
+            await foreach (var item in items.Reader.ReadAllAsync(cancellationToken))
+            {
+                yield return item;
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+            await reading.ConfigureAwait(false);
+        }
+    }
+
+    private async Task ReadAllAsync<T>(
+        ChannelWriter<T> events,
+        Func<ShardSubscription, ShardDiff, IEnumerable<T>> itemsOf,
+        CancellationToken stop
+    )
     {
         await Task.WhenAll(
                 _shards.Select(async shard =>
@@ -113,13 +134,9 @@ public sealed class EventSubscription : IAsyncDisposable
                     {
                         await foreach (var diff in shard.Diffs(stop))
                         {
-                            foreach (
-                                var handlerEvent in diff
-                                    .Topics.Where(topic => IsWanted(topic.Topic))
-                                    .SelectMany(topic => HandlerEvent.Of(topic, diff.At))
-                            )
+                            foreach (var item in itemsOf(shard, diff))
                             {
-                                await events.WriteAsync(handlerEvent, stop);
+                                await events.WriteAsync(item, stop);
                             }
                         }
                     }
@@ -139,3 +156,6 @@ public sealed class EventSubscription : IAsyncDisposable
 
     private bool IsWanted(string topic) => topic.StartsWith(_prefix, StringComparison.Ordinal) && !HandlerEvent.IsInternal(topic);
 }
+
+/// <summary>The events of one change of a shard, and its subscribed topics afterwards. Both are evaluated lazily.</summary>
+internal sealed record EventBatch(int Shard, IEnumerable<HandlerEvent> Events, IEnumerable<TopicView> Topics);

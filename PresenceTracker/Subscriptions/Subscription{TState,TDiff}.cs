@@ -46,6 +46,9 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
 
     internal Task SnapshotReceived => _snapshotReceived.Task;
 
+    /// <summary>The state after the diffs that have been read. Do not use it while waiting for the next diff.</summary>
+    internal TState ReaderState => _readerState!;
+
     /// <summary>The number of queued items, including the overflow marker.</summary>
     internal int Queued => _items.Reader.Count;
 
