@@ -68,7 +68,12 @@ internal static partial class HostApplication
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = 64 * 1024);
         builder.Services.AddCors(cors =>
             cors.AddDefaultPolicy(policy =>
-                policy.SetIsOriginAllowed(settings.AllowsOrigin).AllowAnyHeader().AllowAnyMethod().AllowCredentials()
+                policy
+                    .SetIsOriginAllowed(settings.AllowsOrigin)
+                    .AllowAnyHeader()
+                    .AllowAnyMethod()
+                    .AllowCredentials()
+                    .WithExposedHeaders("X-Total-Count")
             )
         );
         builder.Services.AddHostedService<StartNotice>().AddHostedService<SecretFiles>();

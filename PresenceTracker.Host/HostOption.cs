@@ -204,6 +204,9 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.topics-per-key-max", "NUMBER", None, "Maximum number of topics that one key can be in"),
         new("hub.keys-per-topic-max", "NUMBER", None, "Maximum number of keys (users) per topic"),
         new("hub.keys-max", "NUMBER", "1000", "Maximum number of keys that a connection can watch or query at once"),
+        new("hub.views-max", "NUMBER", "100", "Maximum number of open views per connection"),
+        new("hub.view-keys-max", "NUMBER", "10000", "Maximum number of watched keys and counted topics in all views of a connection"),
+        new("hub.sort-by", "FIELD", None, "Meta field by which pages are sorted, such as name. Without it, they are sorted by key"),
         new("hub.hidden-keys-max", "NUMBER", "10000", "Maximum number of keys that can be hidden from one client"),
         new(
             "hub.diff-window-per-connection",
@@ -212,7 +215,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
             "Each connection in a topic adds this much to the time for which the topic's changes are batched"
         ),
         new("hub.diff-window-max", "TIME", "500 ms", "Maximum time to batch a topic's changes"),
-        new("hub.count-interval", "TIME", "1 s", "Minimum time between two counts sent to a count-only client"),
+        new("hub.count-interval", "TIME", "1 s", "Minimum time between two updates of a count or of the total of a page"),
         new("hub.update-interval", "TIME", "100 ms", "Minimum time between two published updates of a presence"),
         new("hub.calls-burst", "NUMBER", "200", "Number of joins, list requests and key lookups that a connection can make in a burst"),
         new(

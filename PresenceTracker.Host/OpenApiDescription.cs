@@ -65,6 +65,14 @@ internal static class OpenApiDescription
         {
             schema.Properties!["code"] = new OpenApiSchema { Type = JsonSchemaType.String, Description = "The stable error code." };
         }
+        else if (type.Name == "PresenceEntry")
+        {
+            schema.Properties!["phx_index"] = new OpenApiSchema
+            {
+                Type = JsonSchemaType.Integer,
+                Description = "The position of a page's row.",
+            };
+        }
         else if (schema.Type is { } types && types.HasFlag(JsonSchemaType.Integer))
         {
             // The web defaults also read numbers from strings, but the server never writes them that way.
@@ -84,7 +92,7 @@ internal static class OpenApiDescription
             parameter.Required |= (operation.OperationId, parameter.Name) is ("Ban" or "Unban", "key" or "seconds");
             parameter.Schema = parameter.Name switch
             {
-                "limit" or "seconds" => new OpenApiSchema { Type = JsonSchemaType.Integer },
+                "offset" or "limit" or "seconds" => new OpenApiSchema { Type = JsonSchemaType.Integer },
                 "nodes" or "since" or "messages" or "disconnect" => new OpenApiSchema { Type = JsonSchemaType.Boolean },
                 _ => parameter.Schema,
             };

@@ -19,4 +19,36 @@ internal readonly struct SortedTree<TValue>(SortedTreeNode<TValue>? root, int co
     public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value) => SortedTreeNode<TValue>.TryGet(Root, key, out value);
 
     public SortedTreeEnumerator<TValue> GetEnumerator() => new(Root);
+
+    /// <returns>The key's position in the order; null if it is not in the tree.</returns>
+    public int? IndexOf(string key)
+    {
+        var (node, keysBefore) = (Root, 0);
+        while (node is SortedTreeBranch<TValue> branch)
+        {
+            var child = branch.IndexOf(key);
+            (node, keysBefore) = (branch[child], keysBefore + branch.KeysBefore(child));
+        }
+
+        return node is SortedTreeLeaf<TValue> leaf && leaf.Find(key) is >= 0 and var index ? keysBefore + index : null;
+    }
+
+    /// <summary>Enumerates the keys from a position onwards.</summary>
+    public IEnumerable<string> KeysFrom(int index)
+    {
+        while (index < Count)
+        {
+            var (node, offset) = (Root!, index);
+            while (node is SortedTreeBranch<TValue> branch)
+            {
+                var child = 0;
+                for (; offset >= branch[child].KeyCount; child++)
+                    offset -= branch[child].KeyCount;
+                node = branch[child];
+            }
+
+            for (; offset < node.Count; offset++, index++)
+                yield return ((SortedTreeLeaf<TValue>)node)[offset].Key;
+        }
+    }
 }

@@ -9,6 +9,9 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
     // one.
     private KeyIndex? _keyIndex;
 
+    // 0 until a reader needs it, so that writers do not pay for access by position.
+    private int _keyCount;
+
     public SortedTreeBranch(object editor, SortedTreeNode<TValue> left, SortedTreeNode<TValue> right)
         : this(editor, [left, right], 2, null) { }
 
@@ -19,6 +22,8 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
         _keyIndex = keyIndex;
         Count = count;
     }
+
+    public override int KeyCount => _keyCount > 0 ? _keyCount : _keyCount = KeysBefore(Count);
 
     public override string FirstKey => _children[0].FirstKey;
 
@@ -31,6 +36,15 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
 
     /// <summary>Returns the index of the child whose range contains the key.</summary>
     public int IndexOf(string key) => Math.Max(0, (_keyIndex ??= BuildKeyIndex()).CountUpTo(key) - 1);
+
+    /// <summary>Returns the number of keys in the children before this one.</summary>
+    public int KeysBefore(int child)
+    {
+        var keys = 0;
+        for (var i = 0; i < child; i++)
+            keys += _children[i].KeyCount;
+        return keys;
+    }
 
     public void Insert(int index, SortedTreeNode<TValue> child)
     {

@@ -16,6 +16,9 @@ internal abstract class SortedTreeNode<TValue>(object editor)
     /// <summary>The number of entries in a leaf, or of children in a branch.</summary>
     public int Count { get; protected set; }
 
+    /// <summary>The number of keys in this subtree. Read it only in a completed tree, because branches cache it.</summary>
+    public virtual int KeyCount => Count;
+
     public bool IsSmall => Count < CountMax / 4;
 
     public abstract string FirstKey { get; }

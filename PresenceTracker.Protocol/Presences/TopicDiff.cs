@@ -35,19 +35,17 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
     /// Computes the diff between two views of a topic. A presence that is the same in both views produces no event. The same topic, key and
     /// owner with a different ref or meta is an update. Leaves have the reason <see cref="LeaveReason.Unobserved"/>.
     /// </summary>
-    /// <remarks>The cost is linear in the size of both views.</remarks>
+    /// <remarks>If one view derives from the other, the cost follows the number of changes. Otherwise it is linear.</remarks>
     public static TopicDiff Between(TopicView before, TopicView after)
     {
         var events = ImmutableArray.CreateBuilder<PresenceEvent>();
         var exchanged = ImmutableArray.CreateBuilder<Presence>();
-        foreach (var key in before.Keys.Union(after.Keys, StringComparer.Ordinal))
+
+        // The events of new keys come last.
+        foreach (var key in after.KeysChangedSince(before).OrderBy(key => !before.Contains(key)))
         {
             var old = before.GetByKey(key);
             var now = after.GetByKey(key);
-            if (old == now)
-            {
-                continue;
-            }
 
             // Matches presences by ref first, because an owner may be listed twice, under an old and a new incarnation.
             var (oldByRef, nowByRef) = (ByRef(old), ByRef(now));

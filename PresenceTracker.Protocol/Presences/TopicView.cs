@@ -53,6 +53,21 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     /// <summary>Returns the presences of a key, or an empty list if the key is not present.</summary>
     public KeyPresences GetByKey(string key) => Tree.TryGet(key, out var presences) ? presences : default;
 
+    /// <summary>Returns the position of a key in <see cref="Keys"/>, or null if the key is not present. O(log n).</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int? IndexOfKey(string key) => Tree.IndexOf(key);
+
+    /// <summary>Returns <see cref="Keys"/> from a position onwards. Skipping to that position is O(log n).</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IEnumerable<string> KeysFrom(int index) => Tree.KeysFrom(Math.Max(0, index));
+
+    /// <summary>
+    /// Returns the keys whose <see cref="KeyPresences"/> are not equal in another snapshot of the topic, in ordinal order. If one snapshot
+    /// derives from the other, the cost is O(log n) for each change between them.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IEnumerable<string> KeysChangedSince(TopicView other) => SortedTreeComparison<KeyPresences>.DifferentKeys(other.Tree, Tree);
+
     /// <summary>
     /// Applies events that follow this view and returns the resulting view. Use it to follow a topic from another process.
     /// </summary>

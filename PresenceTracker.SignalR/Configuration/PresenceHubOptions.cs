@@ -52,6 +52,21 @@ public sealed class PresenceHubOptions
     /// </summary>
     public int KeysMax { get; set; } = 1_000;
 
+    /// <summary>The most views that a connection can have open. At least 1. Default: 100.</summary>
+    public int ViewsMax { get; set; } = 100;
+
+    /// <summary>
+    /// The most watched keys and counted topics in all views of a connection together. One view can have <see cref="KeysMax"/> keys. At
+    /// least 1. Default: 10,000.
+    /// </summary>
+    public int ViewKeysMax { get; set; } = 10_000;
+
+    /// <summary>
+    /// The meta field by which pages are sorted, such as <c>name</c>. See <see cref="ViewQuery.ForPage"/> for the order. It also applies to
+    /// HTTP requests. Default: null, to sort by key.
+    /// </summary>
+    public string? SortBy { get; set; }
+
     /// <summary>
     /// The most keys that <see cref="Access.IPresenceAuthorizer.GetHiddenKeysAsync"/> can return for one client. A client with more cannot
     /// read any presence. At least 1. Default: 10,000.
@@ -77,7 +92,7 @@ public sealed class PresenceHubOptions
     public TimeSpan DiffWindowMax { get; set; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The minimum interval between updates for a client that watches only the number of users in a topic. Greater than zero. Default: 1 s.
+    /// The interval at which changed counts of topics and totals of pages are sent to clients. Greater than zero. Default: 1 s.
     /// </summary>
     public TimeSpan CountInterval { get; set; } = TimeSpan.FromSeconds(1);
 

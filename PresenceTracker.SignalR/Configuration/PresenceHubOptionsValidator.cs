@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Configuration;
 
@@ -15,6 +16,8 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
         var result = new ValidateOptionsResultBuilder();
         AtLeast(1, options.TopicsMax);
         AtLeast(1, options.KeysMax);
+        AtLeast(1, options.ViewsMax);
+        AtLeast(1, options.ViewKeysMax);
         AtLeast(1, options.HiddenKeysMax);
         AtLeast(1, options.ConnectionsPerKeyMax);
         AtLeast(1, options.TopicsPerKeyMax);
@@ -36,6 +39,9 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
         {
             Fail(nameof(options.EnricherCacheTime), "zero or greater", options.EnricherCacheTime);
         }
+
+        if (options.SortBy is { } field && !SortValue.IsValidField(field))
+            Fail(nameof(options.SortBy), SortValue.ValidFields, $"'{field}'");
 
         return result.Build();
 

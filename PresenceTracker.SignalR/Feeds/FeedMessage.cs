@@ -25,10 +25,16 @@ internal sealed class FeedMessage : SharedPayload
     private FeedMessage(string name, string topic, Func<MetaExtras, bool, PresencePayload> encode, bool needsEscaping)
         : this(name, topic, encode(MetaExtras.None, false)) => (_encode, _needsEscaping) = (encode, needsEscaping);
 
+    private FeedMessage(string viewId, string? topic, PresencePayload payload, Func<MetaExtras, bool, PresencePayload>? encode)
+        : this("presence_view", topic, payload) => (ViewId, _encode) = (viewId, encode);
+
     public string Name { get; }
 
     /// <summary>Null if the event does not belong to a topic.</summary>
     public string? Topic { get; }
+
+    /// <summary>The client's name for the view that this message changes; null for other messages.</summary>
+    public string? ViewId { get; }
 
     public PresencePayload Payload { get; }
 
@@ -41,7 +47,7 @@ internal sealed class FeedMessage : SharedPayload
     /// <summary>The payload with its keys escaped for Phoenix clients.</summary>
     public PresencePayload EscapedPayload => _needsEscaping ? _encode!(MetaExtras.None, true) : Payload;
 
-    /// <summary>Whether it is a state or a diff, to which <see cref="MetaExtras"/> apply.</summary>
+    /// <summary>Whether it is a state, a diff or a view's change, to which <see cref="MetaExtras"/> apply.</summary>
     public bool HasPresences => _encode is not null;
 
     public override long QueuedBytes => Payload.Utf8.Length;
@@ -79,6 +85,9 @@ internal sealed class FeedMessage : SharedPayload
             );
     }
 
+    public static FeedMessage ViewChange(string id, string? topic, Func<MetaExtras, PresencePayload> encode) =>
+        new(id, topic, encode(MetaExtras.None), (extras, _) => encode(extras));
+
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));
 
     /// <summary><c>presence_message(topic, {name, payload, sender})</c>.</summary>
@@ -90,6 +99,9 @@ internal sealed class FeedMessage : SharedPayload
         new("presence_keys_rejected", null, PresencePayload.Notices(reasons));
 
     public static FeedMessage KeysDiff(KeyDiff diff) => new("keys_diff", null, PresencePayload.Keys(diff));
+
+    /// <summary>Returns a view's change for a client that has named the view differently. The payload is shared.</summary>
+    public FeedMessage WithViewId(string id) => new(id, Topic, Payload, _encode);
 
     public PresencePayload PayloadWith(MetaExtras extras) =>
         extras == MetaExtras.None || _encode is null ? Payload : _encode(extras, false);

@@ -13,10 +13,13 @@ internal sealed class FeedMetrics : IDisposable
     private readonly Counter<long> _ignored;
     private long _statesSent;
     private long _diffsSent;
+    private long _viewFramesSent;
+    private int _openViews;
 
     /// <param name="node">The address of this node.</param>
     /// <param name="longestQueue">How many messages wait for the slowest connection.</param>
-    public FeedMetrics(string node, Func<int> longestQueue)
+    /// <param name="sortedKeys">How many keys the sort indexes hold.</param>
+    public FeedMetrics(string node, Func<int> longestQueue, Func<long> sortedKeys)
     {
         _node = new("node", node);
         _meter = new Meter(new MeterOptions("PresenceTracker") { Tags = [_node] });
@@ -37,8 +40,9 @@ internal sealed class FeedMetrics : IDisposable
             () =>
                 new Measurement<long>[]
                 {
-                    new(Volatile.Read(ref _statesSent), _node, Kind(isState: true)),
-                    new(Volatile.Read(ref _diffsSent), _node, Kind(isState: false)),
+                    new(Volatile.Read(ref _statesSent), _node, Kind("State")),
+                    new(Volatile.Read(ref _diffsSent), _node, Kind("Diff")),
+                    new(Volatile.Read(ref _viewFramesSent), _node, Kind("View")),
                 },
             "{message}",
             "Presence lists and batches of changes that were sent to client connections."
@@ -59,13 +63,41 @@ internal sealed class FeedMetrics : IDisposable
             "{message}",
             "Batches of presence changes in one topic that are queued for the slowest client."
         );
+        _meter.CreateObservableGauge(
+            "presence.feeds.views",
+            () => new Measurement<int>(Volatile.Read(ref _openViews), _node),
+            "{view}",
+            "Views that clients have open."
+        );
+        _meter.CreateObservableGauge(
+            "presence.feeds.sorted",
+            () => new Measurement<long>(sortedKeys(), _node),
+            "{key}",
+            "Keys in the indexes that sort pages by a meta field."
+        );
     }
 
     public void Published() => _diffs.Add(1, _node);
 
-    public void Encoded(FeedMessage message) => _encoded.Add(1, _node, Kind(message.IsState));
+    public void Encoded(FeedMessage message) =>
+        _encoded.Add(
+            1,
+            _node,
+            Kind(
+                message.ViewId is not null ? "View"
+                : message.IsState ? "State"
+                : "Diff"
+            )
+        );
 
-    public void Sent(FeedMessage message) => Interlocked.Increment(ref message.IsState ? ref _statesSent : ref _diffsSent);
+    public void Sent(FeedMessage message) =>
+        Interlocked.Increment(
+            ref message.ViewId is not null ? ref _viewFramesSent : ref message.IsState ? ref _statesSent : ref _diffsSent
+        );
+
+    public void ViewOpened() => Interlocked.Increment(ref _openViews);
+
+    public void ViewClosed() => Interlocked.Decrement(ref _openViews);
 
     public void Lagged() => _lagged.Add(1, _node);
 
@@ -74,5 +106,5 @@ internal sealed class FeedMetrics : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    private static KeyValuePair<string, object?> Kind(bool isState) => new("kind", isState ? "State" : "Diff");
+    private static KeyValuePair<string, object?> Kind(string name) => new("kind", name);
 }

@@ -16,7 +16,7 @@ internal sealed class PresencePayload
     /// <summary>Creates a payload that is encoded when it is first serialized.</summary>
     public PresencePayload(Lazy<PresencePayload> deferred) => _deferred = deferred;
 
-    private PresencePayload(Action<Utf8JsonWriter> write) => _utf8 = JsonText.Of(write);
+    public PresencePayload(Action<Utf8JsonWriter> write) => _utf8 = JsonText.Of(write);
 
     public static PresencePayload Empty { get; } = new(_ => { });
 
@@ -40,14 +40,15 @@ internal sealed class PresencePayload
     ) => new(json => PhoenixJson.WriteDiff(json, diff, extras, fields, escapeKeys));
 
     /// <summary><c>{"keys": number, "metas": number}</c>.</summary>
-    public static PresencePayload Count(TopicCount count) =>
-        new(json =>
-        {
-            json.WriteStartObject();
-            json.WriteNumber("keys", count.Keys);
-            json.WriteNumber("metas", count.Metas);
-            json.WriteEndObject();
-        });
+    public static PresencePayload Count(TopicCount count) => new(json => WriteCount(json, count));
+
+    public static void WriteCount(Utf8JsonWriter json, TopicCount count)
+    {
+        json.WriteStartObject();
+        json.WriteNumber("keys", count.Keys);
+        json.WriteNumber("metas", count.Metas);
+        json.WriteEndObject();
+    }
 
     /// <summary>A list of keys.</summary>
     public static PresencePayload Keys(IEnumerable<string> keys) => new(json => WriteKeys(json, keys));

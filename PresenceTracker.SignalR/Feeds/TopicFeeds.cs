@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Feeds;
 
@@ -10,6 +11,7 @@ internal sealed partial class TopicFeeds : IDisposable
 {
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
+    private ViewEngine? _views;
 
     // Changed under the lock, and read by a gauge without it.
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
@@ -17,8 +19,10 @@ internal sealed partial class TopicFeeds : IDisposable
     public TopicFeeds(Tracker tracker, EnricherCalls enricher, PresenceHubOptions options, BytePool pool, ILogger<TopicFeeds> logger)
     {
         (Tracker, Enricher, Options, Pool, _logger) = (tracker, enricher, options, pool, logger);
-        Metrics = new FeedMetrics(tracker.Self.Address, longestQueue: () =>
-            _entries.Select(entry => entry.Value.Feed.LongestQueue).DefaultIfEmpty().Max()
+        Metrics = new FeedMetrics(
+            tracker.Self.Address,
+            longestQueue: () => _entries.Select(entry => entry.Value.Feed.LongestQueue).DefaultIfEmpty().Max(),
+            sortedKeys: () => tracker.Views.Source.SortIndexes.KeyCount
         );
     }
 
@@ -35,6 +39,9 @@ internal sealed partial class TopicFeeds : IDisposable
 
     /// <summary>The clock for batching. It is not the application's, because a fake clock there must not stop delivery.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Computes the views of clients from these feeds. It shares the tracker's sort indexes.</summary>
+    public ViewEngine Views => LazyInitializer.EnsureInitialized(ref _views, CreateViewEngine);
 
     /// <summary>Returns a reference to the topic's feed. Pass it to a <see cref="FeedSubscriber"/>, which releases it.</summary>
     /// <inheritdoc cref="TopicFeed.StartAsync" path="/exception"/>
@@ -85,6 +92,25 @@ internal sealed partial class TopicFeeds : IDisposable
     }
 
     public void Dispose() => Metrics.Dispose();
+
+    private ViewEngine CreateViewEngine() =>
+        new(
+            Tracker.Views.Source with
+            {
+                FollowAsync = FollowAsync,
+                Time = Time,
+                CountInterval = Options.CountInterval,
+                PauseAfter = new BatchWindow(Options).ForSize,
+                EnrichAsync = Enricher.FetchAsync,
+            }
+        );
+
+    private async Task<IAsyncDisposable> FollowAsync(string topic, ITopicObserver views)
+    {
+        var subscriber = new ViewFeedSubscriber(await AcquireAsync(topic), views);
+        subscriber.Start();
+        return subscriber;
+    }
 
     private void Forget(TopicFeed feed)
     {

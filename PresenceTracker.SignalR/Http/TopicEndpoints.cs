@@ -1,11 +1,11 @@
 using System.Buffers;
+using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Hosting;
-using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
@@ -23,7 +23,7 @@ internal static class TopicEndpoints
         reads
             .MapGet("topics/{topic}/presences", ListAsync)
             .WithName("ListPresences")
-            .WithSummary("Lists the presences of a topic, in the format of Phoenix's presence_state.")
+            .WithSummary("Lists the presences of a topic, of some of its keys or of one page, in the format of Phoenix's presence_state.")
             .Produces<Dictionary<string, PresenceEntry>>();
         reads.MapGet("topics/{topic}/count", CountAsync).WithName("CountPresences").WithSummary("Counts the keys and metas of a topic.");
         api.MapGet("topics/{topic}/events", EventsAsync)
@@ -40,15 +40,23 @@ internal static class TopicEndpoints
         string? nodes,
         string? since,
         Tracker tracker,
-        EnricherCalls enricher,
+        [Description("Lists only these keys. Repeat the parameter, or separate them with commas.")] string[]? keys,
+        [Description("The number of keys to skip. Requires limit. Default: 0.")] string? offset,
+        [Description("Lists one page of 1 to 500 keys. The header X-Total-Count has the number of keys in the topic.")] string? limit,
+        TopicFeeds feeds,
         HttpAccess access,
         HttpContext context
     )
     {
         var (name, extras) = (NameOf(topic, tracker), ExtrasOf(nodes, since));
+        var query = new ListParameters(keys, offset, limit).ToQuery(name, feeds.Options, tracker.Settings);
         await access.CheckTopicAsync(context, name);
-        var view = (await access.HiddenKeysAsync(context)).Filter(tracker.List(name));
-        var fields = await enricher.FetchAsync(view.Topic, view.Keys);
+        var hidden = await access.HiddenKeysAsync(context);
+        if (query is not null)
+            return await ListViewAsync(query, hidden, extras, feeds, context);
+
+        var view = hidden.Filter(tracker.List(name));
+        var fields = await feeds.Enricher.FetchAsync(view.Topic, view.Keys);
         if (PhoenixJson.EstimateBytes(view) > BufferedListBytesMax)
         {
             return TypedResults.Stream(
@@ -73,6 +81,37 @@ internal static class TopicEndpoints
         }
 
         return TypedResults.Bytes(body.WrittenMemory, "application/json");
+    }
+
+    private static async Task<IResult> ListViewAsync(
+        ViewQuery query,
+        HiddenKeys hidden,
+        MetaExtras extras,
+        TopicFeeds feeds,
+        HttpContext context
+    )
+    {
+        var view = await feeds.Views.ReadAsync(query, hidden, context.RequestAborted);
+        var fields = await feeds.Enricher.FetchAsync(query.Topic!, view.Entries.Select(entry => entry.Key));
+        if (view.Total is { } total)
+            context.Response.Headers["X-Total-Count"] = $"{total}";
+        return TypedResults.Stream(WriteAsync, "application/json");
+
+        async Task WriteAsync(Stream body)
+        {
+            await using var json = new Utf8JsonWriter(body, PhoenixJson.WriterOptions);
+            json.WriteStartObject();
+            foreach (var (row, (key, presences)) in view.Entries.Index())
+            {
+                // Many JSON parsers lose the order of an object's members, so each row of a page states its position.
+                int? index = query.Kind == ViewKind.Page ? query.Offset + row : null;
+                PhoenixJson.WriteEntry(json, key, presences, extras, fields.GetValueOrDefault(key), index);
+                if (json.BytesPending > BufferedListBytesMax)
+                    await json.FlushAsync();
+            }
+
+            json.WriteEndObject();
+        }
     }
 
     private static async Task<Ok<TopicCount>> CountAsync(PathName topic, Tracker tracker, HttpAccess access, HttpContext context)

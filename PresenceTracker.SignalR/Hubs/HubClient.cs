@@ -11,7 +11,7 @@ using PresenceTracker.SignalR.Socket;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Translates a session to the hub protocol.</summary>
-internal sealed partial class HubClient : IPresenceClient, IMessageSink
+internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewClient
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
@@ -173,6 +173,9 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink
         return true;
     }
 
+    public Task ReportViewClosedAsync(string id, Refusal reason) =>
+        NotifyAsync("presence_view_closed", id, PresencePayload.Notice(reason)).AsTask();
+
     public async Task CloseAsync(Refusal reason)
     {
         _isClosing = true;
@@ -217,7 +220,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink
     private static SerializedHubMessage Serialize(FeedMessage message, FeedFormat format)
     {
         var payload = message.PayloadWith(format == FeedFormat.HubWithSince ? MetaExtras.Since : MetaExtras.None);
-        return new(new InvocationMessage(message.Name, message.Topic is null ? [payload] : [message.Topic, payload]));
+        return new(new InvocationMessage(message.Name, (message.ViewId ?? message.Topic) is { } subject ? [subject, payload] : [payload]));
     }
 
     // SignalR copies a message into the connection's pipe, and the write completes when the transport has sent it. The message cannot be

@@ -22,6 +22,32 @@ public class PresenceHub(HubPresence presence) : Hub
     public virtual Task<string> Join(string topic, string? key, JsonElement? meta) =>
         presence.JoinAsClientAsync(Context, topic, key, ParseMeta(meta));
 
+    /// <summary>Like <see cref="Join"/>, but sends the client no presence list.</summary>
+    /// <remarks>
+    /// If your hub overrides <see cref="Join"/>, this method fails with <c>InvalidRequest</c> unless you override it too, so that clients
+    /// cannot bypass your checks.
+    /// </remarks>
+    /// <inheritdoc cref="Join"/>
+    public virtual Task<string> TrackPresence(string topic, string? key, JsonElement? meta)
+    {
+        ThrowIfBypassing(TrackPresence, Join);
+        return presence.JoinWithoutListAsClientAsync(Context, topic, key, ParseMeta(meta));
+    }
+
+    /// <inheritdoc cref="HubPresence.WatchViewAsync(HubCallerContext, string, JsonElement)"/>
+    /// <remarks>
+    /// If your hub overrides <see cref="Watch"/>, <see cref="WatchCount"/> or <see cref="List"/>, this method fails with
+    /// <c>InvalidRequest</c> unless you override it too, so that clients cannot bypass your checks.
+    /// </remarks>
+    public virtual Task WatchPresenceView(string id, JsonElement query)
+    {
+        ThrowIfBypassing(WatchPresenceView, Watch, WatchCount, List);
+        return presence.WatchViewAsync(Context, id, query);
+    }
+
+    /// <inheritdoc cref="HubPresence.UnwatchViewAsync"/>
+    public virtual Task UnwatchPresenceView(string id) => presence.UnwatchViewAsync(Context, id);
+
     /// <inheritdoc cref="HubPresence.WatchAsync"/>
     public virtual Task Watch(string topic) => presence.WatchAsClientAsync(Context, topic);
 
@@ -46,7 +72,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// To support both, also override this method, and call <see cref="HubPresence.WatchKeysAsync"/>.
     /// </remarks>
     public virtual Task WatchPresenceKeys(IReadOnlyList<string> keys, int offset, int total) =>
-        new Func<IReadOnlyList<string>, Task>(SubscribeKeys).Method.DeclaringType == typeof(PresenceHub)
+        !IsOverridden(SubscribeKeys)
             ? presence.WatchKeysAsync(Context, keys, offset, total)
             : throw Refusal.Invalid("This hub overrides SubscribeKeys. Call that method instead.").ToHubException();
 
@@ -79,6 +105,17 @@ public class PresenceHub(HubPresence presence) : Hub
 
     internal static Meta MetaOf(JsonElement? meta) =>
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;
+
+    private bool IsOverridden(Delegate method) => GetType() != typeof(PresenceHub) && method.Method.DeclaringType != typeof(PresenceHub);
+
+    /// <param name="equivalents">Other methods that give the same access. A hub written for an earlier release guards only those.</param>
+    private void ThrowIfBypassing(Delegate called, params Delegate[] equivalents)
+    {
+        if (!IsOverridden(called) && Array.Find(equivalents, IsOverridden) is { } guarded)
+            throw Refusal
+                .Invalid($"This hub overrides {guarded.Method.Name}, so it must also override {called.Method.Name} to offer it.")
+                .ToHubException();
+    }
 
     // SignalR hides the message of any other exception from the client.
     private static Meta ParseMeta(JsonElement? meta)

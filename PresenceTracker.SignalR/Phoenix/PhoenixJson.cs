@@ -16,6 +16,7 @@ internal static class PhoenixJson
     private const string PreviousRefName = "phx_ref_prev";
     private const string NodeName = "phx_node";
     private const string SinceName = "phx_since";
+    private const string IndexName = "phx_index";
 
     // Room for the property names phx_ref and phx_ref_prev, with their punctuation.
     private const int RefNamesBytesMax = 40;
@@ -60,7 +61,7 @@ internal static class PhoenixJson
         }
 
         if (key is not null)
-            EndKey(json, key, fields);
+            EndKey(json, fields?.GetValueOrDefault(key));
         json.WriteEndObject();
         json.Flush();
         yield return buffer.WrittenMemory;
@@ -88,6 +89,27 @@ internal static class PhoenixJson
         json.WriteEndObject();
     }
 
+    /// <summary>Writes one member of a state: <c>key: {"metas": [meta]}</c>.</summary>
+    /// <param name="fields">The fields to write next to the metas.</param>
+    /// <param name="index">The key's position in the sorted topic, for <c>phx_index</c>.</param>
+    public static void WriteEntry(
+        Utf8JsonWriter json,
+        string key,
+        KeyPresences presences,
+        MetaExtras extras,
+        Meta? fields,
+        int? index = null
+    )
+    {
+        json.WriteStartObject(key);
+        if (index is { } position)
+            json.WriteNumber(IndexName, position);
+        json.WriteStartArray(MetasName);
+        foreach (var presence in presences)
+            WriteMeta(json, presence, previous: null, extras);
+        EndKey(json, fields);
+    }
+
     /// <param name="metas">Must be grouped by key.</param>
     private static void WriteKeys(
         Utf8JsonWriter json,
@@ -105,7 +127,7 @@ internal static class PhoenixJson
         }
 
         if (key is not null)
-            EndKey(json, key, fields);
+            EndKey(json, fields?.GetValueOrDefault(key));
         json.WriteEndObject();
     }
 
@@ -123,7 +145,7 @@ internal static class PhoenixJson
         if (presence.Key != key)
         {
             if (key is not null)
-                EndKey(json, key, fields);
+                EndKey(json, fields?.GetValueOrDefault(key));
             key = presence.Key;
             json.WriteStartObject(escapeKeys ? PrototypeNames.Escape(key) : key);
             json.WriteStartArray(MetasName);
@@ -132,12 +154,12 @@ internal static class PhoenixJson
         WriteMeta(json, presence, previous, extras);
     }
 
-    private static void EndKey(Utf8JsonWriter json, string key, IReadOnlyDictionary<string, Meta>? fields)
+    private static void EndKey(Utf8JsonWriter json, Meta? fields)
     {
         json.WriteEndArray();
-        if (fields?.GetValueOrDefault(key) is { } extraFields)
+        if (fields is not null)
         {
-            using var members = JsonDocument.Parse(extraFields.Utf8);
+            using var members = JsonDocument.Parse(fields.Utf8);
             foreach (var member in members.RootElement.EnumerateObject().Where(member => !member.NameEquals(MetasName)))
             {
                 member.WriteTo(json);

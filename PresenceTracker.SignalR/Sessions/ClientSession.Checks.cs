@@ -136,7 +136,7 @@ internal sealed partial class ClientSession
         _messages.TakeBytes(bytes);
     }
 
-    private static void CheckCount(string limit, int count, int max, string option)
+    public static void CheckCount(string limit, int count, int max, string option)
     {
         if (count > max)
         {

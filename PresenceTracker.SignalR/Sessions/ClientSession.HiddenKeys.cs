@@ -1,5 +1,3 @@
-using PresenceTracker.SignalR.Feeds;
-
 namespace PresenceTracker.SignalR.Sessions;
 
 // The client's hidden keys. They are loaded before its first read, and again whenever its grants are reauthorized.
@@ -17,7 +15,7 @@ internal sealed partial class ClientSession
     public static async ValueTask<HiddenKeys> FetchHiddenKeysAsync(SessionRegistry registry, AccessPolicy policy, PresenceCaller caller)
     {
         if (!policy.HasAuthorizer)
-            return Feeds.HiddenKeys.None;
+            return PresenceTracker.HiddenKeys.None;
 
         using var timeout = new CancellationTokenSource(CheckTimeout, registry.Time);
         try

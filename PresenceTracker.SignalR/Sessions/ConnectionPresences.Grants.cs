@@ -31,6 +31,9 @@ internal sealed partial class ConnectionPresences
             yield return new Grant(reason => RevokeAsync(SubscriptionKind.Messages, topic, reason)) { Topic = topic };
         }
 
+        foreach (var grant in _views?.Grants() ?? [])
+            yield return grant;
+
         if (_userFeed is { } feed)
             yield return new Grant(_ => EndUserFeedAsync())
             {

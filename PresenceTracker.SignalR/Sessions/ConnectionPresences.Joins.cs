@@ -20,10 +20,15 @@ internal sealed partial class ConnectionPresences
             key = KeyToJoin(topic, key);
             FeedKind? feed =
                 origin == CallOrigin.ServerTracking ? null
-                : _topics.GetValueOrDefault(topic)?.Follower is CountFeed ? FeedKind.Count
+                : _topics.GetValueOrDefault(topic)?.Follower is ViewSender ? FeedKind.Count
                 : FeedKind.Members;
             return (await ApplyAsync(new(topic, key, meta, feed) { Origin = origin }))!;
         });
+
+    /// <summary>Joins as a hub connection that receives neither the topic's list nor its counts.</summary>
+    /// <inheritdoc cref="JoinAsync(string, string?, Meta, CallOrigin)"/>
+    public Task<string> JoinWithoutListAsync(string topic, string? key, Meta meta, CallOrigin origin) =>
+        ExclusiveAsync(async () => (await ApplyAsync(new(topic, KeyToJoin(topic, key), meta, FeedKind.None) { Origin = origin }))!);
 
     /// <summary>Handles Supabase's <c>track</c>: the first one in a channel is a join, and later ones are updates.</summary>
     public Task JoinOrUpdateAsync(string topic, string key, Meta meta) =>
@@ -178,7 +183,7 @@ internal sealed partial class ConnectionPresences
         kind switch
         {
             FeedKind.Members => new ListSubscriber(await _feeds.AcquireAsync(topic), _client, Session.Outbox, Session.HiddenKeys),
-            FeedKind.Count => new CountFeed(topic, _tracker, _feeds.Options.CountInterval, new PresenceSource(_client, Session.Outbox)),
+            FeedKind.Count => new ViewSender(id: null, ViewQuery.ForCounts([topic]), Session.HiddenKeys, _feeds, _client, Session.Outbox),
             _ => NoFeed.Instance,
         };
 

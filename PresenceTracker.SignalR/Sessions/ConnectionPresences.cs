@@ -137,6 +137,7 @@ internal sealed partial class ConnectionPresences
                 .. (_listeners?.Keys ?? []).Select(EndListenerAsync),
                 _keys.DisposeAsync().AsTask(),
                 EndUserFeedAsync(),
+                _views?.CloseAsync() ?? Task.CompletedTask,
             ]);
         });
     }

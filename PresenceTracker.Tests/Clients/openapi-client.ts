@@ -21,7 +21,7 @@ const others = [
   { topic, key: "carol", meta: { level: 3 } },
 ];
 const tracked: number = dataOf(await api.POST("/api/presences", { params: { query }, body: others })).tracked;
-const list = dataOf(await api.GET("/api/topics/{topic}/presences", { params: { path: { topic }, query: { since: true } } }));
+const list = dataOf(await api.GET("/api/topics/{topic}/presences", { params: { path: { topic }, query: { since: true, offset: 0, limit: 2 } } }));
 const users: number = dataOf(await api.GET("/api/topics/{topic}/count", { params: { path: { topic } } })).keys;
 const { ended } = dataOf(await api.PUT("/api/bans", { params: { query: { key: "alice", seconds: 600 } } }));
 const { error } = await api.PUT("/api/topics/{topic}/presences/{key}", { params: alice });

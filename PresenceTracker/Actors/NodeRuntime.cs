@@ -27,7 +27,7 @@ internal sealed class NodeRuntime : INodeContext
     private Func<TrackerStoppedException>? _createException;
     private readonly List<Task> _readyPrerequisites = [];
     private readonly IActorRef[] _parts = [.. Enumerable.Repeat(ActorRefs.Nobody, (int)Part.Shard0)];
-    private int _shardsDown;
+    private ImmutableHashSet<int> _shardsDown = [];
 
     public NodeRuntime(PresenceSettings settings, NodeId startedAs, TimeProvider? clock = null)
     {
@@ -169,12 +169,22 @@ internal sealed class NodeRuntime : INodeContext
     }
 
     /// <summary>Whether the node is joined and synced and all its shards work.</summary>
-    public bool IsReady => _ready.Task.IsCompletedSuccessfully && !_stopped.Task.IsCompleted && Volatile.Read(ref _shardsDown) == 0;
+    public bool IsReady => _ready.Task.IsCompletedSuccessfully && !_stopped.Task.IsCompleted && Volatile.Read(ref _shardsDown).IsEmpty;
 
     public void ShardStaysDown(int shard)
     {
-        Interlocked.Increment(ref _shardsDown);
+        ImmutableInterlocked.Update(ref _shardsDown, down => down.Add(shard));
         Metrics.ShardStaysDown(shard);
+    }
+
+    /// <returns>Null unless the node has stopped or the topic's shard is permanently down.</returns>
+    public Exception? FailureOf(string topic)
+    {
+        if (_stopped.Task.IsCompleted)
+            return _createException!();
+
+        var shard = StableHash.ShardOf(topic, Settings.ShardCount);
+        return Volatile.Read(ref _shardsDown).Contains(shard) ? new ShardUnavailableException(shard, cause: null) : null;
     }
 
     public CancellationTokenRegistration WhenStopped(Action<Exception> callback) => _stopping.Token.UnsafeRegister(_reportStop, callback);

@@ -153,6 +153,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     public object? OfType(string key, Type type) =>
         type == typeof(TimeSpan) ? Read(key, $"a duration, {TimeText.Forms}", TimeText.Parse)
         : type == typeof(bool) ? Read(key, PlainText.Flags, PlainText.Flag)
+        : type == typeof(string) ? Read<object>(key, "text", PlainText.Unquoted)
         : type == typeof(double) ? Read<object>(key, "a number", text => (double?)PlainText.Number(text))
         : Read(key, "a whole number", PlainText.Whole);
 

@@ -17,6 +17,33 @@ public sealed class SortedTreeTests
         from batches in Gen.Int[0, keys - 1].Array[0, keys].Array[0, 12]
         select batches;
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(100)]
+    [InlineData(10_000)]
+    public void Comparing_two_versions_finds_exactly_the_changed_keys(int keyCount)
+    {
+        var (random, tree) = (new Random(keyCount), SortedTree<int>.Empty);
+        for (var version = 0; version < 100; version++)
+        {
+            var (before, editor) = (tree, Edit(tree));
+            SortedSet<string> changed = new(StringComparer.Ordinal);
+            for (var count = version % 50 == 0 ? keyCount : random.Next(20); count > 0; count--)
+                changed.Add($"{random.Next(keyCount)}");
+            foreach (var key in changed)
+            {
+                if (before.TryGet(key, out _) && random.Next(4) > 0)
+                    editor.Remove(key);
+                else
+                    editor.Set(key, version);
+            }
+
+            tree = editor.Complete();
+            Assert.Equal(changed.ToList(), SortedTreeComparison<int>.DifferentKeys(before, tree));
+            Assert.Equal(changed.ToList(), SortedTreeComparison<int>.DifferentKeys(tree, before));
+        }
+    }
+
     [Fact]
     public void Tree_matches_a_sorted_dictionary_and_earlier_versions_stay_unchanged() =>
         Batches.ForAll(
@@ -48,6 +75,8 @@ public sealed class SortedTreeTests
                     tree = editor.Complete();
                     Assert.Equal(expected.Select(entry => (entry.Key, entry.Value)), Entries(tree));
                     Assert.Equal(expected.Count, tree.Count);
+                    Assert.Equal(Enumerable.Range(0, tree.Count), expected.Keys.Select(key => tree.IndexOf(key) ?? -1));
+                    Assert.Equal(expected.Keys.Skip(batch.Length / 4), tree.KeysFrom(batch.Length / 4));
                     Assert.All(batch.Select(EdgeCaseKey), key => Assert.Equal(expected.ContainsKey(key), tree.TryGet(key, out _)));
                 }
 

@@ -11,10 +11,20 @@ internal static class AccessTable
 
     private const string Stream = "GET /api/topics/{topic}/events";
 
-    private static readonly string[] SubscribingMethods = ["Join ListenToTopic", "Watch", "WatchCount", "ListenToTopic", "SubscribeKeys"];
+    private static readonly string[] SubscribingMethods =
+    [
+        "Join ListenToTopic",
+        "Watch",
+        "WatchCount",
+        "WatchPresenceView",
+        "TrackPresence ListenToTopic",
+        "ListenToTopic",
+        "SubscribeKeys",
+    ];
 
     /// <summary>These methods need no access check of their own, because they open no subscription.</summary>
-    public static string[] HubMethodsWithoutAccess { get; } = ["Update", "Leave", "UnlistenToTopic", "EnablePresenceNotices"];
+    public static string[] HubMethodsWithoutAccess { get; } =
+    ["Update", "Leave", "UnlistenToTopic", "UnwatchPresenceView", "EnablePresenceNotices"];
 
     /// <summary>Routes that serve no presence data.</summary>
     public static string[] RoutesWithoutAccess { get; } =
@@ -65,6 +75,7 @@ internal static class AccessTable
         new(Stream, "messages", () => new HttpProbe(Stream, "?messages=true")),
         new("GET /api/events", "all topics", () => new HttpProbe("GET /api/events", "?prefix={topic}")) { RefusesWithoutCode = true },
         Request("GET /api/topics/{topic}/presences"),
+        Request("GET /api/topics/{topic}/presences", "?limit=10"),
         Request("GET /api/topics/{topic}/count"),
         Request("POST /api/topics/{topic}/messages"),
         Request("GET /api/keys/{key}") with
@@ -90,7 +101,8 @@ internal static class AccessTable
             IsRequest = true,
         };
 
-    private static AccessRow Request(string route) => new(route, "request", () => new HttpProbe(route)) { IsRequest = true };
+    private static AccessRow Request(string route, string query = "") =>
+        new(route, $"request{query}", () => new HttpProbe(route, query)) { IsRequest = true };
 
     private static AccessRow OfHub(HttpTransportType transport, bool withNotices, string methods) =>
         new(Hub, $"{methods} over {transport}{(withNotices ? "" : " without notices")}", () =>
@@ -99,7 +111,7 @@ internal static class AccessTable
         {
             HubMethods = methods.Split(' '),
             IsTopicScoped = methods.Split(' ')[0] is not ("SubscribeKeys" or "WatchPresenceKeys" or "IsOnline" or "SecondsSinceSeen"),
-            Joins = methods.StartsWith("Join", StringComparison.Ordinal),
+            Joins = methods.Split(' ')[0] is "Join" or "TrackPresence",
 
             // Between two polls, there is no request that could carry the notice.
             MayEndWithoutCode = _ => !withNotices || transport == HttpTransportType.LongPolling,

@@ -14,7 +14,18 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
         _connection = new HubConnectionBuilder()
             .WithUrl(visitor.Server.Hub, transport, http => http.AccessTokenProvider = () => Task.FromResult<string?>(visitor.Token))
             .Build();
-        foreach (var name in (string[])["presence_state", "presence_diff", "presence_count", "presence_message", "presence_ended"])
+        foreach (
+            var name in (string[])
+                [
+                    "presence_state",
+                    "presence_diff",
+                    "presence_count",
+                    "presence_message",
+                    "presence_ended",
+                    "presence_view",
+                    "presence_view_closed",
+                ]
+        )
         {
             _connection.On<string?, JsonElement>(name, (_, data) => Record(data.GetRawText()));
         }
@@ -79,7 +90,8 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
             "EnablePresenceNotices" => [],
             "RenewPresenceToken" => [visitor.Token == "" ? null : visitor.Token],
             "WatchPresenceKeys" => [visitor.Marks, 0, visitor.Marks.Length],
-            "Join" => [visitor.Topic, visitor.Key, null],
+            "WatchPresenceView" => ["page", new { topic = visitor.Topic, limit = 50 }],
+            "Join" or "TrackPresence" => [visitor.Topic, visitor.Key, null],
             "SendToTopic" => [visitor.Topic, "said", 1],
             "SubscribeKeys" or "IsOnline" or "SecondsSinceSeen" => [visitor.Marks],
             _ => [visitor.Topic],

@@ -1,6 +1,6 @@
 using System.Collections;
 
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker;
 
 /// <summary>The keys that appear offline to one viewer, such as blocked users. Immutable.</summary>
 internal sealed class HiddenKeys : IReadOnlyCollection<string>

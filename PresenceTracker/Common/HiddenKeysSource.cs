@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker;
 
 /// <summary>Holds the current hidden keys of one client, and notifies its subscriptions of a change. Thread-safe.</summary>
 internal sealed class HiddenKeysSource

@@ -1,0 +1,17 @@
+using PresenceTracker.Views;
+
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>Passes a feed's states to the views of its topic. One subscriber serves any number of viewers.</summary>
+internal sealed class ViewFeedSubscriber(TopicFeed feed, ITopicObserver views) : FeedSubscriber(feed), IAsyncDisposable
+{
+    public override void OnSnapshot(FeedSnapshot snapshot) => views.OnState(snapshot.View);
+
+    public override void OnBatch(FeedBatch batch) => views.OnState(batch.After);
+
+    public override void OnFeedFailed() => views.OnFailed(Refusal.NotReady.ToException());
+
+    public ValueTask DisposeAsync() => new(EndAsync());
+
+    protected override Task StopAsync() => Task.CompletedTask;
+}

@@ -1,0 +1,91 @@
+using PresenceTracker.Views;
+
+namespace PresenceTracker.SignalR.Feeds;
+
+/// <summary>
+/// Sends one view to one connection. A frame is encoded only when the connection can write it, and changes are merged until then. A slow
+/// client therefore holds one frame, however many views it has. Thread-safe.
+/// </summary>
+/// <param name="id">The client's name for the view; null to send the count of one topic as <c>presence_count</c>.</param>
+internal sealed class ViewSender(string? id, ViewQuery query, HiddenKeysSource hidden, TopicFeeds feeds, IFeedClient client, Outbox outbox)
+    : Viewer(feeds.Views, query, hidden),
+        ITopicFollower
+{
+    private readonly PresenceSource _source = new(client, outbox, id is null ? null : feeds.Metrics);
+    private bool _isSending;
+
+    public Task EndAsync()
+    {
+        Close();
+        return _source.EndAsync();
+    }
+
+    public override void OnChanged()
+    {
+        if (TryBeginSending())
+            _ = SendChangesAsync();
+    }
+
+    public override void OnFailed(Exception cause)
+    {
+        try
+        {
+            _source.Abort();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection ended by itself at the same moment.
+        }
+    }
+
+    private bool TryBeginSending() => HasUnreadChange && !Interlocked.Exchange(ref _isSending, true);
+
+    private async Task SendChangesAsync()
+    {
+        try
+        {
+            do
+            {
+                await SendNextAsync().ConfigureAwait(false);
+                Interlocked.Exchange(ref _isSending, false);
+            } while (TryBeginSending());
+        }
+        catch (Exception failure)
+        {
+            _source.Outbox.Fail(failure);
+        }
+    }
+
+    private Task SendNextAsync() =>
+        _source.Outbox.HoldsPresence ? SendWhenWritableAsync(frame: null)
+        : TakeFrame() is not { } next ? Task.CompletedTask
+        : next.IsLarge ? SendWhenWritableAsync(next)
+        : _source.SendAsync(Encode(next));
+
+    /// <param name="frame">Null to send whatever has changed by then.</param>
+    private async Task SendWhenWritableAsync(ViewFrame? frame)
+    {
+        var writer = _source.Outbox;
+        if (writer.AddPlaceholder(_source) is not { } placeholder)
+        {
+            Close();
+            return;
+        }
+
+        var finished = placeholder.Finished!.Task;
+        await placeholder.Reached!.Task.ConfigureAwait(false);
+        frame ??= TakeFrame();
+
+        // A large frame is not encoded until the node has memory for it.
+        using var memory = frame is { IsLarge: true } ? writer.Budget.CatchUps.Reserve(writer, Query.Topic ?? "", frame.Bytes) : null;
+        if (memory is not null && await Task.WhenAny(finished, memory.Task).ConfigureAwait(false) == finished)
+            return;
+
+        writer.Fill(placeholder, frame is null ? null : Encode(frame));
+        await finished.ConfigureAwait(false);
+    }
+
+    private ViewFrame? TakeFrame() => TakeChange()?.GetEncoding(static change => new ViewFrame(change));
+
+    private FeedMessage Encode(ViewFrame frame) => id is null ? frame.AsCount : frame.MessageFor(id, Query.Topic, feeds.Metrics);
+}

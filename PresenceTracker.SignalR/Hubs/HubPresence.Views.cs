@@ -1,0 +1,48 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Hubs;
+
+// Views, and joining a topic without receiving its list.
+public sealed partial class HubPresence
+{
+    /// <summary>
+    /// Joins the topic without sending the client its presence list or counts. Unlike after <c>TrackAsync</c>, the presence belongs to the
+    /// client, which can update it, leave and send messages. If the connection has already joined, its list ends and its presence stays.
+    /// </summary>
+    /// <param name="key">Null for the id of the authenticated user.</param>
+    /// <returns>The ref of the presence.</returns>
+    public Task<string> JoinWithoutListAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
+        CallAsync(connection, () => OfAnyProtocol(connection).JoinWithoutListAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application));
+
+    /// <summary>Joins the topic without sending the client its presence list. The meta is serialized from an object.</summary>
+    /// <inheritdoc cref="JoinWithoutListAsync(HubCallerContext, string, string?, Meta?)"/>
+    public Task<string> JoinWithoutListAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
+        CallAsync(connection, () =>
+            OfAnyProtocol(connection).JoinWithoutListAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application)
+        );
+
+    /// <summary>
+    /// Opens a view, or replaces its query. The client receives <c>presence_view(id, {reset, set, remove, order, total})</c> with the whole
+    /// view and then its changes, and <c>presence_view_closed(id, {code, reason})</c> if it loses access. It must be allowed to list the
+    /// topic. A counts view omits the topics that it may not list.
+    /// </summary>
+    /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
+    /// <param name="query">A page without a sort field is sorted by <see cref="PresenceHubOptions.SortBy"/>.</param>
+    public Task WatchViewAsync(HubCallerContext connection, string id, ViewQuery query) =>
+        CallAsync(connection, () => Of(connection).WatchViewAsync(id, query, _connections.Of(connection)));
+
+    /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
+    /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
+    /// <param name="query">A client's query: <c>{topic, keys}</c>, <c>{topic, offset, limit}</c> or <c>{topics}</c>.</param>
+    public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query) =>
+        CallAsync(connection, () => Of(connection).WatchViewAsync(id, ViewQueryJson.Parse(query), _connections.Of(connection)));
+
+    /// <summary>Closes a view. Does nothing if the connection has no view with this id.</summary>
+    public Task UnwatchViewAsync(HubCallerContext connection, string id) =>
+        CallAsync(connection, () => Of(connection).UnwatchViewAsync(id));
+
+    internal Task<string> JoinWithoutListAsClientAsync(HubCallerContext connection, string topic, string? key, Meta meta) =>
+        CallAsync(connection, () => OfAnyProtocol(connection).JoinWithoutListAsync(topic, key, meta, CallOrigin.Client));
+}

@@ -1,0 +1,79 @@
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.SignalR.Sessions;
+
+// The limits and access checks of views.
+internal sealed partial class ClientSession
+{
+    // Each counted topic costs an authorizer call, so their rate is limited to this multiple of the connection's call limits.
+    private const int CountedTopicsPerCall = 100;
+
+    // Shorter than the 30 s after which our clients give up a connection that does not reply.
+    private static readonly TimeSpan CountsCheckTimeout = TimeSpan.FromSeconds(20);
+
+    private TokenBucket? _countedTopics;
+
+    /// <param name="others">The client's other views.</param>
+    /// <returns>The query, without the topics that the client may not count.</returns>
+    public async Task<ViewQuery> CheckViewAsync(ViewQuery query, ViewQuery[] others, CancellationToken cancellationToken)
+    {
+        var names = others.Append(query).Sum(view => view.Keys.Length + view.Topics.Length);
+        CheckCount("views of a connection", others.Length + 1, _options.ViewsMax, nameof(PresenceHubOptions.ViewsMax));
+        CheckCount("keys of a view", query.Keys.Length, _options.KeysMax, nameof(PresenceHubOptions.KeysMax));
+        CheckCount("keys and topics in the views of a connection", names, _options.ViewKeysMax, nameof(PresenceHubOptions.ViewKeysMax));
+        if (query.Topic is not null)
+        {
+            await CheckListAsync(query.Topic, cancellationToken);
+            return query;
+        }
+
+        TakeCall();
+        TakeCountedTopics(query.Topics.Length);
+        using var timeout = new CancellationTokenSource(CountsCheckTimeout, _registry.Time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        try
+        {
+            return ViewQuery.ForCounts(await FindListableAsync(query.Topics, end.Token));
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            throw CheckFailed.ToException();
+        }
+    }
+
+    /// <summary>Returns the topics that the client may list. Throws if it may not read anything at all. Thread-safe.</summary>
+    public async Task<string[]> FindListableAsync(string[] topics, CancellationToken cancellationToken)
+    {
+        var requester = Requester;
+        _policy.CheckRules(requester, topic: null, key: null)?.Throw();
+        var isAllowed = new bool[topics.Length];
+        var parallel = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = ParallelChecks.MaxDegreeOfParallelism,
+            CancellationToken = cancellationToken,
+        };
+        await Parallel.ForAsync(0, topics.Length, parallel, async (index, token) =>
+        {
+            try
+            {
+                isAllowed[index] = await _policy.CheckListAsync(requester, topics[index], token) is null;
+            }
+            catch (PresenceRefusedException)
+            {
+                // An authorizer can also reject a topic by throwing.
+            }
+        });
+        return [.. topics.Where((_, index) => isAllowed[index])];
+    }
+
+    private void TakeCountedTopics(int count)
+    {
+        var burst = int.CreateSaturating((long)CountedTopicsPerCall * _options.CallsBurst);
+        var perSecond = CountedTopicsPerCall * _options.CallsPerSecond;
+        if (!(_countedTopics ??= new TokenBucket(burst, perSecond)).TryTake(_registry.Time.GetElapsedTime(_began), count))
+        {
+            const string Options = $"{nameof(PresenceHubOptions.CallsBurst)}, {nameof(PresenceHubOptions.CallsPerSecond)}";
+            throw TokenBucket.Exceeded("topics in new counts views", burst, perSecond, Options);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+namespace PresenceTracker.Tests.SignalR.Views;
+
+/// <summary>Applies the frames of one view as a client does, and checks that each is consistent with the earlier ones.</summary>
+internal sealed class FoldedView
+{
+    private readonly ConcurrentQueue<JsonNode> _frames = [];
+    private readonly SortedDictionary<string, JsonNode> _entries = new(StringComparer.Ordinal);
+    private string[]? _order;
+    private int? _total;
+    private int _applied;
+
+    public IReadOnlyCollection<JsonNode> Frames => _frames;
+
+    public int Resets => _frames.Count(frame => frame["reset"] is not null);
+
+    /// <summary>The error code with which the server closed the view.</summary>
+    public string? ClosedWith { get; set; }
+
+    public void Add(JsonNode frame) => _frames.Enqueue(frame);
+
+    /// <param name="expected">For example "ann bob" for keys, "ann bob of 5" for a page, or "room=2/3" for counts.</param>
+    /// <param name="withRefs">Whether each key is followed by its refs, as in "ann(ref1,ref2)".</param>
+    public Task UntilAsync(string expected, bool withRefs = false) =>
+        Expect.UntilAsync(() => Describe(withRefs) == expected, $"the view to show '{expected}'", () => Describe(withRefs));
+
+    public string Describe(bool withRefs = false)
+    {
+        foreach (var frame in _frames.Skip(_applied))
+            Apply(frame.AsObject());
+
+        var rows = (_order ?? [.. _entries.Keys]).Select(name =>
+            _entries[name]["metas"] is not JsonArray metas ? $"{name}={_entries[name]["keys"]}/{_entries[name]["metas"]}"
+            : withRefs ? $"{name}({string.Join(',', metas.Select(meta => (string?)meta!["phx_ref"]).Order())})"
+            : name
+        );
+        return string.Join(' ', rows) + (_total is null ? "" : $" of {_total}");
+    }
+
+    private void Apply(JsonObject frame)
+    {
+        Assert.NotEmpty(frame);
+        Assert.True(_applied++ > 0 || frame["reset"] is not null, "The first frame must be a reset.");
+        if (frame["reset"] is not null)
+        {
+            _entries.Clear();
+            (_order, _total) = (null, null);
+        }
+
+        foreach (var (name, entry) in frame["set"]?.AsObject() ?? [])
+        {
+            Assert.False(JsonNode.DeepEquals(entry, _entries.GetValueOrDefault(name)), $"'{name}' was sent although it had not changed.");
+            _entries[name] = entry!;
+        }
+
+        foreach (var name in frame["remove"]?.AsArray() ?? [])
+            Assert.True(_entries.Remove($"{name}"), $"'{name}' was removed although it was not in the view.");
+
+        (_order, _total) = (frame["order"]?.Deserialize<string[]>() ?? _order, (int?)frame["total"] ?? _total);
+        if (_order is not null)
+            Assert.Equal(_entries.Keys, _order.Order(StringComparer.Ordinal));
+    }
+}

@@ -1,0 +1,142 @@
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Tests.SignalR.Views;
+
+/// <summary>
+/// Mixes joins, updates, leaves, query changes, blocks, invisibility and slow readers on two nodes. After each burst, every client's views
+/// must equal their queries computed naively from the test's own record of the presences.
+/// </summary>
+public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
+{
+    private const string SeedVariable = "PRESENCE_VIEW_SEED";
+
+    private static readonly string[] Topics = [Room, "room:2"];
+
+    private readonly Dictionary<(string Topic, string Key, int Node), Tracked> _presences = [];
+    private readonly Dictionary<(ViewClient Client, string Id), Func<string>> _expectedViews = [];
+    private readonly List<ViewClient> _clients = [];
+    private readonly List<HubApp> _nodes = [];
+    private Random _random = null!;
+    private string[] _keys = [];
+    private bool _isSorted;
+
+    public static TheoryData<int> Seeds =>
+        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed] : [1, 2, 3, 4];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public async Task Folded_views_equal_their_queries_after_random_histories(int seed)
+    {
+        output.WriteLine($"Replay: {SeedVariable}={seed} dotnet test --filter {nameof(RandomViewTests)}");
+        (_random, _isSorted) = (new Random(seed), seed % 2 == 0);
+
+        // A small topic often becomes empty. A large one spans several nodes of its tree.
+        _keys = [.. Enumerable.Range(0, seed % 4 < 2 ? 5 : 150).Select(number => $"user{number}")];
+        await StartClusterAsync();
+        for (var burst = 0; burst < 25; burst++)
+        {
+            for (var steps = _random.Next(1, 60); steps > 0; steps--)
+                await RandomStepAsync();
+
+            _clients.OfType<PausableViewClient>().ToList().ForEach(client => client.Resume());
+            foreach (var ((client, id), expected) in _expectedViews)
+                await client[id].UntilAsync(expected(), withRefs: true);
+        }
+
+        output.WriteLine(
+            $"[figure] {_expectedViews.Count} views, {_expectedViews.Keys.Sum(view => view.Client[view.Id].Frames.Count)} frames"
+        );
+    }
+
+    private static string Describe(IEnumerable<IGrouping<string, Tracked>> rows) =>
+        string.Join(' ', rows.Select(row => $"{row.Key}({string.Join(',', row.Select(presence => presence.Ref).Order())})"));
+
+    private async Task StartClusterAsync()
+    {
+        for (var node = 0; node < 2; node++)
+        {
+            _nodes.Add(await StartAsync(Configure, _nodes.FirstOrDefault()));
+            _clients.Add(await ConnectAsync(_nodes[node], $"hub{node}", usesMessagePack: node == 1));
+            _clients.Add(DisposeAfterTest(new PausableViewClient(_nodes[node], $"slow{node}")));
+        }
+
+        for (var count = 0; count < _keys.Length; count++)
+            await TrackOrUpdateAsync();
+        foreach (var client in _clients)
+            await ChangeQueryAsync(client);
+
+        void Configure(PresenceHubOptions options) =>
+            (options.SortBy, options.DiffWindowPerConnection) = (_isSorted ? "rank" : null, TimeSpan.FromMilliseconds(1));
+    }
+
+    private Task RandomStepAsync()
+    {
+        var client = Pick(_clients);
+        if (client is PausableViewClient slow && _random.Next(8) == 0)
+            slow.Pause();
+
+        return _random.Next(20) switch
+        {
+            < 2 => ChangeQueryAsync(client),
+            < 3 => ChangeBlocksAsync(client),
+            < 11 when _presences.Count > 0 => LeaveAsync(),
+            _ => TrackOrUpdateAsync(),
+        };
+    }
+
+    private async Task TrackOrUpdateAsync()
+    {
+        var (topic, key, node) = (Pick(Topics), Pick(_keys), _random.Next(2));
+        int? rank = _random.Next(5) == 0 ? null : _random.Next(-10, 20);
+        var result = await _nodes[node].Tracker.TrackOrUpdateAsync(topic, key, Owner.Connection($"device{node}"), new { rank });
+        _presences[(topic, key, node)] = new Tracked(result.Ref!, rank);
+    }
+
+    private Task LeaveAsync()
+    {
+        var id = Pick([.. _presences.Keys]);
+        _presences.Remove(id);
+        return _nodes[id.Node].Tracker.UntrackAsync(id.Topic, id.Key, Owner.Connection($"device{id.Node}"));
+    }
+
+    private Task ChangeBlocksAsync(ViewClient client)
+    {
+        Access.HiddenKeysByViewer[client.User] = _random.Next(3) == 0 ? [] : RandomKeys();
+        return Pick(_nodes).Tracker.ReauthorizeAsync(client.User);
+    }
+
+    private Task ChangeQueryAsync(ViewClient client)
+    {
+        var (id, topic, keys) = ($"view{_random.Next(5)}", Pick(Topics), RandomKeys());
+        var (offset, limit) = (_random.Next(2) * _random.Next(_keys.Length / 2), _random.Next(1, 12));
+        (object Query, Func<string> Expected) view = _random.Next(5) switch
+        {
+            0 => (new { topic, keys }, () => Describe(Visible(topic).Where(row => keys.Contains(row.Key)))),
+            1 => (Counts(Topics), () => string.Join(' ', Topics.Select(ExpectedCount))),
+            _ => (Page(offset, limit, topic), ExpectedPage),
+        };
+        _expectedViews[(client, id)] = view.Expected;
+        return client.WatchAsync(id, view.Query);
+
+        string ExpectedCount(string counted) => $"{counted}={Visible(counted).Count()}/{Visible(counted).Sum(row => row.Count())}";
+
+        string ExpectedPage()
+        {
+            var sorted = Visible(topic).OrderBy(row => _isSorted ? row.Min(presence => presence.Rank ?? int.MaxValue) : 0).ToList();
+            return $"{Describe(sorted.Skip(offset).Take(limit))} of {sorted.Count}";
+        }
+
+        IEnumerable<IGrouping<string, Tracked>> Visible(string listed) =>
+            _presences
+                .Where(presence => presence.Key.Topic == listed)
+                .GroupBy(presence => presence.Key.Key, presence => presence.Value)
+                .ExceptBy(Access.HiddenKeysByViewer.GetValueOrDefault(client.User, []), row => row.Key)
+                .OrderBy(row => row.Key, StringComparer.Ordinal);
+    }
+
+    private string[] RandomKeys() => _random.GetItems(_keys, _random.Next(1 + (_keys.Length / 2)));
+
+    private T Pick<T>(IReadOnlyList<T> items) => items[_random.Next(items.Count)];
+
+    private sealed record Tracked(string Ref, int? Rank);
+}

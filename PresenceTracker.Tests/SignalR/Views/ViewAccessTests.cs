@@ -1,0 +1,90 @@
+using Microsoft.AspNetCore.Builder;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Tests.SignalR.Views;
+
+/// <summary>The access rules that are specific to views. The access table covers those that all subscriptions share.</summary>
+public sealed class ViewAccessTests : ViewTest
+{
+    [Fact]
+    public async Task A_counts_view_omits_topics_while_they_are_forbidden_or_banned()
+    {
+        Access.ForbiddenTopics = ["a"];
+        var app = await StartAsync();
+        var client = await ConnectAsync(app);
+        var counts = await client.OpenAsync("counts", Counts("a", "b", "c", Tracker.BansTopic));
+        var page = await client.OpenAsync("page", Page(0, 5, "b"));
+        Assert.Equal("b=0/0 c=0/0", counts.Describe());
+
+        Access.ForbiddenTopics = ["b"];
+        await app.Tracker.ReauthorizeAsync(client.User);
+        await counts.UntilAsync("a=0/0 c=0/0");
+        await Expect.UntilAsync(() => page.ClosedWith == "Forbidden", "the page to close");
+
+        await app.Tracker.BanAsync(client.User, TimeSpan.FromHours(1), "spam", topic: "c");
+        await counts.UntilAsync("a=0/0");
+        Assert.Null(counts.ClosedWith);
+    }
+
+    [Fact]
+    public async Task The_topics_of_counts_views_are_rate_limited()
+    {
+        var client = await ConnectAsync(await StartAsync(options => (options.CallsBurst, options.CallsPerSecond) = (3, 0.001)));
+        var query = Counts([.. Enumerable.Range(0, 200).Select(number => $"{number}")]);
+        await client.WatchAsync("view", query);
+
+        var error = await Assert.ThrowsAsync<HubException>(() => client.WatchAsync("view", query));
+
+        Assert.Matches("RateLimited.*counts views", error.Message);
+    }
+
+    [Fact]
+    public async Task Activity_of_a_hidden_key_causes_no_frame()
+    {
+        Access.HiddenKeysByViewer["blocker"] = ["ann"];
+        var app = await StartAsync();
+        await TrackAsync(app, "bob", "cat");
+        var blocker = await ConnectAsync(app, "blocker");
+        object[] queries = [Page(0, 1), Page(1, 1), Keys("ann", "bob"), Counts(Room)];
+        var views = await Task.WhenAll(queries.Select((query, id) => blocker.OpenAsync($"{id}", query)));
+        var unblocked = await (await ConnectAsync(app)).OpenAsync("view", Page(0, 1));
+
+        await TrackAsync(app, "ann");
+        await unblocked.UntilAsync("ann of 3");
+        await app.Tracker.UntrackAsync(Room, "ann", Device);
+        await unblocked.UntilAsync("bob of 2");
+
+        // This view's frame follows any that the others were sent.
+        await blocker.OpenAsync("last", Keys("bob"));
+        Assert.All(views, view => Assert.Single(view.Frames));
+        Assert.Equal(["bob of 2", "cat of 2", "bob", "room:1=2/2"], views.Select(view => view.Describe()));
+    }
+
+    [Fact]
+    public async Task A_hub_that_overrides_Join_and_Watch_offers_only_the_equivalent_methods_that_it_also_overrides()
+    {
+        await using var app = await HubApp.StartAsync(map: routes =>
+        {
+            routes.MapHub<GuardedHub>("/guarded");
+            routes.MapHub<GuardedHubWithViews>("/views");
+        });
+        await using var guarded = await SignalRClient.ConnectAsync(new Uri(app.Url, "/guarded"));
+        await using var withViews = await SignalRClient.ConnectAsync(new Uri(app.Url, "/views"));
+
+        await guarded.AssertRejectedAsync("overrides Join", "TrackPresence", Room, "ann", null);
+        await guarded.AssertRejectedAsync("overrides Watch", "WatchPresenceView", "view", Page(0, 5));
+        await withViews.CallAsync("WatchPresenceView", "view", Page(0, 5));
+    }
+
+    private class GuardedHub(HubPresence presence) : PresenceHub(presence)
+    {
+        public override Task<string> Join(string topic, string? key, JsonElement? meta) => throw new HubException("Members only.");
+
+        public override Task Watch(string topic) => throw new HubException("Members only.");
+    }
+
+    private sealed class GuardedHubWithViews(HubPresence presence) : GuardedHub(presence)
+    {
+        public override Task WatchPresenceView(string id, JsonElement query) => base.WatchPresenceView(id, query);
+    }
+}

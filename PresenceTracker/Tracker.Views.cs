@@ -1,0 +1,81 @@
+using PresenceTracker.Subscriptions;
+using PresenceTracker.Views;
+
+namespace PresenceTracker;
+
+// Views: parts of a topic, and the sizes of many topics.
+public sealed partial class Tracker
+{
+    private ViewEngine? _views;
+
+    internal ViewEngine Views => LazyInitializer.EnsureInitialized(ref _views, CreateViewEngine);
+
+    /// <summary>Reads some keys of a topic, one page of a topic, or the sizes of several topics, from this node's memory.</summary>
+    /// <remarks>
+    /// Completes synchronously, except for a page that is sorted by a meta field. The first such read sorts the whole topic. Reads that
+    /// follow within 30 seconds only apply the changes since then.
+    /// </remarks>
+    /// <exception cref="LimitExceededException">A topic or key is empty or longer than the configured limit.</exception>
+    public async Task<ViewSnapshot> ReadViewAsync(ViewQuery query, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        query.CheckNames(Settings);
+        return await Views.ReadAsync(query, HiddenKeys.None, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Subscribes to a view: returns its current content and its later changes. Counts and a page's total are updated once per second.
+    /// Waits for <see cref="Ready"/>.
+    /// </summary>
+    /// <exception cref="LimitExceededException">A topic or key is empty or longer than the configured limit.</exception>
+    /// <exception cref="ShardUnavailableException">The topic's shard crashed during the call, or is permanently down.</exception>
+    /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
+    public async Task<ViewSubscription> SubscribeViewAsync(ViewQuery query, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        query.CheckNames(Settings);
+        await Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
+        _runtime.ThrowIfStopped();
+        var subscription = new ViewSubscription(Views, query);
+        await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
+        return subscription;
+    }
+
+    private static async Task ForwardStatesAsync(Subscription subscription, ITopicObserver observer)
+    {
+        try
+        {
+            observer.OnState(subscription.TakeSnapshot());
+            await foreach (var diff in subscription.Diffs().ConfigureAwait(false))
+                observer.OnState(diff.After);
+        }
+        catch (Exception failure)
+        {
+            observer.OnFailed(failure);
+            throw;
+        }
+    }
+
+    private ViewEngine CreateViewEngine() =>
+        new(
+            new ViewSource
+            {
+                List = List,
+                FollowAsync = FollowAsync,
+                FailureOf = _runtime.FailureOf,
+                Ready = Ready,
+                SortIndexes = new SortIndexCache(Clock),
+                Background = Background,
+            }
+        );
+
+    private async Task<IAsyncDisposable> FollowAsync(string topic, ITopicObserver observer)
+    {
+        var subscription = await SubscribeAsync(topic).ConfigureAwait(false);
+
+        // Changes that cancel out for this subscription do not for a viewer that started between them.
+        subscription.IncludesEmptyDiffs = true;
+        Background.Observe(nameof(ViewGroup), ForwardStatesAsync(subscription, observer));
+        return subscription;
+    }
+}

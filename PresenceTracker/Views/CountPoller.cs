@@ -1,0 +1,187 @@
+using System.Runtime.InteropServices;
+
+namespace PresenceTracker.Views;
+
+/// <summary>
+/// Keeps counts views and the totals of pages up to date. One timer reads the size of each watched topic once per interval, so a change
+/// costs nothing here, and a counted topic needs no subscription. Thread-safe.
+/// </summary>
+internal sealed class CountPoller(ViewSource source)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, WatchedTopic> _topics = [];
+    private readonly Dictionary<Viewer, string[]> _topicsOfViewer = [];
+    private ITimer? _timer;
+
+    /// <summary>Starts a counts view once the node is ready, or applies a change of its <see cref="Viewer.CountedTopics"/>.</summary>
+    public async Task RefreshAsync(Viewer viewer)
+    {
+        try
+        {
+            await source.Ready.ConfigureAwait(false);
+        }
+        catch (PresenceException stopped)
+        {
+            viewer.OnFailed(stopped);
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (viewer.IsClosed)
+                return;
+
+            var before = _topicsOfViewer.GetValueOrDefault(viewer);
+            var after = _topicsOfViewer[viewer] = viewer.CountedTopics;
+            List<CountChange> changes = [];
+            foreach (var topic in (before ?? []).Except(after))
+                changes.Add(new(topic, Before: Unwatch(topic, viewer), After: null));
+            foreach (var topic in after.Except(before ?? []))
+            {
+                var count = CountFor(viewer, source.List(topic));
+                Watch(topic, viewer, count);
+                changes.Add(new(topic, Before: null, After: count));
+            }
+
+            viewer.AddChange(new() { IsReset = before is null, Counts = [.. changes] });
+        }
+
+        viewer.OnChanged();
+    }
+
+    /// <param name="total">The total that the viewer has already received.</param>
+    public void AddPage(Viewer viewer, int total)
+    {
+        lock (_gate)
+        {
+            if (viewer.IsClosed)
+                return;
+
+            _topicsOfViewer[viewer] = [viewer.Query.Topic!];
+            Watch(viewer.Query.Topic!, viewer, new TopicCount(total, Metas: 0));
+        }
+    }
+
+    public void Remove(Viewer viewer)
+    {
+        lock (_gate)
+        {
+            if (_topicsOfViewer.Remove(viewer, out var topics))
+                Array.ForEach(topics, topic => Unwatch(topic, viewer));
+        }
+    }
+
+    /// <summary>Makes the next poll count the viewer's topics again, because its hidden keys have changed.</summary>
+    public void Invalidate(Viewer viewer)
+    {
+        lock (_gate)
+        {
+            foreach (var topic in _topicsOfViewer.GetValueOrDefault(viewer, []))
+                _topics[topic].PolledState = null;
+        }
+    }
+
+    // A page shows only the number of keys.
+    private static TopicCount CountFor(Viewer viewer, TopicView state)
+    {
+        var count = viewer.CurrentHiddenKeys.CountVisible(state);
+        return viewer.Query.Kind == ViewKind.Page ? count with { Metas = 0 } : count;
+    }
+
+    private void Watch(string topic, Viewer viewer, TopicCount delivered)
+    {
+        var watched = CollectionsMarshal.GetValueRefOrAddDefault(_topics, topic, out _) ??= new WatchedTopic();
+        (watched.Delivered[viewer], watched.PolledState) = (delivered, null);
+        _timer ??= SchedulePoll();
+    }
+
+    /// <returns>The count that was last delivered.</returns>
+    private TopicCount Unwatch(string topic, Viewer viewer)
+    {
+        var delivered = _topics[topic].Delivered;
+        delivered.Remove(viewer, out var count);
+        if (delivered.Count == 0)
+            _topics.Remove(topic);
+        return count;
+    }
+
+    private ITimer SchedulePoll()
+    {
+        using (ExecutionContext.SuppressFlow())
+        {
+            return source.Time.CreateTimer(
+                _ => source.Background.Observe(nameof(CountPoller), Task.Run(Poll)),
+                state: null,
+                source.CountInterval,
+                Timeout.InfiniteTimeSpan
+            );
+        }
+    }
+
+    private void Poll()
+    {
+        var deliveries = new ViewDeliveries();
+        Dictionary<Viewer, List<CountChange>> changes = [];
+        Dictionary<Viewer, Exception> failures = [];
+        lock (_gate)
+        {
+            _timer!.Dispose();
+            _timer = _topics.Count > 0 ? SchedulePoll() : null;
+            foreach (var (topic, watched) in _topics)
+            {
+                if (source.FailureOf(topic) is { } failure)
+                {
+                    foreach (var viewer in watched.Delivered.Keys)
+                        failures[viewer] = failure;
+                }
+
+                watched.CollectChanges(source.List(topic), changes);
+            }
+
+            foreach (var (viewer, counts) in changes)
+            {
+                var isPage = viewer.Query.Kind == ViewKind.Page;
+                deliveries.Add(
+                    viewer,
+                    deliveries.Intern(isPage ? new() { Total = counts[0].After?.Keys } : new() { Counts = [.. counts] })
+                );
+            }
+
+            deliveries.Enqueue();
+        }
+
+        deliveries.Notify();
+        foreach (var (viewer, failure) in failures)
+        {
+            Remove(viewer);
+            viewer.OnFailed(failure);
+        }
+    }
+
+    private sealed class WatchedTopic
+    {
+        /// <summary>The count that each viewer has last received.</summary>
+        public Dictionary<Viewer, TopicCount> Delivered { get; } = [];
+
+        /// <summary>The state that all delivered counts reflect; null if the next poll must count again.</summary>
+        public TopicView? PolledState { get; set; }
+
+        public void CollectChanges(TopicView state, Dictionary<Viewer, List<CountChange>> changes)
+        {
+            // Each read of an empty topic returns a new object.
+            if (state == PolledState || (state.KeyCount == 0 && PolledState?.KeyCount == 0))
+                return;
+
+            PolledState = state;
+            foreach (var (viewer, before) in Delivered)
+            {
+                var after = CountFor(viewer, state);
+                if (after == before)
+                    continue;
+
+                Delivered[viewer] = after;
+                (CollectionsMarshal.GetValueRefOrAddDefault(changes, viewer, out _) ??= []).Add(new(state.Topic, before, after));
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+namespace PresenceTracker.Views;
+
+/// <summary>
+/// The sort indexes of this node. An index exists while a page is open and for a short time afterwards, so that repeated reads update it
+/// instead of sorting again. Thread-safe.
+/// </summary>
+internal sealed class SortIndexCache(TimeProvider time)
+{
+    // Smaller topics are quick to sort. Not keeping them also stops requests for arbitrary topics from filling the cache.
+    private const int KeptKeysMin = 100;
+
+    private static readonly TimeSpan KeepTime = TimeSpan.FromSeconds(30);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(string Topic, string Field), Entry> _entries = [];
+
+    /// <summary>The number of keys in all indexes.</summary>
+    public long KeyCount
+    {
+        get
+        {
+            lock (_gate)
+                return _entries.Values.Sum(entry => entry.Index?.State.KeyCount ?? 0L);
+        }
+    }
+
+    /// <summary>Keeps the topic's index until the result is disposed, which must happen exactly once.</summary>
+    public IDisposable Retain(string topic, string field) => Acquire(topic, field);
+
+    /// <param name="field">Null to order by key, which needs no index.</param>
+    public async Task<KeyOrder> OrderAsync(TopicView state, string? field)
+    {
+        if (field is null)
+            return new KeyOrder(state);
+
+        // Sorting can take seconds, so it leaves the caller's thread, and other callers wait for its result.
+        using var entry = Acquire(state.Topic, field);
+        await entry.UpdateLock.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            return entry.Index = entry.Index?.At(state) ?? new SortIndex(state, field);
+        }
+        finally
+        {
+            entry.UpdateLock.Release();
+        }
+    }
+
+    private Entry Acquire(string topic, string field)
+    {
+        lock (_gate)
+        {
+            if (!_entries.TryGetValue((topic, field), out var entry))
+                _entries[(topic, field)] = entry = new Entry(this, (topic, field));
+            entry.References++;
+            entry.Expiry?.Dispose();
+            return entry;
+        }
+    }
+
+    private void Release(Entry entry)
+    {
+        lock (_gate)
+        {
+            if (--entry.References > 0)
+                return;
+
+            if (entry.Index?.State.KeyCount >= KeptKeysMin)
+            {
+                using (ExecutionContext.SuppressFlow())
+                    entry.Expiry = time.CreateTimer(_ => RemoveIfUnused(entry), null, KeepTime, Timeout.InfiniteTimeSpan);
+            }
+            else
+            {
+                _entries.Remove(entry.Key);
+            }
+        }
+    }
+
+    private void RemoveIfUnused(Entry entry)
+    {
+        lock (_gate)
+        {
+            if (entry.References == 0 && _entries.GetValueOrDefault(entry.Key) == entry)
+                _entries.Remove(entry.Key);
+        }
+    }
+
+    private sealed class Entry(SortIndexCache cache, (string Topic, string Field) key) : IDisposable
+    {
+        public (string Topic, string Field) Key => key;
+
+        public SemaphoreSlim UpdateLock { get; } = new(1, 1);
+
+        public SortIndex? Index { get; set; }
+
+        public int References { get; set; }
+
+        public ITimer? Expiry { get; set; }
+
+        public void Dispose() => cache.Release(this);
+    }
+}

@@ -1,0 +1,75 @@
+namespace PresenceTracker.Views;
+
+/// <summary>The difference between two states of a view. Viewers that need the same difference share one instance.</summary>
+internal sealed class ViewChange
+{
+    private object? _encoding;
+
+    public static IEqualityComparer<ViewChange> ByContent { get; } =
+        EqualityComparer<ViewChange>.Create((one, other) => one!.HasSameContent(other!), change => change.HashContent());
+
+    /// <summary>Whether this is a viewer's first change, which contains the whole view.</summary>
+    public bool IsReset { get; init; }
+
+    public RowChange[] Rows { get; init; } = [];
+
+    public CountChange[] Counts { get; init; } = [];
+
+    /// <summary>All keys of a page; null if unchanged.</summary>
+    public string[]? Order { get; init; }
+
+    /// <summary>The number of keys in a page's topic; null if unchanged.</summary>
+    public int? Total { get; init; }
+
+    public bool IsEmpty => this is { IsReset: false, Rows: [], Counts: [], Order: null, Total: null };
+
+    /// <summary>The rows that were added or replaced.</summary>
+    public IEnumerable<RowChange> SetRows => Rows.Where(row => row.After.Count > 0);
+
+    /// <summary>The keys or topics that left the view.</summary>
+    public IEnumerable<string> Removed =>
+        Rows.Length > 0
+            ? Rows.Where(row => row.After.Count == 0).Select(row => row.Key)
+            : Counts.Where(count => count.After is null).Select(count => count.Topic);
+
+    /// <summary>Returns the wire form that all viewers of this change share. The first caller creates it.</summary>
+    public T GetEncoding<T>(Func<ViewChange, T> create)
+        where T : class
+    {
+        if (_encoding is null)
+            Interlocked.CompareExchange(ref _encoding, create(this), null);
+        return (T)_encoding;
+    }
+
+    private bool HasSameContent(ViewChange other) =>
+        (IsReset, Total, Order is null) == (other.IsReset, other.Total, other.Order is null)
+        && Rows.AsSpan().SequenceEqual(other.Rows)
+        && Counts.AsSpan().SequenceEqual(other.Counts)
+        && Order.AsSpan().SequenceEqual(other.Order);
+
+    private int HashContent()
+    {
+        var hash = new HashCode();
+        hash.Add(Total);
+        foreach (var row in Rows)
+            hash.Add(row.Key);
+        foreach (var count in Counts)
+            hash.Add(count);
+        return hash.ToHashCode();
+    }
+}
+
+/// <summary>A key's presences before and after a change. They are empty while the key is not in the view.</summary>
+/// <param name="Fields">The enricher's fields for the key.</param>
+internal readonly record struct RowChange(string Key, KeyPresences Before, KeyPresences After, Meta? Fields = null)
+{
+    // A restarted shard replaces its presences with copies that have the same refs.
+    private static readonly EqualityComparer<Presence> ByRef = EqualityComparer<Presence>.Create(
+        (one, other) => one!.RefUtf8.Span.SequenceEqual(other!.RefUtf8.Span)
+    );
+
+    public bool IsEmpty => Before == After || (Before.Count == After.Count && Before.SequenceEqual(After, ByRef));
+}
+
+/// <summary>A topic's size before and after a change. It is null while the topic is not in the view.</summary>
+internal readonly record struct CountChange(string Topic, TopicCount? Before, TopicCount? After);

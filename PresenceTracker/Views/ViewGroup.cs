@@ -1,0 +1,201 @@
+using System.Threading.Channels;
+
+namespace PresenceTracker.Views;
+
+/// <summary>
+/// Serves all keys views of a topic, or all its pages with one order, from one loop. The loop reads only the topic's latest state, so
+/// nothing queues up or waits while it sorts. Thread-safe.
+/// </summary>
+internal sealed class ViewGroup : ITopicObserver
+{
+    // About the resolution of the system timer.
+    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(2);
+
+    private readonly ViewSource _source;
+    private readonly CountPoller _counts;
+    private readonly TaskCompletionSource _subscribed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);
+
+    // Used only by the loop.
+    private readonly IViewerIndex _index;
+    private readonly HashSet<Viewer> _viewersAhead = [];
+    private TopicView? _deliveredState;
+    private TopicView? _newestState;
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<Viewer> _viewers = [];
+    private HashSet<Viewer>? _toRefresh;
+    private TopicView? _observedState;
+    private volatile Exception? _failure;
+    private volatile bool _isPaused;
+
+    private ViewGroup(ViewGroupKey key, ViewSource source, CountPoller counts)
+    {
+        (Key, _source, _counts) = (key, source, counts);
+        _index = key.Kind == ViewKind.Keys ? new KeysViewerIndex() : new PageViewerIndex(source.SortIndexes, key.SortBy);
+    }
+
+    public ViewGroupKey Key { get; }
+
+    /// <summary>Counted by <see cref="ViewEngine"/>, under its lock.</summary>
+    public int References { get; set; }
+
+    /// <summary>Completes when the group has subscribed to its topic.</summary>
+    public Task Subscribed => _subscribed.Task;
+
+    public bool HasFailed => _failure is not null;
+
+    public static ViewGroup Start(ViewGroupKey key, ViewSource source, CountPoller counts)
+    {
+        var group = new ViewGroup(key, source, counts);
+
+        // The loop outlives its first viewer, so it must not keep that viewer's execution context.
+        using (ExecutionContext.SuppressFlow())
+            source.Background.Observe(nameof(ViewGroup), Task.Run(group.RunAsync));
+        return group;
+    }
+
+    public void Stop() => _signals.Writer.TryComplete();
+
+    /// <summary>Call it when a viewer has started or closed, or its hidden keys have changed. This does not wait for a batch.</summary>
+    public void Refresh(Viewer viewer)
+    {
+        lock (_gate)
+        {
+            (_toRefresh ??= []).Add(viewer);
+            _ = viewer.IsClosed ? _viewers.Remove(viewer) : _viewers.Add(viewer);
+        }
+
+        if (_failure is { } failure && !viewer.IsClosed)
+            viewer.OnFailed(failure);
+        Signal();
+    }
+
+    public void OnState(TopicView state)
+    {
+        lock (_gate)
+            _observedState = Newer(_observedState, state);
+        Signal();
+    }
+
+    public void OnFailed(Exception cause)
+    {
+        Viewer[] viewers;
+        lock (_gate)
+            (_failure, viewers) = (cause, [.. _viewers]);
+
+        Stop();
+        _subscribed.TrySetException(cause);
+        Array.ForEach(viewers, viewer => viewer.OnFailed(cause));
+    }
+
+    private static TopicView Newer(TopicView? known, TopicView state) => known?.Version >= state.Version ? known : state;
+
+    private void Signal() => _signals.Writer.TryWrite(true);
+
+    private async Task RunAsync()
+    {
+        try
+        {
+            await using var subscription = await _source.FollowAsync(Key.Topic, this);
+            using var sortIndex = Key.SortBy is null ? null : _source.SortIndexes.Retain(Key.Topic, Key.SortBy);
+            _subscribed.TrySetResult();
+            await foreach (var _ in _signals.Reader.ReadAllAsync())
+                await StepAsync();
+        }
+        catch (Exception failure)
+        {
+            OnFailed(failure);
+            throw;
+        }
+    }
+
+    private async Task StepAsync()
+    {
+        // Taken together, so that a viewer's new hidden keys apply before any state that was observed after them.
+        TopicView observed;
+        HashSet<Viewer>? toRefresh;
+        lock (_gate)
+        {
+            if (_observedState is null)
+                return;
+
+            (observed, toRefresh, _toRefresh) = (_observedState, _toRefresh, null);
+        }
+
+        _deliveredState ??= observed;
+        _newestState = Newer(_newestState, observed);
+        if (toRefresh is not null)
+            await RefreshAsync(toRefresh);
+        if (observed != _deliveredState && !_isPaused)
+            await AdvanceAsync(observed);
+    }
+
+    private async Task RefreshAsync(HashSet<Viewer> viewers)
+    {
+        foreach (var closed in viewers.Where(viewer => viewer.IsClosed))
+        {
+            _index.Remove(closed);
+            _viewersAhead.Remove(closed);
+        }
+
+        if (viewers.Where(viewer => !viewer.IsClosed).ToArray() is not { Length: > 0 } open)
+            return;
+
+        // Prefer the tracker's list, so that a client that has just joined sees itself. An empty list has no reliable version.
+        if (_source.List(Key.Topic) is { MetaCount: > 0 } listed)
+            _newestState = Newer(_newestState, listed);
+
+        var deliveries = new ViewDeliveries();
+        await _index.RefreshAsync(open, _deliveredState!, _newestState!, deliveries);
+        if (_newestState!.Version > _deliveredState!.Version)
+        {
+            _viewersAhead.UnionWith(open);
+            Array.ForEach(open, viewer => viewer.StateAhead = _newestState);
+        }
+
+        await DeliverAsync(deliveries);
+    }
+
+    private async Task AdvanceAsync(TopicView state)
+    {
+        var deliveries = new ViewDeliveries();
+        await _index.AdvanceAsync(_deliveredState!, state, deliveries);
+
+        Viewer[] caughtUp = [.. _viewersAhead.Where(viewer => viewer.StateAhead!.Version <= state.Version)];
+        await _index.RefreshAsync(caughtUp, _deliveredState!, state, deliveries);
+        _viewersAhead.ExceptWith(caughtUp);
+        Array.ForEach(caughtUp, viewer => viewer.StateAhead = null);
+        _deliveredState = state;
+
+        if (_source.PauseAfter(deliveries.All.Count) is var pause && pause >= PauseMin)
+            _source.Background.Observe(nameof(ViewGroup), PauseAsync(pause));
+        await DeliverAsync(deliveries);
+    }
+
+    private async Task PauseAsync(TimeSpan duration)
+    {
+        _isPaused = true;
+        await Task.Delay(duration, _source.Time);
+        _isPaused = false;
+        Signal();
+    }
+
+    private async Task DeliverAsync(ViewDeliveries deliveries)
+    {
+        if (_source.EnrichAsync is { } enrich)
+            deliveries.SetFields(await enrich(Key.Topic, deliveries.DeliveredKeys));
+        deliveries.Enqueue();
+
+        // Only a page's first change has a total. Later totals come from the poller.
+        foreach (var (viewer, change) in deliveries.All)
+        {
+            if (change.Total is { } total)
+                _counts.AddPage(viewer, total);
+        }
+
+        deliveries.Notify();
+    }
+}
+
+internal readonly record struct ViewGroupKey(string Topic, ViewKind Kind, string? SortBy);

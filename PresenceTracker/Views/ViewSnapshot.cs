@@ -1,0 +1,63 @@
+using PresenceTracker.Views;
+
+namespace PresenceTracker;
+
+/// <summary>The result of a <see cref="ViewQuery"/> at one moment. Immutable.</summary>
+public sealed class ViewSnapshot
+{
+    internal ViewSnapshot() { }
+
+    /// <summary>The rows of a page in their order, or the online keys of a keys view in ordinal order. Empty for a counts view.</summary>
+    public IReadOnlyList<ViewEntry> Entries { get; internal init; } = [];
+
+    /// <summary>For a page, the number of keys in the whole topic. Null for other views.</summary>
+    public int? Total { get; internal init; }
+
+    /// <summary>For a counts view, the size of each topic, including the empty ones. Empty for other views.</summary>
+    public IReadOnlyDictionary<string, TopicCount> Counts { get; internal init; } = ImmutableDictionary<string, TopicCount>.Empty;
+
+    internal ViewSnapshot After(ViewChange change)
+    {
+        var presences = Entries.ToDictionary(entry => entry.Key, entry => entry.Presences);
+        foreach (var row in change.Rows)
+            presences[row.Key] = row.After;
+
+        var counts = Counts.ToDictionary();
+        foreach (var count in change.Counts)
+            counts[count.Topic] = count.After.GetValueOrDefault();
+
+        var isPage = Total is not null;
+        var order = change.Order ?? (isPage ? Entries.Select(entry => entry.Key) : presences.Keys.Order(StringComparer.Ordinal));
+        return new ViewSnapshot
+        {
+            Entries = [.. order.Select(key => new ViewEntry(key, presences[key])).Where(entry => entry.Presences.Count > 0)],
+            Total = change.Total ?? Total,
+            Counts = counts,
+        };
+    }
+}
+
+/// <summary>A key in a view.</summary>
+/// <param name="Key">The key, usually a user id.</param>
+/// <param name="Presences">Its presences in the topic, one for each device. Never empty.</param>
+public readonly record struct ViewEntry(string Key, KeyPresences Presences);
+
+/// <summary>A change of a view. Both lists are empty if only a page's order or total has changed.</summary>
+public sealed class ViewDiff
+{
+    internal ViewDiff(ViewSnapshot after, ViewChange change)
+    {
+        After = after;
+        Changed = [.. change.SetRows.Select(row => row.Key), .. change.Counts.Select(count => count.Topic)];
+        Removed = [.. change.Removed];
+    }
+
+    /// <summary>The whole view after the change.</summary>
+    public ViewSnapshot After { get; }
+
+    /// <summary>The keys that entered the view or whose presences changed. For a counts view, the topics whose size changed.</summary>
+    public IReadOnlyList<string> Changed { get; }
+
+    /// <summary>The keys that went offline or moved off the page.</summary>
+    public IReadOnlyList<string> Removed { get; }
+}

@@ -1,0 +1,42 @@
+using PresenceTracker.Diagnostics;
+
+namespace PresenceTracker.Views;
+
+/// <summary>Where a <see cref="ViewEngine"/> gets the states of topics, and how often it delivers changes.</summary>
+internal sealed record ViewSource
+{
+    /// <summary>Returns the current state of a topic, which can be ahead of <see cref="FollowAsync"/>.</summary>
+    public required Func<string, TopicView> List { get; init; }
+
+    /// <summary>Reports a topic's state and its later states to the observer, until the result is disposed.</summary>
+    public required Func<string, ITopicObserver, Task<IAsyncDisposable>> FollowAsync { get; init; }
+
+    /// <summary>Returns why a topic can no longer change, or null if it can.</summary>
+    public required Func<string, Exception?> FailureOf { get; init; }
+
+    /// <summary>Completes when the node has synchronized with the cluster.</summary>
+    public required Task Ready { get; init; }
+
+    public required SortIndexCache SortIndexes { get; init; }
+
+    public required BackgroundTasks Background { get; init; }
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    public TimeSpan CountInterval { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>Returns how long to collect a topic's changes after a delivery to this many viewers.</summary>
+    public Func<int, TimeSpan> PauseAfter { get; init; } = _ => TimeSpan.Zero;
+
+    /// <summary>Looks up extra fields for some keys of a topic, within a deadline.</summary>
+    public Func<string, IEnumerable<string>, ValueTask<IReadOnlyDictionary<string, Meta>>>? EnrichAsync { get; init; }
+}
+
+/// <summary>Receives the states of one topic. Its methods do not block.</summary>
+internal interface ITopicObserver
+{
+    /// <summary>States can be skipped. One that is older than the previous state is ignored.</summary>
+    void OnState(TopicView state);
+
+    void OnFailed(Exception cause);
+}

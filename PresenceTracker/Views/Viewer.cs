@@ -1,0 +1,127 @@
+namespace PresenceTracker.Views;
+
+/// <summary>
+/// One subscriber to a view, and its unread changes. Call <see cref="ConnectAsync"/>, <see cref="Start"/> and finally <see cref="Close"/>.
+/// Thread-safe.
+/// </summary>
+internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSource hidden)
+{
+    private readonly Lock _gate = new();
+    private ViewGroup? _group;
+    private ViewChange? _firstUnread;
+
+    // Null unless more than one change is unread.
+    private MergedViewChanges? _allUnread;
+    private volatile string[] _countedTopics = query.Topics;
+    private volatile bool _isClosed;
+
+    public ViewQuery Query => query;
+
+    public bool IsClosed => _isClosed;
+
+    public HiddenKeys CurrentHiddenKeys => hidden.Current;
+
+    /// <summary>The topics that a counts view shows. See <see cref="SetCountedTopics"/>.</summary>
+    public string[] CountedTopics => _countedTopics;
+
+    /// <summary>The hidden keys that its rows reflect; null until it has rows. Only its <see cref="ViewGroup"/> uses this.</summary>
+    public HiddenKeys? AppliedHiddenKeys { get; set; }
+
+    /// <summary>
+    /// The state of the topic that its rows reflect, if that is newer than the state of its <see cref="ViewGroup"/>; otherwise null.
+    /// </summary>
+    public TopicView? StateAhead { get; set; }
+
+    protected bool HasUnreadChange => Volatile.Read(ref _firstUnread) is not null;
+
+    /// <summary>Subscribes to the topic, which a counts view does not need. A failure leaves nothing to close.</summary>
+    /// <exception cref="PresenceException">The topic's shard is down, or the node has stopped.</exception>
+    public async Task ConnectAsync(CancellationToken cancellationToken)
+    {
+        if (query.Kind != ViewKind.Counts)
+            _group = await engine.AcquireGroupAsync(query, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Requests the whole view, and then its changes. They arrive once the node is ready.</summary>
+    public void Start()
+    {
+        lock (_gate)
+        {
+            if (_isClosed)
+                return;
+
+            hidden.Changed += OnHiddenKeysChanged;
+        }
+
+        Refresh();
+    }
+
+    /// <summary>Replaces the topics of a started counts view. The difference is delivered as an ordinary change.</summary>
+    public void SetCountedTopics(string[] topics)
+    {
+        _countedTopics = topics;
+        Refresh();
+    }
+
+    /// <summary>Discards the unread changes and all later ones. Can be called repeatedly.</summary>
+    public void Close()
+    {
+        lock (_gate)
+        {
+            if (_isClosed)
+                return;
+
+            (_isClosed, _firstUnread, _allUnread) = (true, null, null);
+        }
+
+        hidden.Changed -= OnHiddenKeysChanged;
+        engine.Counts.Remove(this);
+        if (_group is not null)
+        {
+            _group.Refresh(this);
+            engine.Release(_group);
+        }
+    }
+
+    public void AddChange(ViewChange change)
+    {
+        lock (_gate)
+        {
+            if (_firstUnread is not null)
+                (_allUnread ??= new MergedViewChanges(_firstUnread)).Add(change);
+            else if (!_isClosed)
+                _firstUnread = change;
+        }
+    }
+
+    /// <returns>All unread changes as one; null if there are none, or if they cancel out.</returns>
+    public ViewChange? TakeChange()
+    {
+        lock (_gate)
+        {
+            var change = _allUnread?.ToChange() ?? _firstUnread;
+            (_firstUnread, _allUnread) = (null, null);
+            return change is { IsEmpty: false } ? change : null;
+        }
+    }
+
+    /// <summary>Called after <see cref="AddChange"/>, possibly from several threads at once. Must not block or throw.</summary>
+    public abstract void OnChanged();
+
+    /// <summary>Called when no more changes can be delivered. The viewer must still be closed.</summary>
+    public abstract void OnFailed(Exception cause);
+
+    private void OnHiddenKeysChanged()
+    {
+        _group?.Refresh(this);
+        engine.Counts.Invalidate(this);
+    }
+
+    private void Refresh()
+    {
+        if (_group is null)
+            engine.Source.Background.Observe(nameof(CountPoller), engine.Counts.RefreshAsync(this));
+        else
+            _group.Refresh(this);
+    }
+}
