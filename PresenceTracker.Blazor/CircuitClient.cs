@@ -38,16 +38,30 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
     /// <summary>The keys that the page must not show. Usable after a component has subscribed, until its grant is revoked.</summary>
     public HiddenKeysSource HiddenKeys { get; private set; } = new();
 
+    public bool IsDisposed => Volatile.Read(ref _isDisposed);
+
     /// <summary>Authorizes a subscription, and stores it as a grant. It replaces the previous grant of the same <c>holder</c>.</summary>
     /// <param name="key">The key that joins; null to only read.</param>
+    /// <param name="updateVisibility">See <see cref="Grant.UpdateVisibilityAsync"/>.</param>
     /// <returns>Null if the subscription is allowed.</returns>
-    public async Task<Refusal?> SubscribeAsync(object holder, string topic, string? key, Func<Refusal, Task> revoke)
+    public async Task<Refusal?> SubscribeAsync(
+        object holder,
+        string topic,
+        string? key,
+        Func<Refusal, Task> revoke,
+        Func<CancellationToken, Task>? updateVisibility = null
+    )
     {
         await ReadUserAsync().ConfigureAwait(false);
         if (Open() is not { } session)
             return Refusal.ConnectionClosed;
 
-        var grant = new Grant(revoke) { Topic = topic, Key = key };
+        var grant = new Grant(revoke)
+        {
+            Topic = topic,
+            Key = key,
+            UpdateVisibilityAsync = updateVisibility,
+        };
         if (key is not null)
             session.FollowKey(key);
         var epoch = session.Epoch;
@@ -66,15 +80,22 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
     }
 
     /// <inheritdoc cref="ConnectionTracker.TrackAsync" path="/exception"/>
-    public Task TrackAsync(CircuitTopic joined) =>
-        sessions.Connections.TrackAsync(
-            Kind,
+    public async Task TrackAsync(CircuitTopic joined)
+    {
+        var request = new TrackRequest(joined.Topic, joined.Key, Owner.Connection(joined.ConnectionId), joined.Meta)
+        {
+            IsInvisible = await IsInvisibleAsync(joined, CancellationToken.None).ConfigureAwait(false),
+        };
+        await sessions.Connections.TrackAsync(Kind, request, CancellationToken.None).ConfigureAwait(false);
+    }
+
+    /// <exception cref="PresenceRefusedException">The authorizer failed, or the page has closed.</exception>
+    public ValueTask<bool> IsInvisibleAsync(CircuitTopic joined, CancellationToken cancellationToken) =>
+        (Open() ?? throw Refusal.ConnectionClosed.ToException()).IsInvisibleAsync(
+            () => _caller,
             joined.Topic,
             joined.Key,
-            Owner.Connection(joined.ConnectionId),
-            joined.Meta,
-            leaveGrace: null,
-            CancellationToken.None
+            cancellationToken
         );
 
     public void Unsubscribe(object holder) => _grants.TryRemove(holder, out _);

@@ -20,7 +20,8 @@ namespace PresenceTracker.Blazor;
 /// when it reconnects. If the page is closed, they leave immediately. Nothing is listed during prerendering or static rendering.</para>
 /// <para>When the user is kicked, banned or no longer authorized, <see cref="Removed"/> is raised. The page stays out of the topic until it
 /// is reloaded or calls <see cref="JoinAsync(string, string?, Meta?)"/>, and is allowed in again.</para>
-/// <para>A join is retried while a shard restarts. If the node has stopped, the page continues without presence.</para>
+/// <para>A join is retried while a shard restarts or the authorizer fails. If the node has stopped, the page continues without
+/// presence.</para>
 /// </remarks>
 public sealed partial class CircuitPresence
 {
@@ -145,7 +146,7 @@ public sealed partial class CircuitPresence
             {
                 // The kick may not have been reported for the old connection id yet, and must not remove the page again.
                 joined.RenewConnectionId();
-                joined.IsRemoved = false;
+                joined.IsRemoved = joined.IsUntracked = false;
             }
 
             joined.Holders.Add(holder);
@@ -234,9 +235,24 @@ public sealed partial class CircuitPresence
         }
 
         var (topic, key) = (joined.Topic, joined.Key);
-        var subscribing = Client.SubscribeAsync(joined, topic, key, revoked => RemovedAsync(joined, TextOf(revoked, topic, key)));
+        var subscribing = Client.SubscribeAsync(
+            joined,
+            topic,
+            key,
+            revoked =>
+                revoked.Code == PresenceErrorCode.Unavailable
+                    ? ExclusiveAsync(() => UntrackAndRetryAsync(joined))
+                    : RemovedAsync(joined, TextOf(revoked, topic, key)),
+            timeout => UpdateVisibilityAsync(joined, timeout)
+        );
         if (await subscribing.ConfigureAwait(false) is { } refusal)
         {
+            if (refusal.Code == PresenceErrorCode.Unavailable)
+            {
+                await UntrackAndRetryAsync(joined).ConfigureAwait(false);
+                return;
+            }
+
             await UntrackPresenceAsync(joined, joined.ConnectionId).ConfigureAwait(false);
             Remove(joined, refusal.Message);
             return;
@@ -259,10 +275,14 @@ public sealed partial class CircuitPresence
         {
             _tracker.Background.Observe(nameof(CircuitPresence), RetryTrackAsync(joined));
         }
-        catch (PresenceRefusedException banned)
+        catch (PresenceRefusedException failed) when (failed.Code == PresenceErrorCode.Unavailable)
         {
-            _circuits.Remove(joined.ConnectionId);
-            Remove(joined, TextOf(Refusal.Of(banned), topic, key));
+            await UntrackAndRetryAsync(joined).ConfigureAwait(false);
+        }
+        catch (PresenceRefusedException refused)
+        {
+            await UntrackPresenceAsync(joined, joined.ConnectionId).ConfigureAwait(false);
+            Remove(joined, TextOf(Refusal.Of(refused), topic, key));
         }
         catch (PresenceException failure)
         {
@@ -270,10 +290,34 @@ public sealed partial class CircuitPresence
         }
     }
 
+    private Task UpdateVisibilityAsync(CircuitTopic joined, CancellationToken timeout) =>
+        ExclusiveAsync(async () =>
+        {
+            var isInvisible = await Client.IsInvisibleAsync(joined, timeout).ConfigureAwait(false);
+            var owner = Owner.Connection(joined.ConnectionId);
+            await _tracker.SetInvisibleAsync(joined.Topic, joined.Key, owner, isInvisible, timeout).ConfigureAwait(false);
+        });
+
+    /// <summary>Unlists the page until the authorizer works again, because the user may have become invisible or lost access.</summary>
+    private async Task UntrackAndRetryAsync(CircuitTopic joined)
+    {
+        await UntrackPresenceAsync(joined, joined.ConnectionId).ConfigureAwait(false);
+        if (!joined.IsUntracked)
+            _tracker.Background.Observe(nameof(CircuitPresence), RetryTrackAsync(joined));
+    }
+
     private async Task RetryTrackAsync(CircuitTopic joined)
     {
+        if (joined.IsRetryScheduled || Client.IsDisposed)
+            return;
+
+        joined.IsRetryScheduled = true;
         await Task.Delay(RetryAfter).ConfigureAwait(false);
-        await ExclusiveAsync(() => _topics.GetValueOrDefault(joined.Topic) == joined ? TrackPresenceAsync(joined) : Task.CompletedTask)
+        await ExclusiveAsync(() =>
+            {
+                joined.IsRetryScheduled = false;
+                return _topics.GetValueOrDefault(joined.Topic) == joined ? TrackPresenceAsync(joined) : Task.CompletedTask;
+            })
             .ConfigureAwait(false);
     }
 

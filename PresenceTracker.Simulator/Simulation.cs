@@ -57,6 +57,7 @@ internal sealed class Simulation
             [
                 new DiffChecker(),
                 new GhostChecker(),
+                new InvisibilityChecker(),
                 new LostChecker(),
                 new ResurrectionChecker(),
                 new ContextChecker(),

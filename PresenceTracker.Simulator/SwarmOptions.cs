@@ -16,6 +16,7 @@ internal sealed record SwarmOptions
 
     private const double LimitsShare = 0.2;
     private const ulong FewFaultsEvery = 10;
+    private const ulong InvisibleEvery = 3;
 
     public required ulong Seed { get; init; }
 
@@ -79,6 +80,9 @@ internal sealed record SwarmOptions
     /// <summary>Whether the nodes replicate their tables. Measurements of other parts leave them out.</summary>
     public bool HasTables { get; init; }
 
+    /// <summary>Whether clients make some of their presences invisible.</summary>
+    public bool HasInvisiblePresences { get; init; }
+
     /// <summary>Whether all wall clocks show the same time throughout the run.</summary>
     public bool HasTrueWallClocks =>
         ClockSkews.IsEmpty && !Faults.Any(kind => kind is FaultKind.ClockSetBack or FaultKind.ClockSetForward or FaultKind.ClockStep);
@@ -140,6 +144,7 @@ internal sealed record SwarmOptions
             Nodes = nodes,
             Topology = topology,
             HasTables = true,
+            HasInvisiblePresences = (seed + 1) % InvisibleEvery == 0,
             SeedNodes = prng.Between(1, nodes),
             Faults = faults,
             FaultPhaseDuration = prng.Between(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(45)),

@@ -80,7 +80,7 @@ public sealed partial class Tracker
         var result = await RemoveAsync(all, reason, disconnect: true, cancellationToken).ConfigureAwait(false);
         return result with { Count = all.Count(presence => result.Unanswered.All(node => node.Address != presence.Node.Address)) };
 
-        IReadOnlyList<Presence> Listed() => topic is null ? GetByKey(key) : GetByKey(topic, key);
+        IReadOnlyList<Presence> Listed() => topic is null ? GetAllByKey(key) : GetAllByKey(topic, key);
     }
 
     /// <summary>

@@ -92,7 +92,7 @@ public sealed partial class Tracker
         var connections = nodes.Append(Self).Select(node => UserConnections.ToDisconnect(node, key));
 
         // A large request is split into several messages. The kick by user id must be in the first, before the client can reconnect.
-        return RemoveAsync(connections.Concat(GetByKey(key)), reason, disconnect: true, cancellationToken);
+        return RemoveAsync(connections.Concat(GetAllByKey(key)), reason, disconnect: true, cancellationToken);
     }
 
     /// <summary>Ends all presences of a key in a topic, regardless of their owners and nodes.</summary>
@@ -102,18 +102,18 @@ public sealed partial class Tracker
         string key,
         string reason = "",
         CancellationToken cancellationToken = default
-    ) => RemoveAsync(GetByKey(topic, key), reason, disconnect: false, cancellationToken);
+    ) => RemoveAsync(GetAllByKey(topic, key), reason, disconnect: false, cancellationToken);
 
     /// <summary>Ends all presences of a key in all topics, regardless of their owners and nodes.</summary>
     /// <inheritdoc cref="RemoveAsync"/>
     public Task<HoldersResult> UntrackKeyEverywhereAsync(string key, string reason = "", CancellationToken cancellationToken = default) =>
-        RemoveAsync(GetByKey(key), reason, disconnect: false, cancellationToken);
+        RemoveAsync(GetAllByKey(key), reason, disconnect: false, cancellationToken);
 
     /// <summary>Ends all presences of an owner on all nodes. This scans every presence in the cluster.</summary>
     /// <param name="owner">A value of <see cref="Presence.Owner"/>, such as <c>connection:ID</c> or <c>lease:NAME</c>.</param>
     /// <inheritdoc cref="RemoveAsync"/>
     public Task<HoldersResult> UntrackOwnerAsync(string owner, string reason = "", CancellationToken cancellationToken = default) =>
-        RemoveAsync(GetByOwner(owner), reason, disconnect: false, cancellationToken);
+        RemoveAsync(GetByOwner(owner).Concat(GetInvisibleByOwner(owner)), reason, disconnect: false, cancellationToken);
 
     /// <summary>Returns the presences of a key in all topics.</summary>
     public IReadOnlyList<Presence> GetByKey(string key) => [.. TopicsOf(key).SelectMany(topic => GetByKey(topic, key))];

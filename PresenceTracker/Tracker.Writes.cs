@@ -192,7 +192,7 @@ public sealed partial class Tracker
         while (true)
         {
             var self = Self;
-            var presence = GetByKey(topic, key)
+            var presence = GetAllByKey(topic, key)
                 .FirstOrDefault(presence => presence.IsOwnedBy(id.Owner) && presence.Node.Address == self.Address);
             if (presence is null)
             {
@@ -323,14 +323,15 @@ public sealed partial class Tracker
         TMeta meta,
         TimeSpan? leaveGrace,
         bool orUpdate,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        bool? isInvisible = null
     )
     {
         // Not async, to save an allocation and a continuation. Validation errors must still fail the task instead of being thrown.
         TrackRequest request;
         try
         {
-            request = _check.Complete(new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace));
+            request = _check.Complete(new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible });
             if (Settings.PresencesMax > 0)
                 CheckCapacity([request]);
         }
@@ -379,7 +380,7 @@ public sealed partial class Tracker
 
         var added = requests.Count(request =>
             request.Topic is not (BansTopic or HandlersTopic)
-            && !GetByKey(request.Topic, request.Key).Any(presence => presence.IsOwnedBy(request.Owner.Id))
+            && !GetAllByKey(request.Topic, request.Key).Any(presence => presence.IsOwnedBy(request.Owner.Id))
         );
         if (added > 0 && held + added > Settings.PresencesMax)
         {

@@ -17,6 +17,7 @@ public sealed partial class Tracker
 {
     private readonly NodeRuntime _runtime;
     private readonly ClusterView _view;
+    private readonly ClusterView _invisibleView;
     private readonly IActorRef _supervisor;
     private readonly ShardCalls _shards;
     private readonly LeaseForwarding _leases;
@@ -27,6 +28,7 @@ public sealed partial class Tracker
     {
         _runtime = runtime;
         _view = new ClusterView(runtime.Views);
+        _invisibleView = new ClusterView([.. runtime.ViewPairs.Select(pair => pair.Invisible)]);
         _supervisor = supervisor;
         _shards = new ShardCalls(runtime);
         _leases = new LeaseForwarding(runtime, _shards);

@@ -32,6 +32,12 @@ public sealed record LeaseCall(
     // The wire size of field tags, lengths, the duration and the time, rounded up. See the wire schema.
     private const int EncodedOverheadBytes = 48;
 
+    /// <summary>For a renewal, the requested visibility; null keeps the current one.</summary>
+    public bool? IsInvisible { get; init; }
+
+    /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
+    public long Since { get; init; }
+
     public bool IsEnd => Duration == TimeSpan.Zero;
 
     /// <summary>An upper bound of the bytes that this call takes in a message.</summary>
@@ -48,7 +54,11 @@ public sealed record LeaseCall(
         this switch
         {
             { IsUpdate: true } => new WriteOperation.Update(Id, nextRef(), Meta!, ExpectedRef: null),
-            { IsEnd: false } => new WriteOperation.Renew(Id, nextRef(), Meta, RenewUntil, Duration),
+            { IsEnd: false } => new WriteOperation.Renew(Id, nextRef(), Meta, RenewUntil, Duration)
+            {
+                IsInvisible = IsInvisible,
+                Since = Since,
+            },
             { UnrenewedSince: { } since } => new WriteOperation.EndLeaseAgain(Id, since),
             _ => new WriteOperation.EndLease(Id),
         };

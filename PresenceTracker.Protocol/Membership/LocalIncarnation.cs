@@ -19,7 +19,12 @@ internal sealed class LocalIncarnation
     public LocalIncarnation(NodeId self)
     {
         // Refutations start at 1. That reserves 0 for a removal notice that names a newer, live incarnation instead of a removed one.
-        Record = new NodeRecord(self, 1, []) { TakesMessages = true, ReplicatesTables = true };
+        Record = new NodeRecord(self, 1, [])
+        {
+            TakesMessages = true,
+            ReplicatesTables = true,
+            StoresInvisible = true,
+        };
     }
 
     public NodeRecord Record { get; private set; }

@@ -81,7 +81,9 @@ public sealed class OwnersPart(int shardCount)
             case WriteOperation.Renew renew when result.Presence is { } presence:
                 Put(presence, renew.Lease, result.RenewedAt, now);
                 break;
-            case WriteOperation.Update or WriteOperation.Refresh when result.Result.Status == TrackStatus.Updated:
+            case WriteOperation.Update
+            or WriteOperation.Refresh
+            or WriteOperation.SetInvisible when result.Result.Status == TrackStatus.Updated:
                 _owned.Update(result.Presence!);
                 break;
             case WriteOperation.Untrack or WriteOperation.EndLease:

@@ -8,9 +8,9 @@ namespace PresenceTracker.Protocol.Node;
 /// and set its results before it takes the next one.
 /// </summary>
 /// <param name="self">The address of this node.</param>
-/// <param name="viewOf">Returns the view of a topic that readers of this node see now.</param>
+/// <param name="getByKey">Given a topic and a key, returns the visible and invisible presences that this node lists now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
+public sealed class WriteSteps(string self, Func<string, string, IEnumerable<Presence>> getByKey)
 {
     private static readonly TrackResult Unanswered = new(TrackStatus.Unanswered, null);
 
@@ -21,8 +21,15 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         // If the holder does not answer or no longer has the lease, this node takes the lease over.
         if (WriteStep.AtHolders.Of(RenewalsOf(operations)) is { } renewals)
         {
+            // Look this up now, because a silent holder may be down, and its presences unlisted, when the wait ends.
+            var takeovers = operations.Select(KeepInvisible).ToList();
             yield return renewals;
-            renewals.ForEachAnswer((index, answer) => results[index] = answer is { Status: not TrackStatus.NotTracked } ? answer : null);
+
+            // A holder of release 0.3 or earlier ends a lease that is to become invisible, and answers Untracked.
+            renewals.ForEachAnswer(
+                (index, answer) => results[index] = answer?.Status is TrackStatus.NotTracked or TrackStatus.Untracked ? null : answer
+            );
+            operations = takeovers;
         }
 
         // The remaining operations run in one step, so that the changes to a topic form one diff.
@@ -77,6 +84,17 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
             results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
     }
 
+    /// <summary>Keeps an invisible lease invisible if this node takes it over, unless the caller requests a visibility.</summary>
+    private WriteOperation KeepInvisible(WriteOperation operation) =>
+        operation is WriteOperation.Track { IsLease: true, IsInvisible: null } track
+        && Listed(track.Id).Any(presence => presence.IsInvisible)
+        && HolderOf(track.Id) is not null
+            ? track with
+            {
+                IsInvisible = true,
+            }
+            : operation;
+
     private IEnumerable<(int, NodeId, LeaseCall)> RenewalsOf(IReadOnlyList<WriteOperation> operations)
     {
         for (var index = 0; index < operations.Count; index++)
@@ -84,7 +102,12 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
             if (operations[index] is WriteOperation.Track { IsLease: true } track && HolderOf(track.Id) is { } holder)
             {
                 // Send the meta only if the caller wants to update it.
-                yield return (index, holder, LeaseCall.Renewal(track.Id, track.Lease, track.OrUpdate ? track.Meta : null));
+                var call = LeaseCall.Renewal(track.Id, track.Lease, track.OrUpdate ? track.Meta : null);
+                yield return (
+                    index,
+                    holder,
+                    track.IsInvisible is null ? call : call with { IsInvisible = track.IsInvisible, Since = track.Since }
+                );
             }
         }
     }
@@ -124,8 +147,7 @@ public sealed class WriteSteps(string self, Func<string, TopicView> viewOf)
         return newest?.Node;
     }
 
-    private IEnumerable<Presence> Listed(PresenceId id) =>
-        viewOf(id.Topic).GetByKey(id.Key).Where(presence => presence.IsOwnedBy(id.Owner));
+    private IEnumerable<Presence> Listed(PresenceId id) => getByKey(id.Topic, id.Key).Where(presence => presence.IsOwnedBy(id.Owner));
 
     /// <summary>
     /// Merges the response of one more holder. If any holder has acted, its result counts, unless another holder has not answered.

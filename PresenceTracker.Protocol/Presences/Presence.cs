@@ -20,7 +20,9 @@ public sealed class Presence
     private readonly byte[] _text;
     private readonly int _leaveGraceMilliseconds;
     private readonly uint _sinceUnixSeconds;
-    private readonly ushort _ownerBytes;
+
+    // The length of the owner, or its complement if the presence is invisible.
+    private readonly short _ownerBytesAndInvisibleFlag;
 
     // The length of the ref, or its complement if there is a term. A separate flag would cost every presence 8 bytes too.
     private readonly short _refBytesAndTermFlag;
@@ -81,7 +83,7 @@ public sealed class Presence
         KeyHash = StringComparer.Ordinal.GetHashCode(key);
         _leaveGraceMilliseconds = checked((int)leaveGrace.TotalMilliseconds);
         _refBytesAndTermFlag = checked((short)(term == 0 ? refBytes : ~refBytes));
-        _ownerBytes = checked((ushort)ownerBytes);
+        _ownerBytesAndInvisibleFlag = checked((short)ownerBytes);
         _text = new byte[MetaStart + meta.Utf8.Length];
         if (term != 0)
             BinaryPrimitives.WriteInt32LittleEndian(_text.AsSpan(TermStart), term);
@@ -116,7 +118,7 @@ public sealed class Presence
     /// <summary><see cref="Owner"/> as it is stored, in UTF-8.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     [JsonIgnore]
-    public ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(RefBytes, _ownerBytes);
+    public ReadOnlyMemory<byte> OwnerUtf8 => _text.AsMemory(RefBytes, OwnerBytes);
 
     /// <summary>
     /// A short, printable, unique id, which Phoenix clients see as <c>phx_ref</c>. Each track and update creates a new ref, and a shard
@@ -153,6 +155,15 @@ public sealed class Presence
         init => _sinceUnixSeconds = (uint)Math.Clamp(value, 0, uint.MaxValue);
     }
 
+    /// <summary>
+    /// Whether the presence appears offline. Only reads that ask for invisible presences, such as <c>ListInvisible</c>, return it.
+    /// </summary>
+    public bool IsInvisible
+    {
+        get => _ownerBytesAndInvisibleFlag < 0;
+        init => _ownerBytesAndInvisibleFlag = (short)(value ? ~OwnerBytes : OwnerBytes);
+    }
+
     /// <summary>The node that holds the presence.</summary>
     public NodeId Node => Replica.Node;
 
@@ -165,9 +176,11 @@ public sealed class Presence
 
     private int RefBytes => _refBytesAndTermFlag < 0 ? ~_refBytesAndTermFlag : _refBytesAndTermFlag;
 
+    private int OwnerBytes => IsInvisible ? ~_ownerBytesAndInvisibleFlag : _ownerBytesAndInvisibleFlag;
+
     private int TermBytes => _refBytesAndTermFlag < 0 ? sizeof(int) : 0;
 
-    private int TermStart => RefBytes + _ownerBytes;
+    private int TermStart => RefBytes + OwnerBytes;
 
     private int MetaStart => TermStart + TermBytes;
 

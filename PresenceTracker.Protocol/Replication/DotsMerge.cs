@@ -144,6 +144,10 @@ internal static class DotsMerge
 
     private static void Supersede(ReplicaState replica, Presence previous, bool isShown, Presence entry, Listing listing)
     {
+        // A change of visibility is no update: the held presence has ended, and the new one joins once its replica is shown.
+        if (!isShown && previous.IsInvisible != entry.IsInvisible && listing.IsHeld(previous))
+            listing.Leave(previous, LeaveReason.Unobserved);
+
         if (isShown)
         {
             replica.Visibility.KeepShown(entry.Dot);

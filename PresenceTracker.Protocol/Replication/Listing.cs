@@ -28,8 +28,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     public MonotonicTime? NextHoldDeadline => _holds.NextDeadline;
 
     /// <summary>
-    /// Lists a presence. It replaces held presences of the same topic and key, except those in their leave grace that are leases or belong
-    /// to the same remote process.
+    /// Lists a presence. It replaces held presences of the same topic, key and visibility, except those in their leave grace that are
+    /// leases or belong to the same remote process.
     /// </summary>
     public void Join(Presence presence)
     {
@@ -59,7 +59,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// </summary>
     public void LeaveOrAwaitSuccessor(Presence presence, MonotonicTime now)
     {
-        if (_readable.GetByKey(presence.Topic, presence.Key).Count == 1 && !_superseded.Contains(presence))
+        if (_readable.IsLastOfKey(presence) && !_superseded.Contains(presence))
         {
             var wait = TimeSpan.FromTicks(Math.Clamp(presence.LeaveGrace.Ticks, SuccessorWaitMin.Ticks, SuccessorWaitMax.Ticks));
             _holds.Add(presence, now + wait, LeaveReason.Replaced);
@@ -168,6 +168,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     {
         var held = _readable.GetByKey(presence.Topic, presence.Key).Where(_holds.Contains).ToList();
 
+        // An early leave of a visible presence would reveal that its user has come back invisibly.
+        held.RemoveAll(present => present.IsInvisible != presence.IsInvisible);
+
         // If another node's held presence comes back under a new dot, readers see no leave. A local presence stays live until it is
         // untracked.
         if (held.Find(present => present.HasSameId(presence) && present.Replica != self && IsHeld(present)) is { } previous)
@@ -203,6 +206,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// nodes' older presences as superseded. An older presence in its leave grace leaves immediately, because its holder is gone and
     /// cannot end it.
     /// </summary>
+    /// <remarks>If the newest presence is invisible, the reason is not <see cref="LeaveReason.Replaced"/>, which would reveal it.</remarks>
     private void ResolveLeaseConflict(Presence presence)
     {
         if (presence.Term == 0)
@@ -221,9 +225,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             {
                 isOwnOlder = true;
             }
-            else if (_holds.Contains(present))
+            else if (_holds.Remove(present, out var heldFor))
             {
-                Leave(present, LeaveReason.Replaced);
+                Leave(present, newest.IsInvisible ? heldFor : LeaveReason.Replaced);
             }
             else
             {
@@ -233,7 +237,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (isOwnOlder)
         {
-            untrackOwn(presence.Id, RemovalCause.Replaced);
+            untrackOwn(presence.Id, newest.IsInvisible ? RemovalCause.Untracked : RemovalCause.Replaced);
         }
     }
 

@@ -31,11 +31,10 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             // A remembered end still applies to a holder that is partitioned and whose presence is older than the new one.
             var term = set.NextTerm(track.Id);
             _ended.TrackedAgain(track.Id, term);
-            return set.Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, term, track.Since);
+            return set.Track(track, term);
         }
 
-        var result = set.Track(track.Id, track.Ref, track.Meta, track.LeaveGrace);
-        return track.OrUpdate ? set.Update(track.Id, track.Ref, track.Meta, leaveGrace: track.LeaveGrace) : result;
+        return set.Track(track);
     }
 
     public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now) =>
@@ -47,8 +46,12 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
                     renew.Meta ?? own.Meta,
                     own.LeaveGrace,
                     OrUpdate: renew.Meta is not null,
-                    renew.Lease
-                ),
+                    renew.Lease,
+                    renew.Since
+                )
+                {
+                    IsInvisible = renew.IsInvisible,
+                },
                 now
             )
             : new TrackResult(TrackStatus.NotTracked, null);
@@ -79,7 +82,15 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     /// <summary>Lists a presence of the previous epoch again.</summary>
     public void Replay(Presence presence, MonotonicTime renewedAt)
     {
-        set.Track(presence.Id, presence.Ref, presence.Meta, presence.LeaveGrace, presence.Term, presence.SinceUnixSeconds);
+        set.Track(
+            presence.Id,
+            presence.Ref,
+            presence.Meta,
+            presence.LeaveGrace,
+            presence.Term,
+            presence.SinceUnixSeconds,
+            presence.IsInvisible
+        );
         if (presence.Term > 0)
         {
             _renewedAt[presence.Id] = renewedAt;
@@ -106,7 +117,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         {
             // A presence that replaces one of another node during its leave grace appears as an update.
             var listed = batch
-                .Diffs.SelectMany(diff => diff.Events)
+                .AllDiffs.SelectMany(diff => diff.Events)
                 .Where(change =>
                     change is { Kind: not PresenceEventKind.Left, Presence.Term: > 0 }
                     && change.Previous?.Node != change.Presence.Node

@@ -19,6 +19,7 @@ public sealed class PresenceSet
     private readonly Listing _listing;
     private readonly LogBudget _budget = new();
     private readonly List<PresenceId> _ownEnded = [];
+    private readonly SortedSet<ulong> _ownInvisibleDots = [];
 
     /// <param name="version">
     /// The initial version of the topic views: the last version of the shard's previous epoch (run), if there was one.
@@ -60,6 +61,9 @@ public sealed class PresenceSet
 
     /// <summary>Whether a node's presences are still being added to or removed from what readers see. See <see cref="RunWalks"/>.</summary>
     public bool HasWalks => _replicas.HasWalks;
+
+    /// <summary>The local invisible presence that was written longest ago; null if there is none.</summary>
+    internal Presence? OldestLocalInvisible => _ownInvisibleDots.Count == 0 ? null : _self.Get(_ownInvisibleDots.Min);
 
     public bool IsLive(ReplicaId replica) => _replicas.IsLive(replica);
 
@@ -103,7 +107,15 @@ public sealed class PresenceSet
     /// </summary>
     /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
     /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
-    public TrackResult Track(PresenceId id, string @ref, Meta meta, TimeSpan leaveGrace, int term = 0, long since = 0)
+    public TrackResult Track(
+        PresenceId id,
+        string @ref,
+        Meta meta,
+        TimeSpan leaveGrace,
+        int term = 0,
+        long since = 0,
+        bool isInvisible = false
+    )
     {
         if (_self.Get(id) is { } existing)
         {
@@ -111,8 +123,12 @@ public sealed class PresenceSet
             return new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
         }
 
-        var presence = new Presence(Self, NextSequence(), id, @ref, meta, leaveGrace, term) { SinceUnixSeconds = since };
-        _self.Insert(presence);
+        var presence = new Presence(Self, NextSequence(), id, @ref, meta, leaveGrace, term)
+        {
+            SinceUnixSeconds = since,
+            IsInvisible = isInvisible,
+        };
+        InsertOwn(presence);
         CompleteOperation(presence.Dot);
         _listing.Join(presence);
         return new TrackResult(TrackStatus.Tracked, @ref);
@@ -143,6 +159,31 @@ public sealed class PresenceSet
             : Replace(existing, @ref, meta, grace);
     }
 
+    /// <summary>
+    /// Executes a track request. A presence that exists gets the requested visibility and meta in one step, so that the meta of an
+    /// invisible presence is never listed.
+    /// </summary>
+    /// <param name="term">For a lease that is new on this node, <see cref="NextTerm"/>.</param>
+    internal TrackResult Track(WriteOperation.Track track, int term = 0)
+    {
+        var result = Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, term, track.Since, track.IsInvisible == true);
+        if (result.Status != TrackStatus.AlreadyTracked)
+            return result;
+
+        var existing = _self.Get(track.Id)!;
+        var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
+        if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
+            return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);
+
+        return track.OrUpdate ? Update(track.Id, track.Ref, track.Meta, leaveGrace: grace) : result;
+    }
+
+    /// <summary>Makes a presence of this node invisible or visible. A running leave grace continues.</summary>
+    internal TrackResult SetInvisible(WriteOperation.SetInvisible change) =>
+        _self.Get(change.Id) is not { } existing ? new TrackResult(TrackStatus.NotTracked, null)
+        : existing.IsInvisible == change.IsInvisible ? new TrackResult(TrackStatus.Unchanged, existing.Ref)
+        : ToggleVisibility(existing, change.Ref, existing.Meta, existing.LeaveGrace, change.Since);
+
     /// <summary>Republishes a presence of this node. It gets a new ref and keeps its meta.</summary>
     public TrackResult Refresh(PresenceId id, string @ref) =>
         _self.Get(id) is { } existing
@@ -159,7 +200,7 @@ public sealed class PresenceSet
         }
 
         var sequence = NextSequence();
-        _self.Remove(existing);
+        RemoveOwn(existing);
         _self.Log.Append(new Removal(sequence, existing.Dot, cause) { Text = text });
         _listing.Leave(existing, (LeaveReason)cause, text);
         CompleteOperation(sequence);
@@ -304,13 +345,50 @@ public sealed class PresenceSet
         var presence = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, existing.Term)
         {
             SinceUnixSeconds = existing.SinceUnixSeconds,
+            IsInvisible = existing.IsInvisible,
         };
-        _self.Remove(existing);
-        _self.Insert(presence);
+        RemoveOwn(existing);
+        InsertOwn(presence);
         _self.Log.Append(new Removal(presence.Dot, existing.Dot, RemovalCause.Updated));
         _listing.Update(existing, presence);
         CompleteOperation(presence.Dot);
         return new TrackResult(TrackStatus.Updated, @ref);
+    }
+
+    /// <summary>
+    /// Logs an untrack and a track instead of an update, so that peers of every release see an ordinary leave or join. The join time is
+    /// new, because the old one would reveal that the user was there before.
+    /// </summary>
+    private TrackResult ToggleVisibility(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, long since)
+    {
+        var sequence = NextSequence();
+        RemoveOwn(existing);
+        _self.Log.Append(new Removal(sequence, existing.Dot, RemovalCause.Untracked));
+        CompleteOperation(sequence);
+
+        var toggled = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, existing.Term)
+        {
+            SinceUnixSeconds = since,
+            IsInvisible = !existing.IsInvisible,
+        };
+        InsertOwn(toggled);
+        _listing.Update(existing, toggled);
+        CompleteOperation(toggled.Dot);
+        return new TrackResult(TrackStatus.Updated, @ref);
+    }
+
+    private void InsertOwn(Presence presence)
+    {
+        _self.Insert(presence);
+        if (presence.IsInvisible)
+            _ownInvisibleDots.Add(presence.Dot);
+    }
+
+    private void RemoveOwn(Presence presence)
+    {
+        _self.Remove(presence);
+        if (presence.IsInvisible)
+            _ownInvisibleDots.Remove(presence.Dot);
     }
 
     private void EndOwn(PresenceId id, RemovalCause cause)

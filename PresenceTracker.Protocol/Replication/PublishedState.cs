@@ -15,6 +15,9 @@ namespace PresenceTracker.Protocol.Replication;
 public sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics, IEnumerable<KeyValuePair<ReplicaId, ulong>> Contexts)
 {
     public static PublishedState Empty { get; } = new(0, [], []);
+
+    /// <summary>The invisible presences, by topic. They are not part of <see cref="Topics"/>.</summary>
+    public IEnumerable<TopicView> InvisibleTopics { get; init; } = [];
 }
 
 /// <summary>
@@ -22,7 +25,7 @@ public sealed record PublishedState(ulong Version, IEnumerable<TopicView> Topics
 /// agree.
 /// </summary>
 /// <param name="Version">The version of the shard's readable state after the batch.</param>
-/// <param name="Diffs">One diff for each topic that changed.</param>
+/// <param name="Diffs">One diff for each topic whose visible presences changed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
 {
@@ -35,5 +38,11 @@ public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
     /// <summary>The local presences that timed out in this batch, each with the time since its owner's last sign of life.</summary>
     public ImmutableArray<(PresenceId Id, TimeSpan Silence)> TimedOut { get; init; } = [];
 
-    public bool IsEmpty => Diffs.IsEmpty;
+    /// <summary>One diff for each topic whose invisible presences changed. Subscribers never receive these.</summary>
+    public ImmutableArray<TopicDiff> InvisibleDiffs { get; init; } = [];
+
+    /// <summary>The visible and the invisible diffs.</summary>
+    public ImmutableArray<TopicDiff> AllDiffs => InvisibleDiffs.IsEmpty ? Diffs : Diffs.AddRange(InvisibleDiffs);
+
+    public bool IsEmpty => Diffs.IsEmpty && InvisibleDiffs.IsEmpty;
 }

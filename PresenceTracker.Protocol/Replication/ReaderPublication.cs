@@ -7,6 +7,7 @@ namespace PresenceTracker.Protocol.Replication;
 internal sealed class ReaderPublication(PublishedState before)
 {
     private readonly SortedDictionary<string, TopicView> _heldTopics = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, TopicView> _heldInvisibleTopics = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ReplicaId, ulong> _heldContexts = [];
     private bool _isHeldBack;
 
@@ -19,6 +20,11 @@ internal sealed class ReaderPublication(PublishedState before)
             foreach (var diff in batch.Diffs)
             {
                 _heldTopics[diff.Topic] = diff.After;
+            }
+
+            foreach (var diff in batch.InvisibleDiffs)
+            {
+                _heldInvisibleTopics[diff.Topic] = diff.After;
             }
         }
         else if (!batch.IsEmpty)
@@ -55,22 +61,8 @@ internal sealed class ReaderPublication(PublishedState before)
     public void Release(ulong version, List<ReplicationEffect> effects)
     {
         _isHeldBack = false;
-        var old = new SortedDictionary<string, TopicView>(StringComparer.Ordinal);
-        foreach (var topic in before.Topics)
-        {
-            old[topic.Topic] = topic;
-        }
-
-        var diffs = old
-            .Keys.Union(_heldTopics.Keys, StringComparer.Ordinal)
-            .Order(StringComparer.Ordinal)
-            .Select(topic =>
-                TopicDiff.Between(
-                    old.GetValueOrDefault(topic) ?? TopicView.Empty(topic, before.Version),
-                    _heldTopics.GetValueOrDefault(topic) ?? TopicView.Empty(topic, version)
-                )
-            );
-        Publish(new ChangeBatch(version, [.. diffs]), effects);
+        var invisibleDiffs = DiffsBetween(before.InvisibleTopics, _heldInvisibleTopics, version);
+        Publish(new ChangeBatch(version, DiffsBetween(before.Topics, _heldTopics, version)) { InvisibleDiffs = invisibleDiffs }, effects);
         foreach (var replica in before.Contexts.Select(entry => entry.Key).Order().Where(replica => !_heldContexts.ContainsKey(replica)))
         {
             ForgetContext(replica, effects);
@@ -82,6 +74,31 @@ internal sealed class ReaderPublication(PublishedState before)
         }
 
         _heldTopics.Clear();
+        _heldInvisibleTopics.Clear();
         _heldContexts.Clear();
+    }
+
+    private ImmutableArray<TopicDiff> DiffsBetween(
+        IEnumerable<TopicView> published,
+        SortedDictionary<string, TopicView> held,
+        ulong version
+    )
+    {
+        var old = new SortedDictionary<string, TopicView>(StringComparer.Ordinal);
+        foreach (var topic in published)
+        {
+            old[topic.Topic] = topic;
+        }
+
+        var diffs = old
+            .Keys.Union(held.Keys, StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal)
+            .Select(topic =>
+                TopicDiff.Between(
+                    old.GetValueOrDefault(topic) ?? TopicView.Empty(topic, before.Version),
+                    held.GetValueOrDefault(topic) ?? TopicView.Empty(topic, version)
+                )
+            );
+        return [.. diffs];
     }
 }

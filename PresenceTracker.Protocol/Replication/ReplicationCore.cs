@@ -25,6 +25,7 @@ public sealed class ReplicationCore
     private readonly EpochRebuild _rebuild;
     private readonly SortedDictionary<NodeId, ulong> _showTimers = [];
     private readonly OwnLeases _leases;
+    private readonly InvisibleRepublisher _republisher;
     private readonly SilentOwners _silentOwners = new();
     private ulong? _walkTimer;
     private ulong? _queuedWritesTimer;
@@ -44,6 +45,7 @@ public sealed class ReplicationCore
         // A later epoch publishes its state under a higher version, even if that state is empty.
         _set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
         _leases = new OwnLeases(_set, options);
+        _republisher = new InvisibleRepublisher(_set, _tokens);
         _publication = new ReaderPublication(before);
         _reports = new ReplicaReports(_set, _publication);
         _flush = new FlushWindow(_set, _reports, options, _tokens);
@@ -92,6 +94,7 @@ public sealed class ReplicationCore
                 Handle(effect, now, effects);
                 break;
             case ReplicationInput.FromMembership(var effect):
+                _republisher.OnMembershipChanged(effect);
                 Handle(effect, now, effects);
                 CompleteBatch(now, effects);
                 break;
@@ -194,6 +197,7 @@ public sealed class ReplicationCore
             WriteOperation.EndLease end => _leases.End(end, now),
             WriteOperation.EndLeaseAgain end => _leases.EndAgain(end),
             WriteOperation.Update update => _set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
+            WriteOperation.SetInvisible change => _set.SetInvisible(change),
             WriteOperation.Refresh refresh => _set.Refresh(refresh.Id, refresh.Ref),
             WriteOperation.Untrack untrack => _set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
@@ -209,8 +213,7 @@ public sealed class ReplicationCore
     private TrackResult Track(WriteOperation.Track track)
     {
         _silentOwners.OnTracked(track.Id);
-        var result = _set.Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, since: track.Since);
-        return result.Status == TrackStatus.AlreadyTracked && track.OrUpdate ? _set.Update(track.Id, track.Ref, track.Meta) : result;
+        return _set.Track(track);
     }
 
     /// <summary>Lists presences of the previous epoch again, with the refs that they had.</summary>
@@ -377,6 +380,10 @@ public sealed class ReplicationCore
                 _set.ShowReturned(show.Node);
                 CompleteBatch(now, effects);
                 break;
+            case ReplicationTimer.RepublishDue due:
+                _republisher.TimerFired(due.Token);
+                CompleteBatch(now, effects);
+                break;
             case ReplicationTimer.RebuildDue due when due.Token == _rebuildTimer:
                 _rebuild.HasTimedOut = true;
                 break;
@@ -393,6 +400,7 @@ public sealed class ReplicationCore
 
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);
+        _republisher.ScheduleIfNeeded(effects);
         if (_set.HasWalks && _walkTimer is null)
         {
             _walkTimer = _tokens.Next();

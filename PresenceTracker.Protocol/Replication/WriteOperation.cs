@@ -35,6 +35,9 @@ public abstract record WriteOperation(PresenceId Id)
         /// Whether another node may take the presence over. Such a presence gets a term, a number that rises with each takeover.
         /// </summary>
         public bool IsLease => Lease > TimeSpan.Zero;
+
+        /// <summary>The requested visibility. With null, an existing presence keeps its visibility and a new one is visible.</summary>
+        public bool? IsInvisible { get; init; }
     }
 
     /// <summary>Renews a lease for another node. Nothing changes if this node does not hold the lease.</summary>
@@ -44,7 +47,18 @@ public abstract record WriteOperation(PresenceId Id)
     /// </param>
     /// <param name="Lease">As in <see cref="Track"/>.</param>
     public sealed record Renew(PresenceId Id, string Ref, Meta? Meta, MonotonicTime? Until = null, TimeSpan Lease = default)
-        : WriteOperation(Id);
+        : WriteOperation(Id)
+    {
+        /// <summary>The requested visibility; null keeps the current one.</summary>
+        public bool? IsInvisible { get; init; }
+
+        /// <summary>The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</summary>
+        public long Since { get; init; }
+    }
+
+    /// <summary>Makes an existing presence invisible or visible.</summary>
+    /// <param name="Since">The new <see cref="Presence.SinceUnixSeconds"/>, if the visibility changes.</param>
+    public sealed record SetInvisible(PresenceId Id, string Ref, bool IsInvisible, long Since) : WriteOperation(Id);
 
     /// <param name="ExpectedRef">If not null, the ref that the presence must still have.</param>
     /// <param name="Lease">The lease duration, if another node may hold the presence and update it there. Zero otherwise.</param>

@@ -21,4 +21,10 @@ internal sealed record Grant(Func<Refusal, Task> RevokeAsync)
 
     /// <summary>Replaces the usual check for a grant that can be partly revoked. If it throws, the whole grant is revoked.</summary>
     public Func<CancellationToken, Task>? RecheckAsync { get; init; }
+
+    /// <summary>
+    /// For a presence, asks the authorizer again whether it is invisible, and applies the answer. It runs after each recheck that the
+    /// grant passes. If it throws, the grant is revoked.
+    /// </summary>
+    public Func<CancellationToken, Task>? UpdateVisibilityAsync { get; init; }
 }

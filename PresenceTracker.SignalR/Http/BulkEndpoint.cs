@@ -28,17 +28,19 @@ internal static class BulkEndpoint
     private static async Task<Results<Ok<BulkOutcome>, ProblemHttpResult>> TrackAsync(
         string? lease,
         string? owner,
+        string? invisible,
         Tracker tracker,
         AccessPolicy policy,
         HttpContext context
     )
     {
         var leaseOwner = LeaseOwner.Parse(lease, owner);
+        var isInvisible = TopicEndpoints.IsSet(invisible, "invisible");
         RequestBody.Limit(context, BodyBytesMax, RequestBody.BodyLimit, "none");
         var outcome = new BulkOutcome();
         try
         {
-            await TrackItemsAsync(tracker, policy, leaseOwner, outcome, context);
+            await TrackItemsAsync(tracker, policy, leaseOwner, isInvisible, outcome, context);
             return outcome is { Accepted: 0, Failed: > 0 } ? AllRejected(outcome, context.Response) : TypedResults.Ok(outcome);
         }
         catch (Exception failure) when (Problems.IsReportable(failure))
@@ -76,6 +78,7 @@ internal static class BulkEndpoint
         Tracker tracker,
         AccessPolicy policy,
         Owner leaseOwner,
+        bool isInvisible,
         BulkOutcome outcome,
         HttpContext context
     )
@@ -94,7 +97,7 @@ internal static class BulkEndpoint
 
                 try
                 {
-                    batch.Add(await StampAsync(request, tracker, policy, context));
+                    batch.Add(await AuthorizeAsync(request, isInvisible, tracker, policy, context));
                 }
                 catch (PresenceException refused)
                 {
@@ -117,24 +120,22 @@ internal static class BulkEndpoint
         await TrackBatchAsync(tracker, batch, outcome, context.RequestAborted);
     }
 
-    private static async ValueTask<TrackRequest> StampAsync(TrackRequest request, Tracker tracker, AccessPolicy policy, HttpContext context)
+    private static async ValueTask<TrackRequest> AuthorizeAsync(
+        TrackRequest request,
+        bool isInvisible,
+        Tracker tracker,
+        AccessPolicy policy,
+        HttpContext context
+    )
     {
         Bans.Check(tracker, request.Topic, request.Key);
-        var meta = await policy.StampMetaAsync(
-            HttpAccess.CallerOf(context),
-            request.Topic,
-            request.Key,
-            request.Meta,
-            context.RequestAborted
-        );
-        if (meta == request.Meta)
-        {
-            return request;
-        }
+        var caller = HttpAccess.CallerOf(context);
+        var meta = await policy.StampMetaAsync(caller, request.Topic, request.Key, request.Meta, context.RequestAborted);
+        isInvisible = isInvisible || await policy.IsInvisibleAsync(caller, request.Topic, request.Key, context.RequestAborted);
 
         // Validate here, because one oversized meta would make the tracker reject the whole batch.
         tracker.Settings.CheckMeta(meta);
-        return request with { Meta = meta };
+        return request with { Meta = meta, IsInvisible = isInvisible };
     }
 
     private static async Task TrackBatchAsync(

@@ -10,6 +10,8 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     /// <summary>Marks the data endpoints of the admin page.</summary>
     public static object AdminPageMetadata { get; } = new();
 
+    public static bool IsAdminPage(HttpContext context) => context.GetEndpoint()?.Metadata.Contains(AdminPageMetadata) == true;
+
     public static PresenceCaller CallerOf(HttpContext context) =>
         new(context.Connection.Id, context.User.FindFirstValue(ClaimTypes.NameIdentifier), context.User);
 
@@ -43,7 +45,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     /// <summary>The keys that appear offline to the caller. Nothing is hidden from a backend, or on the admin page.</summary>
     /// <inheritdoc cref="ClientSession.FetchHiddenKeysAsync" path="/exception"/>
     public ValueTask<HiddenKeys> HiddenKeysAsync(HttpContext context) =>
-        HasApiKey(context) || context.GetEndpoint()?.Metadata.Contains(AdminPageMetadata) == true
+        HasApiKey(context) || IsAdminPage(context)
             ? new(HiddenKeys.None)
             : ClientSession.FetchHiddenKeysAsync(sessions, policy, CallerOf(context));
 
@@ -64,7 +66,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
             return sender;
 
         var requester = RequesterOf(context);
-        var key = requester.Caller.UserId is { } user && tracker.GetByKey(topic, user).Any() ? user : null;
+        var key = requester.Caller.UserId is { } user && tracker.GetAllByKey(topic, user).Count > 0 ? user : null;
         (await policy.CheckSendAsync(requester, topic, key, name, context.RequestAborted))?.Throw();
         if (sender is not null && sender != key)
             throw new PresenceRefusedException("Setting the query parameter 'sender' requires the API key.");

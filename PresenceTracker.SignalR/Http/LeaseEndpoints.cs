@@ -30,6 +30,7 @@ internal static class LeaseEndpoints
         PathName key,
         string? lease,
         string? owner,
+        string? invisible,
         Tracker tracker,
         AccessPolicy policy,
         HttpContext context
@@ -39,7 +40,11 @@ internal static class LeaseEndpoints
         var meta = await RequestBody.ReadMetaAsync(context, tracker.Settings.MetaBytesMax);
         Bans.Check(tracker, topic.Value, key.Value);
         meta = await policy.StampMetaAsync(HttpAccess.CallerOf(context), topic.Value, key.Value, meta, context.RequestAborted);
-        var result = await tracker.TrackOrUpdateAsync(topic.Value, key.Value, leaseOwner, meta, cancellationToken: context.RequestAborted);
+        var isInvisible =
+            TopicEndpoints.IsSet(invisible, "invisible")
+            || await policy.IsInvisibleAsync(HttpAccess.CallerOf(context), topic.Value, key.Value, context.RequestAborted);
+        var request = new TrackRequest(topic.Value, key.Value, leaseOwner, meta) { IsInvisible = isInvisible };
+        var result = await tracker.TrackOrUpdateAsync(request, context.RequestAborted);
         return TypedResults.Ok(new TrackedRef(result.Ref!));
     }
 

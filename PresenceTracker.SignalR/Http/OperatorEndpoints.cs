@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
@@ -12,6 +13,10 @@ namespace PresenceTracker.SignalR.Http;
 /// <param name="Since">When it was first listed, according to that node's clock.</param>
 internal sealed record PresenceRow(string Topic, string Key, string Owner, string Node, DateTimeOffset? Since, string Ref, JsonNode? Meta)
 {
+    /// <summary>Whether the presence appears offline to clients. Omitted if false.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Invisible { get; init; }
+
     public static PresenceRow Of(Presence presence) =>
         new(
             presence.Topic,
@@ -21,7 +26,10 @@ internal sealed record PresenceRow(string Topic, string Key, string Owner, strin
             presence.SinceUnixSeconds == 0 ? null : DateTimeOffset.FromUnixTimeSeconds(presence.SinceUnixSeconds),
             presence.Ref,
             JsonNode.Parse(presence.Meta.Utf8.Span)
-        );
+        )
+        {
+            Invisible = presence.IsInvisible,
+        };
 }
 
 /// <param name="Count">The total number of matches. At most 1,000 are listed.</param>
@@ -56,16 +64,23 @@ internal static class OperatorEndpoints
         string? topic,
         string? key,
         string? owner,
+        string? invisible,
         Tracker tracker,
         HttpAccess access,
         HttpContext context
     )
     {
+        var withInvisible = TopicEndpoints.IsSet(invisible, "invisible");
+        if (withInvisible && !access.HasApiKey(context))
+            throw new PresenceRefusedException("Listing invisible presences requires the API key.");
+
         if (topic is not null)
             await access.CheckTopicAsync(context, topic);
 
         var hidden = await access.HiddenKeysAsync(context);
-        var found = Find(topic, key, owner, tracker, allowTopicOnly: true).Where(presence => !hidden.Contains(presence.Key)).ToList();
+        var found = Find(topic, key, owner, tracker, allowTopicOnly: true)
+            .Where(presence => !hidden.Contains(presence.Key) && (withInvisible || !presence.IsInvisible))
+            .ToList();
         var listable = (
             await access.ListableAsync(context, found.Select(presence => presence.Topic).Distinct(StringComparer.Ordinal))
         ).ToHashSet(StringComparer.Ordinal);
@@ -130,6 +145,7 @@ internal static class OperatorEndpoints
             .With("unanswered", unanswered);
     }
 
+    /// <summary>Finds visible and invisible presences.</summary>
     /// <param name="allowTopicOnly">Whether a topic alone is enough.</param>
     private static IReadOnlyCollection<Presence> Find(string? topic, string? key, string? owner, Tracker tracker, bool allowTopicOnly)
     {
@@ -144,10 +160,13 @@ internal static class OperatorEndpoints
         var lease = "lease:" + owner;
         return (topic, key, owner) switch
         {
-            (null, not null, _) => [.. tracker.GetByKey(key).Where(IsOwned)],
-            (not null, not null, _) => [.. tracker.GetByKey(topic, key).Where(IsOwned)],
-            (null, null, not null) => [.. tracker.Topics().SelectMany(listed => listed).Where(IsOwned)],
-            (not null, null, _) when allowTopicOnly || owner is not null => [.. tracker.List(topic).Where(IsOwned)],
+            (null, not null, _) => [.. tracker.GetAllByKey(key).OrderBy(presence => presence.Topic, StringComparer.Ordinal).Where(IsOwned)],
+            (not null, not null, _) => [.. tracker.GetAllByKey(topic, key).Where(IsOwned)],
+            (null, null, not null) => [.. tracker.Topics().Concat(tracker.InvisibleTopics()).SelectMany(listed => listed).Where(IsOwned)],
+            (not null, null, _) when allowTopicOnly || owner is not null =>
+            [
+                .. tracker.ListInvisible(topic).Concat(tracker.List(topic)).Where(IsOwned),
+            ],
             _ => throw new LimitExceededException(
                 "presences",
                 "all",

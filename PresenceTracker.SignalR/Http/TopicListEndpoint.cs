@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
@@ -40,8 +41,17 @@ internal static class TopicListEndpoint
             .Topics(prefix ?? "", after, topicsMax + HiddenTopics.Length + hidden.Sum(key => tracker.TopicsOf(key).Count))
             .Select(hidden.Filter)
             .Where(topic => topic.KeyCount > 0 && !HiddenTopics.Contains(topic.Topic))
-            .Take(topicsMax);
-        return TypedResults.Ok(new TopicPage([.. topics.Select(topic => new TopicEntry(topic.Topic, topic.KeyCount, topic.MetaCount))]));
+            .Select(topic => new TopicEntry(topic.Topic, topic.KeyCount, topic.MetaCount));
+        if (HttpAccess.IsAdminPage(context))
+        {
+            var invisible = tracker.InvisibleTopics(prefix ?? "", after, topicsMax).Select(topic => new TopicEntry(topic.Topic, 0, 0));
+            topics = topics
+                .UnionBy(invisible, entry => entry.Topic)
+                .OrderBy(entry => entry.Topic, StringComparer.Ordinal)
+                .Select(entry => entry with { Invisible = tracker.ListInvisible(entry.Topic).MetaCount });
+        }
+
+        return TypedResults.Ok(new TopicPage([.. topics.Take(topicsMax)]));
     }
 
     private static int LimitOf(string? limit) =>
@@ -53,4 +63,9 @@ internal static class TopicListEndpoint
 /// <param name="Topics">In ordinal order.</param>
 internal sealed record TopicPage(IReadOnlyList<TopicEntry> Topics);
 
-internal sealed record TopicEntry(string Topic, int Keys, int Metas);
+internal sealed record TopicEntry(string Topic, int Keys, int Metas)
+{
+    /// <summary>The number of invisible presences. Only the admin page gets it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Invisible { get; init; }
+}

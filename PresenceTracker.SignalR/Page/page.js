@@ -78,8 +78,8 @@ async function showNodes() {
 async function showRooms() {
     const prefix = at('prefix').value;
     const { topics } = await request('topics', { prefix, limit: Math.min(ROOMS_MAX, rooms + 1) });
-    at('rooms').replaceChildren(...topics.slice(0, rooms).map(({ topic, keys, metas }) => row(
-        button(topic, 'link', () => show({ topic })), count(keys), count(metas))));
+    at('rooms').replaceChildren(...topics.slice(0, rooms).map(({ topic, keys, metas, invisible }) => row(
+        button(topic, 'link', () => show({ topic })), count(keys), { ...count(metas), small: invisible && `and ${number(invisible)} invisible` })));
     at('rooms-note').textContent = topics.length === 0 ? (prefix ? 'No rooms match.' : 'No rooms have users.')
         : topics.length === ROOMS_MAX ? 'Showing the first 1,000 rooms. Enter a prefix to find others.' : '';
     at('more').hidden = topics.length <= rooms;
@@ -93,7 +93,7 @@ async function showPresences() {
     const { count: all, presences } = await request('presences', shown);
     at('presences').replaceChildren(...presences.slice(0, 200).map(presence => row(
         { ...button(presence.key, 'link', () => show({ key: presence.key })), small: JSON.stringify(presence.meta) },
-        button(presence.topic, 'link', () => show({ topic: presence.topic })),
+        { ...button(presence.topic, 'link', () => show({ topic: presence.topic })), small: presence.invisible && 'invisible' },
         { text: presence.since ? ago(presence.since) : 'unknown', small: presence.since ? new Date(presence.since).toLocaleString() : undefined },
         { text: presence.owner, small: presence.node },
         button('End', 'end', () => end(presence)))));

@@ -50,6 +50,37 @@ internal sealed partial class ClientSession
         CancellationToken cancellationToken
     ) => _policy.CheckMetaAsync(caller, topic, key, meta, cancellationToken);
 
+    /// <summary>Asks the authorizer whether a presence is invisible. If it fails, the client gets an error that it retries.</summary>
+    /// <param name="getCaller">Returns the current identity, which a new token can change during the call.</param>
+    public async ValueTask<bool> IsInvisibleAsync(
+        Func<PresenceCaller> getCaller,
+        string topic,
+        string key,
+        CancellationToken cancellationToken
+    )
+    {
+        var began = _registry.Time.GetTimestamp();
+        try
+        {
+            while (true)
+            {
+                var epoch = Epoch;
+                var asking = _policy.IsInvisibleAsync(getCaller(), topic, key, cancellationToken).AsTask();
+                var left = CheckTimeout - _registry.Time.GetElapsedTime(began);
+                var isInvisible = await asking.WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, _registry.Time, cancellationToken);
+
+                // An answer from before a reauthorization may be outdated, and must not show the user even briefly.
+                if (epoch == Epoch)
+                    return isInvisible;
+            }
+        }
+        catch (Exception failure) when (failure is not PresenceRefusedException && !cancellationToken.IsCancellationRequested)
+        {
+            _registry.LogCheckFailed(failure, LogText.Escape(topic));
+            throw CheckFailed.ToException();
+        }
+    }
+
     public async Task CheckListAsync(string topic, CancellationToken cancellationToken)
     {
         TakeCall();

@@ -147,15 +147,18 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     public Task ReauthorizeAsync(string topic) => CheckAgainAsync(_grants().Where(grant => grant.Topic == topic));
 
     /// <returns>Null if the client may have the grant. Fails closed: an authorizer that throws or times out refuses.</returns>
-    public async Task<Refusal?> CheckAsync(Grant grant)
+    public Task<Refusal?> CheckAsync(Grant grant) => CheckAsync(grant, grant.RecheckAsync);
+
+    /// <summary>Like the other overload, but runs <paramref name="check"/> instead of the policy's check, if it is not null.</summary>
+    private async Task<Refusal?> CheckAsync(Grant grant, Func<CancellationToken, Task>? check)
     {
         using var timeout = new CancellationTokenSource(CheckTimeout, _registry.Time);
         try
         {
-            if (grant.RecheckAsync is null)
+            if (check is null)
                 return await _policy.CheckAsync(Requester, grant, timeout.Token);
 
-            await grant.RecheckAsync(timeout.Token);
+            await check(timeout.Token);
             return null;
         }
         catch (PresenceRefusedException refused)
@@ -248,7 +251,10 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     private Task CheckAgainAsync(IEnumerable<Grant> grants) =>
         RunInContextAsync(() => Parallel.ForEachAsync(grants.ToList(), ParallelChecks, async (grant, _) =>
             {
-                if (ClosedFor is null && await CheckAsync(grant) is { } refusal)
+                var refusal = ClosedFor is null ? await CheckAsync(grant) : null;
+                if (ClosedFor is null && grant.UpdateVisibilityAsync is { } update)
+                    refusal ??= await CheckAsync(grant, timeout => update(timeout).WaitAsync(timeout));
+                if (refusal is not null)
                     await RevokeAsync(grant, refusal);
             }));
 

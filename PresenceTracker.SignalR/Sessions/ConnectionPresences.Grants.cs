@@ -13,6 +13,7 @@ internal sealed partial class ConnectionPresences
                 Key = joined.Key,
                 NeedsList = _client.SubscribesFirst(topic),
                 IsServerTracking = joined.IsServerTracked,
+                UpdateVisibilityAsync = joined.Key is null ? null : timeout => UpdateVisibilityAsync(topic, joined, timeout),
             };
 
             if (joined.IsServerTracked && IsSubscribed(topic, joined))
@@ -52,6 +53,35 @@ internal sealed partial class ConnectionPresences
         }
     }
 
+    private async Task UpdateVisibilityAsync(string topic, JoinedTopic joined, CancellationToken timeout)
+    {
+        // Ask outside the call lock, so that a slow authorizer does not delay the client. Repeat if the answer is outdated by then.
+        int epoch;
+        do
+        {
+            epoch = Session.Epoch;
+            var isInvisible = await Session.IsInvisibleAsync(
+                () => CallerOf(joined.JoinedBy, joined.IsServerTracked),
+                topic,
+                joined.Key!,
+                timeout
+            );
+            if (isInvisible != joined.IsInvisible)
+                await ExclusiveAsync(async () => epoch == Session.Epoch && await TrySetInvisibleAsync(topic, joined, isInvisible));
+        } while (epoch != Session.Epoch);
+    }
+
+    /// <returns>False if the connection has left the topic or joined it again.</returns>
+    private async Task<bool> TrySetInvisibleAsync(string topic, JoinedTopic joined, bool isInvisible)
+    {
+        if (_topics.GetValueOrDefault(topic) != joined)
+            return false;
+
+        var changed = await Session.Registry.Connections.SetInvisibleAsync(topic, joined.Key!, _owner, isInvisible, _end.Token);
+        (joined.IsInvisible, joined.Ref) = (isInvisible, changed.Ref ?? joined.Ref);
+        return true;
+    }
+
     private Task RevokeTopicAsync(string topic, string? key, Refusal reason)
     {
         // The tracker closes the connection of a banned key that is present. Doing the same gives one outcome, whichever is first.
@@ -69,12 +99,15 @@ internal sealed partial class ConnectionPresences
         ExclusiveAsync(async () =>
         {
             Task ending;
-            var isSilent = false;
+            var (isSilent, mustReconnect) = (false, false);
             switch (kind)
             {
                 case SubscriptionKind.Presence when _topics.TryGetValue(topic!, out var joined):
                     // A client that receives nothing from the topic does not know that the server tracks it.
                     isSilent = joined.IsServerTracked && !IsSubscribed(topic!, joined);
+
+                    // The client cannot retry what the server has tracked, except by reconnecting.
+                    mustReconnect = joined.IsServerTracked && !keepsServerTracking && reason.Code == PresenceErrorCode.Unavailable;
                     ending =
                         keepsServerTracking && joined.IsServerTracked
                             ? UnsubscribeAsync(topic!, joined)
@@ -91,7 +124,7 @@ internal sealed partial class ConnectionPresences
             }
 
             await ending;
-            if (!isSilent && !await _client.ReportEndedAsync(kind, topic, reason))
+            if (mustReconnect || (!isSilent && !await _client.ReportEndedAsync(kind, topic, reason)))
                 Session.Close(reason);
             return true;
         });

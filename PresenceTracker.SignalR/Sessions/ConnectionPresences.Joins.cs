@@ -191,20 +191,28 @@ internal sealed partial class ConnectionPresences
     private async Task<JoinedTopic> NewPresenceAsync(JoinRequest request, Meta meta, JoinedTopic? before)
     {
         var key = request.Key;
-        var tracked = key is null ? null : await TrackPresenceAsync(request.Topic, key, meta);
         var isServerTracked = key is not null && (request.Origin == CallOrigin.ServerTracking || before?.IsServerTracked == true);
+        var joinedBy = before?.Key == key ? before?.JoinedBy : null;
+        var isInvisible =
+            key is not null && await Session.IsInvisibleAsync(() => CallerOf(joinedBy, isServerTracked), request.Topic, key, _end.Token);
+        var tracked = key is null ? null : await TrackPresenceAsync(request.Topic, key, meta, isInvisible);
         before?.CancelUpdate();
         return new JoinedTopic(before?.Follower ?? NoFeed.Instance, key, tracked, meta)
         {
             JoinedBy = _client.Caller,
             ClientMeta = request.Meta,
+            IsInvisible = isInvisible,
             IsServerTracked = isServerTracked,
             HasClientJoined = isServerTracked ? before?.HasClientJoined == true : key is not null,
         };
     }
 
-    private Task<string> TrackPresenceAsync(string topic, string key, Meta meta) =>
-        Session.Registry.Connections.TrackAsync(_client.Kind, topic, key, _owner, meta, _client.LeaveGraceOf(topic, key), _end.Token);
+    private Task<string> TrackPresenceAsync(string topic, string key, Meta meta, bool isInvisible) =>
+        Session.Registry.Connections.TrackAsync(
+            _client.Kind,
+            new TrackRequest(topic, key, _owner, meta, _client.LeaveGraceOf(topic, key)) { IsInvisible = isInvisible },
+            _end.Token
+        );
 
     private async Task<string> LeaveAsync(string topic, JoinedTopic joined)
     {

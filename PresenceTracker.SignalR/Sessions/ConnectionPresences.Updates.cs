@@ -88,15 +88,20 @@ internal sealed partial class ConnectionPresences
     /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
     private async ValueTask<Meta> AuthorizeMetaAsync(string topic, JoinedTopic joined, Meta clientMeta)
     {
-        var caller = _client.Caller;
-        if (caller.UserId is null && joined.JoinedBy?.UserId is not null)
-            caller = joined.JoinedBy;
-        if (joined.IsServerTracked)
-            caller = caller with { IsServerTracking = true };
+        var caller = CallerOf(joined.JoinedBy, joined.IsServerTracked);
         var meta = await Session.CheckMetaAsync(caller, topic, joined.Key!, clientMeta, _end.Token);
         _tracker.Settings.CheckMeta(meta);
         joined.ClientMeta = clientMeta;
         return meta;
+    }
+
+    /// <summary>Returns the caller that the authorizer sees for a presence. It stays the user's after the client drops its token.</summary>
+    private PresenceCaller CallerOf(PresenceCaller? joinedBy, bool isServerTracked)
+    {
+        var caller = _client.Caller;
+        if (caller.UserId is null && joinedBy?.UserId is not null)
+            caller = joinedBy;
+        return isServerTracked ? caller with { IsServerTracking = true } : caller;
     }
 
     private void ScheduleUpdate(string topic, JoinedTopic joined, TimeSpan wait)

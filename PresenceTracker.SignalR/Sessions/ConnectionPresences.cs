@@ -156,7 +156,7 @@ internal sealed partial class ConnectionPresences
         ArgumentNullException.ThrowIfNull(topic);
         return
             _topics.GetValueOrDefault(topic) is { Key: { } key } joined
-            && _tracker.GetByKey(topic, key).Any(presence => presence.IsOwnedBy(_owner.Id))
+            && _tracker.GetAllByKey(topic, key).Exists(presence => presence.IsOwnedBy(_owner.Id))
             ? joined
             : null;
     }
@@ -196,7 +196,7 @@ internal sealed partial class ConnectionPresences
                 Session.HasLostSocket = false;
                 foreach (var (topic, joined) in _topics.Where(entry => entry.Value is { Key: not null, IsRemoved: false }))
                 {
-                    joined.Ref = await TrackPresenceAsync(topic, joined.Key!, joined.Meta);
+                    joined.Ref = await TrackPresenceAsync(topic, joined.Key!, joined.Meta, joined.IsInvisible);
                 }
 
                 return true;

@@ -1,4 +1,5 @@
 using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Replication;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
@@ -23,21 +24,15 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     /// <returns>The ref of the presence.</returns>
     /// <exception cref="LimitExceededException">A limit has been reached; no presence is tracked.</exception>
     /// <exception cref="PresenceRefusedException">The key is banned from the topic; no presence is tracked.</exception>
-    public async Task<string> TrackAsync(
-        ClientKind kind,
-        string topic,
-        string key,
-        Owner owner,
-        Meta meta,
-        TimeSpan? leaveGrace,
-        CancellationToken cancellationToken
-    )
+    public async Task<string> TrackAsync(ClientKind kind, TrackRequest request, CancellationToken cancellationToken)
     {
+        var (topic, key, owner, _, _) = request;
+
         // The limits are for clients that choose their own topics. A Blazor page runs the application's code.
         var tracked =
             HasLimits && kind != ClientKind.Blazor
-                ? await TrackWithinLimitsAsync(topic, key, owner, meta, leaveGrace, cancellationToken).ConfigureAwait(false)
-                : (await tracker.TrackOrUpdateAsync(topic, key, owner, meta, leaveGrace).ConfigureAwait(false)).Ref!;
+                ? await TrackWithinLimitsAsync(request, cancellationToken).ConfigureAwait(false)
+                : (await tracker.TrackOrUpdateAsync(request).ConfigureAwait(false)).Ref!;
         if (Bans.RefusalOf(tracker, topic, key) is not { } banned)
             return tracked;
 
@@ -46,15 +41,26 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         throw banned.ToException();
     }
 
-    private async Task<string> TrackWithinLimitsAsync(
+    /// <exception cref="PresenceRefusedException">The presence would become visible in a full room; it stays invisible.</exception>
+    public async Task<TrackResult> SetInvisibleAsync(
         string topic,
         string key,
         Owner owner,
-        Meta meta,
-        TimeSpan? leaveGrace,
+        bool isInvisible,
         CancellationToken cancellationToken
     )
     {
+        using (await LockAsync(_topicLocks, topic, cancellationToken))
+        {
+            if (!isInvisible && FindExceededRoomLimit(topic, key) is { } exceeded)
+                throw Refusal.Of(exceeded.ToException()).ToException();
+            return await tracker.SetInvisibleAsync(topic, key, owner, isInvisible, CancellationToken.None);
+        }
+    }
+
+    private async Task<string> TrackWithinLimitsAsync(TrackRequest request, CancellationToken cancellationToken)
+    {
+        var (topic, key) = (request.Topic, request.Key);
         var closed = new HashSet<string>(StringComparer.Ordinal);
         for (var waited = TimeSpan.Zero; ; waited += RetryInterval)
         {
@@ -62,21 +68,18 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
             using (await LockAsync(_keyLocks, key, cancellationToken))
             using (await LockAsync(_topicLocks, topic, cancellationToken))
             {
-                exceeded = FindExceededLimit(topic, key, owner, closed);
+                exceeded = FindExceededLimit(request, closed);
                 if (exceeded is null)
-                    return (await tracker.TrackOrUpdateAsync(topic, key, owner, meta, leaveGrace)).Ref!;
+                    return (await tracker.TrackOrUpdateAsync(request)).Ref!;
             }
 
             closed.UnionWith((await connections.ClosedAsync(exceeded.Others, cancellationToken)).Select(presence => presence.Owner));
-            if (FindExceededLimit(topic, key, owner, closed) is null)
+            if (FindExceededLimit(request, closed) is null)
                 continue;
 
             if (!exceeded.Others.Any(OpenConnections.HasConnection) || waited >= CloseDetectionTimeout)
             {
-                throw new LimitExceededException(exceeded.Limit, $"{exceeded.Max + 1}", $"at most {exceeded.Max}", exceeded.Option)
-                {
-                    Code = PresenceErrorCode.LimitExceeded,
-                };
+                throw exceeded.ToException();
             }
 
             await Task.Delay(RetryInterval, cancellationToken);
@@ -94,14 +97,21 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
 
     /// <param name="closed">Owners that are listed and do not count.</param>
     /// <returns>The limit that the connection would exceed, or null.</returns>
-    private ExceededLimit? FindExceededLimit(string topic, string key, Owner owner, HashSet<string> closed)
+    private ExceededLimit? FindExceededLimit(TrackRequest request, HashSet<string> closed)
     {
+        var (topic, key, owner, _, _) = request;
         if (
             (options.ConnectionsPerKeyMax ?? options.TopicsPerKeyMax) is not null
             && FindExceededKeyLimit(topic, key, owner, closed) is { } exceeded
         )
             return exceeded;
 
+        return request.IsInvisible == true && tracker.ListInvisible(topic).Contains(key) ? null : FindExceededRoomLimit(topic, key);
+    }
+
+    // Invisible keys do not count, because a room that is full with fewer listed keys than its limit would reveal them.
+    private ExceededLimit? FindExceededRoomLimit(string topic, string key)
+    {
         var room = tracker.List(topic);
         return options.KeysPerTopicMax is { } keysMax && room.KeyCount >= keysMax && !room.Contains(key)
             ? new ExceededLimit("keys in a topic", keysMax, nameof(PresenceHubOptions.KeysPerTopicMax), [])
@@ -110,7 +120,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
 
     private ExceededLimit? FindExceededKeyLimit(string topic, string key, Owner owner, HashSet<string> closed)
     {
-        var present = tracker.GetByKey(key);
+        var present = tracker.GetAllByKey(key);
         var others = present.Where(presence => !presence.IsOwnedBy(owner.Id) && !closed.Contains(presence.Owner)).ToList();
         if (
             options.ConnectionsPerKeyMax is { } connectionsMax
@@ -139,5 +149,9 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     }
 
     /// <param name="Others">The presences that count toward the limit.</param>
-    private sealed record ExceededLimit(string Limit, int Max, string Option, IReadOnlyList<Presence> Others);
+    private sealed record ExceededLimit(string Limit, int Max, string Option, IReadOnlyList<Presence> Others)
+    {
+        public LimitExceededException ToException() =>
+            new(Limit, $"{Max + 1}", $"at most {Max}", Option) { Code = PresenceErrorCode.LimitExceeded };
+    }
 }

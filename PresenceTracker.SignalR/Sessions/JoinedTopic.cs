@@ -29,6 +29,9 @@ internal sealed class JoinedTopic(ITopicFollower follower, string? key, string? 
     /// <summary>Whether other code, such as a moderator's, has removed the presence. A resumed connection must not restore it.</summary>
     public bool IsRemoved { get; set; }
 
+    /// <summary>Whether the authorizer has made the presence invisible.</summary>
+    public bool IsInvisible { get; set; }
+
     /// <summary>Null if the connection only watches.</summary>
     public string? Key { get; } = key;
 

@@ -94,7 +94,7 @@ internal static class Convergence
         // node must have taken them over.
         var running = new SortedSet<ulong>(node.Cluster.Running.Select(other => other.ProcessId));
         var listed = node
-            .Shards.SelectMany(shard => shard.View.Topics)
+            .Shards.SelectMany(shard => shard.View.AllTopics)
             .SelectMany(view => view)
             .Where(presence => presence.Topic is not (BanLease.Topic or SimulatedReporter.RegistryTopic))
             .Where(presence =>

@@ -14,7 +14,7 @@ internal sealed class GhostChecker : Checker
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
-        foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))
+        foreach (var change in batch.AllDiffs.SelectMany(diff => diff.Events))
         {
             if (change.Kind == PresenceEventKind.Left)
             {

@@ -112,7 +112,7 @@ internal sealed class ReadyChecker : Checker
                 continue;
 
             node.Cluster.Coverage.Add("listed when ready");
-            if (!node.Shards.SelectMany(shard => shard.View.Topic(id.Topic)).Any(presence => presence.Id == id))
+            if (!node.Shards.SelectMany(shard => shard.View.GetAllByKey(id.Topic, id.Key)).Any(presence => presence.Id == id))
             {
                 throw Violation(
                     $"{node} is ready, but does not list {entry.Latest.Presence} of {entry.Node}, which existed before it joined"

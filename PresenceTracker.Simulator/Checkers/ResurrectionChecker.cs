@@ -94,7 +94,7 @@ internal sealed class ResurrectionChecker : Checker
     public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         var endedRefs = _endedRefs[(node.ProcessId, shard)];
-        foreach (var change in batch.Diffs.SelectMany(diff => diff.Events))
+        foreach (var change in batch.AllDiffs.SelectMany(diff => diff.Events))
         {
             if (change.Kind != PresenceEventKind.Left && endedRefs.TryGetValue(change.Presence.Ref, out var process))
             {

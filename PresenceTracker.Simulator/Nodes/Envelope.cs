@@ -36,5 +36,6 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
         new(entry.Replica, entry.Dot, entry.Id, entry.Ref, entry.Meta, entry.LeaveGrace, entry.Term)
         {
             SinceUnixSeconds = entry.SinceUnixSeconds,
+            IsInvisible = entry.IsInvisible,
         };
 }

@@ -3,7 +3,7 @@ namespace PresenceTracker.Simulator.Nodes;
 /// <summary>Runs the steps of callers' requests about presences that other nodes may hold, as <c>LeaseForwarding</c> does.</summary>
 internal sealed class SimulatedForwarding(SimulatedNode node)
 {
-    private readonly WriteSteps _steps = new(node.Address, topic => node.ShardOf(topic).View.Topic(topic));
+    private readonly WriteSteps _steps = new(node.Address, (topic, key) => node.ShardOf(topic).View.GetAllByKey(topic, key));
 
     /// <param name="completed">Called with the results, or with null if a shard has failed. Never called if the node dies.</param>
     public void Write(ImmutableArray<WriteOperation> operations, Action<IReadOnlyList<TrackResult>?> completed) =>
@@ -20,7 +20,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
         node.Call(() =>
         {
             var listed = node
-                .Shards.SelectMany(shard => shard.View.Topics)
+                .Shards.SelectMany(shard => shard.View.AllTopics)
                 .SelectMany(topic => topic)
                 .Where(presence => presence.Owner == owner)
                 .ToList();

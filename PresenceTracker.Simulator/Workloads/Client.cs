@@ -58,6 +58,12 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
             }
         );
 
+    public void SetInvisible(PresenceId id, bool isInvisible) =>
+        Send(
+            () => [new WriteOperation.SetInvisible(id, node.NextRef(), isInvisible, node.Cluster.UnixMillisecondsOf(node.Slot) / 1000)],
+            _ => { }
+        );
+
     public void UntrackAll() =>
         Send(() => [.. ids.Select(id => new WriteOperation.Untrack(id, RemovalCause.Untracked))], _ => _live.Clear());
 
@@ -143,7 +149,10 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
             Owner.Kind == OwnerKind.Lease ? Owner.Lease : TimeSpan.Zero,
             Since: node.Cluster.UnixMillisecondsOf(node.Slot) / 1000,
             Actor: Owner.Kind == OwnerKind.Actor ? Owner : null
-        );
+        )
+        {
+            IsInvisible = node.Cluster.Workload.NextInvisibility(),
+        };
 
     private void Send(Func<ImmutableArray<WriteOperation>> operations, Action<ImmutableArray<WriteResult>> completed)
     {

@@ -19,8 +19,14 @@ internal sealed class MovingLease(PresenceId id, Meta meta, TimeSpan duration, T
     /// stops.
     /// </param>
     public void RenewThrough(SimulatedNode node, Action<TrackStatus?>? settled = null) =>
-        node.Forwarding.Write([new WriteOperation.Track(Id, node.NextRef(), Meta, leaveGrace, OrUpdate: false, Duration)], results =>
-            settled?.Invoke(results?[0].Status)
+        node.Forwarding.Write(
+            [
+                new WriteOperation.Track(Id, node.NextRef(), Meta, leaveGrace, OrUpdate: false, Duration)
+                {
+                    IsInvisible = node.Cluster.Workload.NextInvisibility(),
+                },
+            ],
+            results => settled?.Invoke(results?[0].Status)
         );
 
     /// <summary>Ends the lease. On a holder that the request does not reach, the lease expires instead.</summary>
@@ -39,7 +45,7 @@ internal sealed class MovingLease(PresenceId id, Meta meta, TimeSpan duration, T
     public void Abandon() => IsEnded = true;
 
     public bool IsListedOn(SimulatedNode node) =>
-        node.Shards.Count > 0 && node.ShardOf(Id.Topic).View.Topic(Id.Topic).GetByKey(Id.Key).Any(presence => presence.Owner == Id.Owner);
+        node.Shards.Count > 0 && node.ShardOf(Id.Topic).View.GetAllByKey(Id.Topic, Id.Key).Any(presence => presence.Owner == Id.Owner);
 
     /// <summary>Returns the node's current replica of the lease's shard. It changes with each shard crash.</summary>
     public ReplicaId ReplicaOn(SimulatedNode node) => node.ShardOf(Id.Topic).Core.Self;

@@ -32,14 +32,17 @@ internal sealed class Truth
         switch (result.Result.Status)
         {
             case TrackStatus.Tracked when operation is WriteOperation.Track:
-                Add(node, result.Presence!);
+                Add(node, result.Presence!).IsInvisible = RequestedInvisibility(operation) ?? false;
                 break;
             case TrackStatus.Updated:
                 var previous = RefOf(node, operation.Id);
                 var next = Add(node, result.Presence!);
                 if (previous is not null)
                 {
-                    _byRef[previous].Next = next;
+                    // A change of visibility is a leave and a join, not an update.
+                    next.IsInvisible = RequestedInvisibility(operation) ?? _byRef[previous].IsInvisible;
+                    if (next.IsInvisible == _byRef[previous].IsInvisible)
+                        _byRef[previous].Next = next;
                     next.IsDisconnected = _byRef[previous].IsDisconnected;
                 }
 
@@ -78,6 +81,15 @@ internal sealed class Truth
         return own.IsDisconnected || _byId[id].Exists(other => other.Presence.IsNewerThan(own.Presence));
     }
 
+    private static bool? RequestedInvisibility(WriteOperation operation) =>
+        operation switch
+        {
+            WriteOperation.Track track => track.IsInvisible,
+            WriteOperation.Renew renew => renew.IsInvisible,
+            WriteOperation.SetInvisible change => change.IsInvisible,
+            _ => null,
+        };
+
     private TruthEntry Add(SimulatedNode node, Presence presence)
     {
         Ended(node, presence.Id);
@@ -112,6 +124,9 @@ internal sealed class TruthEntry(SimulatedNode node, Presence presence)
 
     /// <summary>Whether the owner is gone, so that the presence stays for at most its leave grace.</summary>
     public bool IsDisconnected { get; set; }
+
+    /// <summary>Whether the owner has requested that the presence be invisible.</summary>
+    public bool IsInvisible { get; set; }
 
     /// <summary>The entry that replaced this one in an update, if any.</summary>
     public TruthEntry? Next { get; set; }

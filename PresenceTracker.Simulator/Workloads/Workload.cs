@@ -74,6 +74,9 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
         return started.Count == 0 ? null : prng.Pick(started);
     }
 
+    /// <summary>Picks whether a request makes its presence invisible or visible. Usually null, which requests no change.</summary>
+    public bool? NextInvisibility() => cluster.Options.HasInvisiblePresences && !IsStopped && prng.Chance(0.3) ? prng.Chance(0.6) : null;
+
     public void ShardsStarted(SimulatedNode node)
     {
         _clients[node.ProcessId] = [];
@@ -165,7 +168,10 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
                 break;
             case 3 or 4 or 5 or 6 when free.Find(client => client.IsTracked) is not null:
                 var updated = prng.Pick(free.FindAll(client => client.IsTracked));
-                updated.Update(prng.Pick([.. updated.Live.Keys]), NewMeta());
+                if (NextInvisibility() is { } isInvisible)
+                    updated.SetInvisible(prng.Pick([.. updated.Live.Keys]), isInvisible);
+                else
+                    updated.Update(prng.Pick([.. updated.Live.Keys]), NewMeta());
                 if (prng.Chance(0.1))
                 {
                     updated.End();

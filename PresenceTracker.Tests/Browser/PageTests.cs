@@ -287,6 +287,20 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     }
 
     [BrowserFact]
+    public async Task The_admin_page_marks_invisible_presences()
+    {
+        await using var host = await HostNode.StartAsync();
+        await host.Tracker.TrackInvisibleAsync("lobby", "ann", Owner.Connection("c1"));
+        var page = await chromium.NewPageAsync();
+
+        await page.GotoAsync($"{host.Url}rooms/#topic=lobby");
+
+        await Expect(page.Locator("#rooms")).ToContainTextAsync("and 1 invisible");
+        await Expect(page.Locator("#presences")).ToContainTextAsync("invisible");
+        await page.CloseAsync();
+    }
+
+    [BrowserFact]
     public async Task Both_pages_stay_below_a_path_base()
     {
         await using var host = await HostNode.StartAsync("--path-base", "/team/presence");

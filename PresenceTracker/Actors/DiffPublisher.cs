@@ -85,16 +85,16 @@ internal sealed class DiffPublisher : ReceiveActor
     {
         // Raise Refreshed first, so that the application invalidates its caches before a subscriber sees the diff.
         _runtime.Events.RaiseRefreshed(message.Changes);
+        _runtime.Events.RaiseRemovals(message.Changes);
         foreach (var diff in message.Changes.Diffs)
         {
-            _runtime.Events.RaiseRemovals(diff);
             if (_byTopic.TryGetValue(diff.Topic, out var subscriptions))
             {
                 Publish(diff, subscriptions);
             }
         }
 
-        if (_shardSubscriptions.Count > 0)
+        if (_shardSubscriptions.Count > 0 && !message.Changes.Diffs.IsEmpty)
             PublishToShards(message);
         if (_keys.Subscriptions.Count > 0)
             PublishToKeys(message);

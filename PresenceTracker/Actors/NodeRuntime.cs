@@ -36,6 +36,7 @@ internal sealed class NodeRuntime : INodeContext
         LastSeen = new LastSeenTimes(this);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
+        ViewPairs = [.. Views.Select(view => new ShardViewPair(view))];
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped);
@@ -68,8 +69,11 @@ internal sealed class NodeRuntime : INodeContext
 
     public LastSeenTimes LastSeen { get; }
 
-    /// <summary>One view for each shard.</summary>
+    /// <summary>The visible presences of each shard.</summary>
     public ImmutableArray<ShardView> Views { get; }
+
+    /// <summary>The visible and the invisible presences of each shard.</summary>
+    public ImmutableArray<ShardViewPair> ViewPairs { get; }
 
     public NodeDirectory Directory { get; }
 
@@ -117,6 +121,8 @@ internal sealed class NodeRuntime : INodeContext
 
     /// <summary>Whether the node stopped without being asked to. Final once <see cref="Stopped"/> has completed.</summary>
     public bool HasFailed { get; private set; }
+
+    public ShardViewPair ViewPairOf(string topic) => ViewPairs[StableHash.ShardOf(topic, Settings.ShardCount)];
 
     public ShardView ViewOf(string topic) => Views[StableHash.ShardOf(topic, Settings.ShardCount)];
 

@@ -11,7 +11,9 @@ internal static class NodeStatuses
 
     /// <summary>How many presences the node itself holds.</summary>
     public static long OwnPresenceCount(NodeRuntime runtime) =>
-        runtime.Views.Sum(view => (long)view.PresencesOf(runtime.StartedAs.Address));
+        runtime
+            .Views.Concat(runtime.ViewPairs.Select(pair => pair.Invisible))
+            .Sum(view => (long)view.PresencesOf(runtime.StartedAs.Address));
 
     /// <summary>Returns the status of every known node, starting with this one. O(nodes × shards).</summary>
     public static IReadOnlyList<NodeStatus> Of(NodeRuntime runtime)

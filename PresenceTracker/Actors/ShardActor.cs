@@ -28,7 +28,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
     public static Props PropsOf(NodeRuntime runtime, ShardIdentity identity)
     {
         // All epochs share one part: each restarted actor gets the same instance.
-        var part = new ShardPart(identity, OptionsOf(runtime.Settings), () => runtime.Views[identity.Shard].Published);
+        var part = new ShardPart(identity, OptionsOf(runtime.Settings), () => runtime.ViewPairs[identity.Shard].Published);
         return Props.Create(() => new ShardActor(runtime, identity.Shard, part));
     }
 
@@ -61,10 +61,10 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         switch (effect)
         {
             case ReplicationEffect.Publish(var batch):
-                Runtime.Json?.ApplyTo(batch.Diffs);
+                Runtime.Json?.ApplyTo(batch.AllDiffs);
 
                 // Update the view first, so that a subscriber that receives a change can also read it.
-                var keys = _view.Publish(batch);
+                var keys = Runtime.ViewPairs[shard].Publish(batch);
                 Tell(Part.Publisher, new PublisherMessages.ShardBatch(shard, batch, keys));
                 break;
             case ReplicationEffect.PublishContext(var replica, var context):

@@ -21,7 +21,10 @@ internal sealed class ShardCalls(NodeRuntime runtime)
             (request.Owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero,
             runtime.Clock.GetUtcNow().ToUnixTimeSeconds(),
             (request.Owner as Owner.ActorOwner)?.Ref
-        );
+        )
+        {
+            IsInvisible = request.IsInvisible,
+        };
 
     public WriteOperation UpdateOf(PresenceId id, Meta meta, string? expectedRef = null, TimeSpan lease = default) =>
         new WriteOperation.Update(id, runtime.Refs.Next(), meta, expectedRef, lease);

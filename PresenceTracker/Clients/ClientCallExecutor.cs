@@ -79,7 +79,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
     private Task ExpireOrphanedAsync(IReadOnlyCollection<TrackRequest> ends) =>
         tracker.TrackOrUpdateManyAsync([
             .. from end in ends
-            from presence in tracker.GetByKey(end.Topic, end.Key)
+            from presence in tracker.GetAllByKey(end.Topic, end.Key)
             where presence.Owner == end.Owner.Id
             select end with
             {

@@ -31,7 +31,7 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
     {
         try
         {
-            var listed = ban.Topic is null ? tracker.GetByKey(key) : tracker.GetByKey(ban.Topic, key);
+            var listed = ban.Topic is null ? tracker.GetAllByKey(key) : tracker.GetAllByKey(ban.Topic, key);
             var own = listed.Where(presence => presence.Node.Address == tracker.Self.Address).ToList();
             if (own.Count > 0)
                 await tracker.RemoveAsync(own, ban.Reason, disconnect: true);

@@ -6,4 +6,11 @@ namespace PresenceTracker;
 /// <param name="LeaveGrace">
 /// How long the presence stays listed after its connection or its node is lost; null for the default of the owner's kind.
 /// </param>
-public sealed record TrackRequest(string Topic, string Key, Owner Owner, Meta Meta, TimeSpan? LeaveGrace = null);
+public sealed record TrackRequest(string Topic, string Key, Owner Owner, Meta Meta, TimeSpan? LeaveGrace = null)
+{
+    /// <summary>
+    /// True makes the presence invisible, so that it appears offline, and false makes it visible. With null, the default, an existing
+    /// presence keeps its visibility and a new one is visible.
+    /// </summary>
+    public bool? IsInvisible { get; init; }
+}

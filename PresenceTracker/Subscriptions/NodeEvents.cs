@@ -99,20 +99,29 @@ internal sealed class NodeEvents
         }
     }
 
-    public void RaiseRemovals(TopicDiff diff)
+    public void RaiseRemovals(ChangeBatch batch)
     {
         if (ConnectionPresenceRemoved is not { } handlers)
             return;
 
-        foreach (var change in diff.Events)
+        // A presence that changes its visibility leaves one of its topic's two views, but is not removed.
+        var viewsByTopic = batch.InvisibleDiffs.IsEmpty ? null : batch.AllDiffs.ToLookup(diff => diff.Topic, diff => diff.After);
+        foreach (var diff in batch.AllDiffs)
         {
-            if (
-                change is { Reason: LeaveReason.Removed or LeaveReason.Untracked, Presence.Owner: var owner }
-                && Owner.ConnectionOwner.IsId(owner)
-            )
-                Raise(handlers, nameof(ConnectionPresenceRemoved), Owner.ConnectionOwner.Of(owner).ConnectionId, diff.Topic);
+            foreach (var change in diff.Events)
+            {
+                if (
+                    change is { Reason: LeaveReason.Removed or LeaveReason.Untracked, Presence.Owner: var owner }
+                    && Owner.ConnectionOwner.IsId(owner)
+                    && (viewsByTopic is null || !Contains(viewsByTopic[diff.Topic], change.Presence.Key, owner))
+                )
+                    Raise(handlers, nameof(ConnectionPresenceRemoved), Owner.ConnectionOwner.Of(owner).ConnectionId, diff.Topic);
+            }
         }
     }
+
+    private static bool Contains(IEnumerable<TopicView> views, string key, string owner) =>
+        views.Any(view => view.GetByKey(key).Any(presence => presence.IsOwnedBy(owner)));
 
     /// <summary>An update that leaves the meta unchanged can only come from a refresh.</summary>
     private static bool IsRefresh(PresenceEvent change) =>

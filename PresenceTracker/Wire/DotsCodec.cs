@@ -51,6 +51,15 @@ internal static class DotsCodec
         var entries = fields.All(Schema.Dots.EntriesFieldNumber, WireLimits.EntriesMax, entry =>
             DecodeEntry(entry, replica, to, ref dot, ref since)
         );
+        if (fields.Has(Schema.Dots.InvisibleEntriesFieldNumber))
+        {
+            (dot, since) = (from, null);
+            var invisible = fields.All(Schema.Dots.InvisibleEntriesFieldNumber, WireLimits.EntriesMax - entries.Length, entry =>
+                DecodeEntry(entry, replica, to, ref dot, ref since, isInvisible: true)
+            );
+            entries = entries.AddRange(invisible).Sort((left, right) => left.Dot.CompareTo(right.Dot));
+        }
+
         var removals = fields.All(Schema.Dots.RemovalsFieldNumber, WireLimits.RemovalsMax, removal =>
             DecodeRemoval(removal, to, ref sequence)
         );
@@ -82,15 +91,17 @@ internal static class DotsCodec
             HorizonStep = dots.Horizon - dots.AsOf,
             IsDelta = dots.IsDelta,
         };
-        var before = dots.From;
-        long? since = null;
+        Presence? lastVisible = null;
+        Presence? lastInvisible = null;
         foreach (var entry in dots.Entries)
         {
-            encoded.Entries.Add(Encode(entry, entry.Dot - before, since, isBrief));
-            (before, since) = (entry.Dot, entry.SinceUnixSeconds);
+            ref var last = ref entry.IsInvisible ? ref lastInvisible : ref lastVisible;
+            var entries = entry.IsInvisible ? encoded.InvisibleEntries : encoded.Entries;
+            entries.Add(Encode(entry, entry.Dot - (last?.Dot ?? dots.From), last?.SinceUnixSeconds, isBrief));
+            last = entry;
         }
 
-        before = dots.From;
+        var before = dots.From;
         foreach (var removal in dots.IsDelta ? dots.Removals : [])
         {
             encoded.Removals.Add(Encode(removal, removal.Sequence - before));
@@ -159,7 +170,14 @@ internal static class DotsCodec
     /// <param name="dot">
     /// On input, the previous entry's dot; on output, this entry's. <paramref name="since"/> does the same for the join time.
     /// </param>
-    public static Presence DecodeEntry(ReadOnlySpan<byte> message, ReplicaId replica, ulong to, ref ulong dot, ref uint? since)
+    public static Presence DecodeEntry(
+        ReadOnlySpan<byte> message,
+        ReplicaId replica,
+        ulong to,
+        ref ulong dot,
+        ref uint? since,
+        bool isInvisible = false
+    )
     {
         ulong step = 1;
         var topic = "";
@@ -228,6 +246,7 @@ internal static class DotsCodec
         )
         {
             SinceUnixSeconds = since.Value,
+            IsInvisible = isInvisible,
         };
     }
 

@@ -62,7 +62,14 @@ internal static class LeaseCodec
             // Round up, so that the lease is never shorter than requested.
             DurationMs = (uint)Math.Ceiling(call.Duration.TotalMilliseconds),
             UpdateOnly = call.IsUpdate,
+            MakeVisible = call.IsInvisible == false,
+            Since = (uint)Math.Clamp(call.Since, 0, uint.MaxValue),
         };
+        if (call.IsInvisible == true)
+        {
+            (encoded.InvisibleDurationMs, encoded.DurationMs) = (encoded.DurationMs, 0);
+        }
+
         if (call.Meta is { } meta)
         {
             encoded.Meta = UnsafeByteOperations.UnsafeWrap(meta.Utf8);
@@ -86,8 +93,9 @@ internal static class LeaseCodec
     public static LeaseCall DecodeCall(in FieldIndex fields)
     {
         var owner = fields.Text(Schema.LeaseCall.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner");
+        var isInvisible = fields.Flag(Schema.LeaseCall.InvisibleDurationMsFieldNumber);
         var duration = fields.Number(
-            Schema.LeaseCall.DurationMsFieldNumber,
+            isInvisible ? Schema.LeaseCall.InvisibleDurationMsFieldNumber : Schema.LeaseCall.DurationMsFieldNumber,
             0,
             (int)Owner.LeaseOwner.DurationMax.TotalMilliseconds,
             "the duration of a lease in ms"
@@ -127,7 +135,11 @@ internal static class LeaseCodec
                 : null,
             fields.Has(Schema.LeaseCall.RenewUntilFieldNumber) ? DecodeTime(fields.Number(Schema.LeaseCall.RenewUntilFieldNumber)) : null,
             isUpdate
-        );
+        )
+        {
+            IsInvisible = isInvisible || fields.Flag(Schema.LeaseCall.MakeVisibleFieldNumber) ? isInvisible : null,
+            Since = (long)Math.Min(fields.Number(Schema.LeaseCall.SinceFieldNumber), uint.MaxValue),
+        };
     }
 
     private static MonotonicTime DecodeTime(ulong ticks) =>

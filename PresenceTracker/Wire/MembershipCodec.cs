@@ -56,6 +56,7 @@ internal static class MembershipCodec
             Refutation = record.Refutation,
             TakesMessages = record.TakesMessages,
             ReplicatesTables = record.ReplicatesTables,
+            StoresInvisible = record.StoresInvisible,
             Epochs =
             {
                 record.Epochs.Select(epoch => new Schema.ShardEpoch
@@ -89,6 +90,7 @@ internal static class MembershipCodec
         {
             TakesMessages = record.Flag(Schema.NodeRecord.TakesMessagesFieldNumber),
             ReplicatesTables = record.Flag(Schema.NodeRecord.ReplicatesTablesFieldNumber),
+            StoresInvisible = record.Flag(Schema.NodeRecord.StoresInvisibleFieldNumber),
         };
     }
 

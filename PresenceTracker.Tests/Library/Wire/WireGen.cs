@@ -44,6 +44,7 @@ internal static class WireGen
         from completeAt in Number
         from takesMessages in Gen.Bool
         from replicatesTables in Gen.Bool
+        from storesInvisible in Gen.Bool
         select new NodeRecord(
             node,
             refutation,
@@ -52,6 +53,7 @@ internal static class WireGen
         {
             TakesMessages = takesMessages,
             ReplicatesTables = replicatesTables,
+            StoresInvisible = storesInvisible,
         };
 
     private static readonly Gen<MemberUpdate> Update =
@@ -161,7 +163,13 @@ internal static class WireGen
         from since in OptionalTime
         from until in OptionalTime
         from isUpdate in meta is not null && duration > 0 ? Gen.Bool : Gen.Const(false)
-        select new LeaseCall(new PresenceId(topic, key, owner), TimeSpan.FromMilliseconds(duration), meta, since, until, isUpdate);
+        from isInvisible in Gen.Select(Gen.Bool, Gen.Bool).Select((hasValue, value) => hasValue ? value : (bool?)null)
+        from joinTime in Gen.UInt
+        select new LeaseCall(new PresenceId(topic, key, owner), TimeSpan.FromMilliseconds(duration), meta, since, until, isUpdate)
+        {
+            IsInvisible = duration > 0 ? isInvisible : null,
+            Since = joinTime,
+        };
 
     private static readonly Gen<TrackResult> Result =
         from status in Gen.Enum<TrackStatus>()
@@ -461,6 +469,7 @@ internal static class WireGen
                 new Presence(replica, dot, id, entry.Ref, entry.Meta, TimeSpan.FromMilliseconds(entry.Lease.Grace), entry.Lease.Term)
                 {
                     SinceUnixSeconds = entry.Lease.Grace,
+                    IsInvisible = dot % 3 == 0,
                 }
             );
         }
