@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.Extensions.Options;
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Access;

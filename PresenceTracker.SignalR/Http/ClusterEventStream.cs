@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using PresenceTracker.Handlers;
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 using PresenceTracker.Subscriptions;
 

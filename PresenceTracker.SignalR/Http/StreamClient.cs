@@ -1,5 +1,3 @@
-using PresenceTracker.SignalR.Feeds;
-
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>The session of an event stream. A stream cannot unsubscribe from a single topic, so any revocation closes it.</summary>

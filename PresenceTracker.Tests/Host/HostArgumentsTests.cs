@@ -303,6 +303,16 @@ public sealed class HostArgumentsTests
     }
 
     [Fact]
+    public void The_sort_field_reaches_the_hub_options()
+    {
+        var options = new PresenceTracker.SignalR.Hubs.PresenceHubOptions();
+
+        Read(["--hub-sort-by", "user.name"]).ApplyTo(options);
+
+        Assert.Equal("user.name", options.SortBy);
+    }
+
+    [Fact]
     public void The_bundled_node_configuration_has_the_default_values()
     {
         var options = new PresenceTrackerOptions();

@@ -38,7 +38,7 @@ internal sealed class CountPoller(ViewSource source)
                 changes.Add(new(topic, Before: Unwatch(topic, viewer), After: null));
             foreach (var topic in after.Except(before ?? []))
             {
-                var count = CountFor(viewer, source.List(topic));
+                var count = viewer.CurrentHiddenKeys.CountVisible(source.List(topic));
                 Watch(topic, viewer, count);
                 changes.Add(new(topic, Before: null, After: count));
             }
@@ -82,11 +82,8 @@ internal sealed class CountPoller(ViewSource source)
     }
 
     // A page shows only the number of keys.
-    private static TopicCount CountFor(Viewer viewer, TopicView state)
-    {
-        var count = viewer.CurrentHiddenKeys.CountVisible(state);
-        return viewer.Query.Kind == ViewKind.Page ? count with { Metas = 0 } : count;
-    }
+    private static TopicCount ShownBy(Viewer viewer, TopicCount count) =>
+        viewer.Query.Kind == ViewKind.Page ? count with { Metas = 0 } : count;
 
     private void Watch(string topic, Viewer viewer, TopicCount delivered)
     {
@@ -173,9 +170,14 @@ internal sealed class CountPoller(ViewSource source)
                 return;
 
             PolledState = state;
+            Dictionary<HiddenKeys, TopicCount> counts = [];
             foreach (var (viewer, before) in Delivered)
             {
-                var after = CountFor(viewer, state);
+                var hidden = viewer.CurrentHiddenKeys;
+                if (!counts.TryGetValue(hidden, out var count))
+                    counts[hidden] = count = hidden.CountVisible(state);
+
+                var after = ShownBy(viewer, count);
                 if (after == before)
                     continue;
 

@@ -34,12 +34,14 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
     protected bool HasUnreadChange => Volatile.Read(ref _firstUnread) is not null;
 
-    /// <summary>Subscribes to the topic, which a counts view does not need. A failure leaves nothing to close.</summary>
+    /// <summary>Subscribes to the topic. For a counts view, it only checks the topics. A failure leaves nothing to close.</summary>
     /// <exception cref="PresenceException">The topic's shard is down, or the node has stopped.</exception>
     public async Task ConnectAsync(CancellationToken cancellationToken)
     {
         if (query.Kind != ViewKind.Counts)
             _group = await engine.AcquireGroupAsync(query, cancellationToken).ConfigureAwait(false);
+        else if (query.Topics.Select(engine.Source.FailureOf).OfType<Exception>().FirstOrDefault() is { } failure)
+            throw failure;
     }
 
     /// <summary>Requests the whole view, and then its changes. They arrive once the node is ready.</summary>

@@ -189,6 +189,18 @@ public sealed class HubViewTests : ViewTest
         await Expect.UntilAsync(() => client.Connection.State == HubConnectionState.Disconnected, "the connection to close");
     }
 
+    [Fact]
+    public async Task A_view_of_a_topic_whose_shard_is_down_is_rejected()
+    {
+        await using var app = await HubApp.StartAsync("presence.shards = 2");
+        await using var client = await SignalRClient.ConnectAsync(app);
+        await app.BreakShardAsync(StableHash.ShardOf(Room, 2));
+        await Expect.UntilAsync(() => !app.Tracker.IsReady, "the shard to stay down");
+
+        foreach (var query in (object[])[Page(0, 1), Keys("ann"), Counts(Room)])
+            await client.AssertRejectedAsync("Unavailable", "WatchPresenceView", "view", query);
+    }
+
     private sealed class CountingEnricher : IPresenceEnricher
     {
         public ConcurrentQueue<string> Keys { get; } = [];

@@ -6,13 +6,14 @@ namespace PresenceTracker.Tests.SignalR.Views;
 /// Mixes joins, updates, leaves, query changes, blocks, invisibility and slow readers on two nodes. After each burst, every client's views
 /// must equal their queries computed naively from the test's own record of the presences.
 /// </summary>
+[Trait(Suite.Name, Suite.Integration)]
 public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 {
     private const string SeedVariable = "PRESENCE_VIEW_SEED";
 
     private static readonly string[] Topics = [Room, "room:2"];
 
-    private readonly Dictionary<(string Topic, string Key, int Node), Tracked> _presences = [];
+    private readonly Dictionary<TrackedId, Tracked> _presences = [];
     private readonly Dictionary<(ViewClient Client, string Id), Func<string>> _expectedViews = [];
     private readonly List<ViewClient> _clients = [];
     private readonly List<HubApp> _nodes = [];
@@ -79,24 +80,40 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
         {
             < 2 => ChangeQueryAsync(client),
             < 3 => ChangeBlocksAsync(client),
-            < 11 when _presences.Count > 0 => LeaveAsync(),
+            < 4 when client is HubViewClient hub => JoinAsync(hub),
+            < 6 when PickServerTracked() is { } id => ToggleInvisibleAsync(id),
+            < 12 when PickServerTracked() is { } id => LeaveAsync(id),
             _ => TrackOrUpdateAsync(),
         };
     }
 
     private async Task TrackOrUpdateAsync()
     {
-        var (topic, key, node) = (Pick(Topics), Pick(_keys), _random.Next(2));
+        var id = new TrackedId(Pick(Topics), Pick(_keys), _random.Next(2));
         int? rank = _random.Next(5) == 0 ? null : _random.Next(-10, 20);
-        var result = await _nodes[node].Tracker.TrackOrUpdateAsync(topic, key, Owner.Connection($"device{node}"), new { rank });
-        _presences[(topic, key, node)] = new Tracked(result.Ref!, rank);
+        var result = await _nodes[id.Node].Tracker.TrackOrUpdateAsync(id.Topic, id.Key, id.Owner, new { rank });
+        _presences[id] = new Tracked(result.Ref!, rank, IsInvisible: _presences.GetValueOrDefault(id)?.IsInvisible == true);
     }
 
-    private Task LeaveAsync()
+    private async Task JoinAsync(HubViewClient client)
     {
-        var id = Pick([.. _presences.Keys]);
+        var (rank, isInvisible) = (_random.Next(-10, 20), _random.Next(2) == 0);
+        Access.IsInvisible[client.User] = isInvisible;
+        var joined = await client.Connection.InvokeAsync<string>("TrackPresence", Room, client.User, new { rank }).InTime();
+        _presences[new(Room, client.User, Node: 0)] = new Tracked(joined, rank, isInvisible);
+    }
+
+    private async Task ToggleInvisibleAsync(TrackedId id)
+    {
+        var isInvisible = !_presences[id].IsInvisible;
+        var result = await _nodes[id.Node].Tracker.SetInvisibleAsync(id.Topic, id.Key, id.Owner, isInvisible);
+        _presences[id] = new Tracked(result.Ref!, _presences[id].Rank, isInvisible);
+    }
+
+    private Task LeaveAsync(TrackedId id)
+    {
         _presences.Remove(id);
-        return _nodes[id.Node].Tracker.UntrackAsync(id.Topic, id.Key, Owner.Connection($"device{id.Node}"));
+        return _nodes[id.Node].Tracker.UntrackAsync(id.Topic, id.Key, id.Owner);
     }
 
     private Task ChangeBlocksAsync(ViewClient client)
@@ -128,15 +145,23 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 
         IEnumerable<IGrouping<string, Tracked>> Visible(string listed) =>
             _presences
-                .Where(presence => presence.Key.Topic == listed)
+                .Where(presence => presence.Key.Topic == listed && !presence.Value.IsInvisible)
                 .GroupBy(presence => presence.Key.Key, presence => presence.Value)
                 .ExceptBy(Access.HiddenKeysByViewer.GetValueOrDefault(client.User, []), row => row.Key)
                 .OrderBy(row => row.Key, StringComparer.Ordinal);
     }
 
+    private TrackedId? PickServerTracked() =>
+        _presences.Keys.Where(id => _keys.Contains(id.Key)).ToList() is { Count: > 0 } ids ? Pick(ids) : null;
+
     private string[] RandomKeys() => _random.GetItems(_keys, _random.Next(1 + (_keys.Length / 2)));
 
     private T Pick<T>(IReadOnlyList<T> items) => items[_random.Next(items.Count)];
 
-    private sealed record Tracked(string Ref, int? Rank);
+    private sealed record Tracked(string Ref, int? Rank, bool IsInvisible);
+
+    private sealed record TrackedId(string Topic, string Key, int Node)
+    {
+        public Owner Owner => Owner.Connection($"device{Node}");
+    }
 }

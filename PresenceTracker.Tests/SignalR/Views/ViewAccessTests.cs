@@ -61,6 +61,25 @@ public sealed class ViewAccessTests : ViewTest
     }
 
     [Fact]
+    public async Task A_page_shifts_when_a_visible_key_and_a_hidden_key_swap_places_around_it()
+    {
+        Access.HiddenKeysByViewer["viewer"] = ["hidden"];
+        var app = await StartAsync(options => options.SortBy = "rank");
+        await RankAsync("hidden", "ann", "bob", "cat", "dan");
+        var page = await (await ConnectAsync(app)).OpenAsync("view", Page(1, 1));
+        Assert.Equal("bob of 4", page.Describe());
+
+        await RankAsync("dan", "ann", "bob", "cat", "hidden");
+
+        await page.UntilAsync("ann of 4");
+
+        Task RankAsync(params string[] keys) =>
+            app.Tracker.TrackOrUpdateManyAsync([
+                .. keys.Select((key, rank) => new TrackRequest(Room, key, Device, Metas.From(new { rank }))),
+            ]);
+    }
+
+    [Fact]
     public async Task A_hub_that_overrides_Join_and_Watch_offers_only_the_equivalent_methods_that_it_also_overrides()
     {
         await using var app = await HubApp.StartAsync(map: routes =>
