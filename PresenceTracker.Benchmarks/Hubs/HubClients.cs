@@ -4,10 +4,13 @@ namespace PresenceTracker.Benchmarks.Hubs;
 
 /// <summary>Generates a <see cref="HubWorkload"/>, and times the delivery of each change to each client.</summary>
 /// <param name="ports">The servers. The members of each room are spread evenly over them.</param>
-internal sealed class HubClients(HubWorkload workload, int[] ports)
+internal sealed class HubClients(HubWorkload workload, ClientPlans plans, int[] ports)
 {
     // A change ID is the sender's sequence number times this limit, plus the sender's user number. Sequence number 0 is the join.
-    private const int UsersMax = 5_000;
+    private const int UsersMax = ClientPlans.UsersMax;
+
+    // Sent as the ID of the call that opens a view, so that its result is reported like a change.
+    private const int ViewOpenedId = int.MaxValue;
 
     // Few enough to fit into the server's accept backlog.
     private const int ConcurrentJoinsMax = 200;
@@ -16,16 +19,16 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(60);
 
-    // An online list is treated as one room.
-    private readonly int _roomSize = workload.RoomSize ?? UsersMax;
-    private readonly int[] _updateOrder = Shuffled(workload.Users);
+    private readonly int[] _updateOrder = Shuffled(plans.Updaters);
     private readonly Client[] _clients = new Client[UsersMax];
+    private readonly Queue<Client> _visitors = new();
     private readonly Lock _lock = new();
     private LatencyHistogram _latencies = new();
     private int _count;
     private int _updates;
+    private int _visits;
 
-    /// <summary>Connects the initial users, and waits until each lists its whole room.</summary>
+    /// <summary>Connects the initial users, and waits until each has received all that it displays.</summary>
     /// <returns>The elapsed time.</returns>
     public TimeSpan Connect()
     {
@@ -33,7 +36,7 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
         while (_count < workload.Users)
         {
             if (_count >= ConcurrentJoinsMax)
-                WaitForDelivery(_clients[_count - ConcurrentJoinsMax], _clients[_count - ConcurrentJoinsMax]);
+                WaitUntil(_clients[_count - ConcurrentJoinsMax], client => client.HasJoined);
             AddClient();
         }
 
@@ -52,6 +55,8 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
             {
                 if (workload.RoomSize is null)
                     AddClient();
+                else if (workload.Display == Display.SpreadPages && changes % 2 == 1)
+                    JoinOrLeaveAsVisitor();
                 else
                     UpdateNextClient();
             }
@@ -68,7 +73,8 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
         {
             (var latencies, _latencies) = (_latencies, new LatencyHistogram());
             var dropped = _clients.Take(_count).Count(client => client.IsDropped);
-            return new DeliveryReport(latencies.Count, latencies.Quantile(0.5), latencies.Quantile(0.99), dropped);
+            var bytes = _clients.Take(_count).Sum(client => client.Connection.ReceivedBytes);
+            return new DeliveryReport(latencies.Count, latencies.Quantile(0.5), latencies.Quantile(0.99), dropped, bytes);
         }
     }
 
@@ -91,7 +97,7 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
     private void AddClient()
     {
         var user = _count++;
-        _clients[user] = new Client(user, _roomSize, new RawHubConnection(id => RecordDelivery(_clients[user], id)));
+        _clients[user] = new Client(user, plans.For(user), new RawHubConnection(id => RecordDelivery(_clients[user], id)));
         _ = RunAsync(_clients[user]);
     }
 
@@ -107,8 +113,11 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
             }
             else
             {
-                await client.Connection.ConnectAsync(port, PresenceHubProgram.RoomsPath);
-                Invoke(client, "Join", $"\"u{client.User}\",{{\"v\":\"{change}\"}}");
+                await client.Connection.ConnectAsync(port, PresenceHubProgram.RoomsPath + client.Plan.UrlQuery);
+                if (client.Plan.Key is { } key)
+                    Join(client, key, change);
+                if (client.Plan.ViewQuery is { } query)
+                    Invoke(client, "WatchPresenceView", $"\"view\",{query}", $"{RawHubConnection.ChangePrefix}{ViewOpenedId}");
             }
 
             _ = SendPingsAsync(client);
@@ -126,15 +135,37 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
     private void UpdateNextClient()
     {
         var client = _clients[_updateOrder[_updates++ % _updateOrder.Length]];
-        Invoke(client, "Update", $$"""{"v":"{{BeginChange(client)}}"}""");
+        Invoke(client, "Update", $"\"{client.Plan.Topic}\",{MetaOf(client.Plan.Key!, BeginChange(client))}");
     }
 
-    private void Invoke(Client client, string method, string arguments)
+    // The clients that send no updates take turns to join for a moment.
+    private void JoinOrLeaveAsVisitor()
     {
-        // The size keeps the topics of consecutive workloads apart.
-        var topic = $"room:{_roomSize}:{client.User / _roomSize}";
-        client.Connection.Send($$"""{"type":1,"invocationId":"1","target":"{{method}}","arguments":["{{topic}}",{{arguments}}]}""");
+        if (_visitors.Count == ClientPlans.VisitorsMax)
+        {
+            var leaving = _visitors.Dequeue();
+            Invoke(leaving, "Leave", $"\"{leaving.Plan.Topic}\"");
+            return;
+        }
+
+        var joining = _clients[plans.Updaters + (_visits++ % (workload.Users - plans.Updaters))];
+        _visitors.Enqueue(joining);
+        Join(joining, plans.VisitorKey(joining.User), change: "");
     }
+
+    private void Join(Client client, string key, string change) =>
+        Invoke(
+            client,
+            client.Plan.ViewQuery is null ? "Join" : "TrackPresence",
+            $"\"{client.Plan.Topic}\",\"{key}\",{MetaOf(key, change)}"
+        );
+
+    // The server's members are sorted by name, so a client needs one to be listed between them.
+    private string MetaOf(string key, string change) =>
+        workload.Display == Display.SpreadPages ? $$"""{"name":"{{key}}","v":"{{change}}"}""" : $$"""{"v":"{{change}}"}""";
+
+    private static void Invoke(Client client, string method, string arguments, string id = "1") =>
+        client.Connection.Send($$"""{"type":1,"invocationId":"{{id}}","target":"{{method}}","arguments":[{{arguments}}]}""");
 
     private string BeginChange(Client sender)
     {
@@ -151,8 +182,13 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
         var (sequence, sender) = Math.DivRem(changeId, UsersMax);
         lock (_lock)
         {
+            receiver.HasJoined |= changeId == ViewOpenedId || sender == receiver.User;
+            var index = receiver.IndexOfDisplayed(sender);
+            if (changeId == ViewOpenedId || index < 0)
+                return;
+
             // A batch may replace an update with the sender's next one. Both count as delivered now, each with its own latency.
-            for (ref var received = ref receiver.Received[sender % _roomSize]; received <= sequence; received++)
+            for (ref var received = ref receiver.Received[index]; received <= sequence; received++)
             {
                 // Changes from before the receiver connected belong to its initial list.
                 var sentAt = _clients[sender].SentAt[received];
@@ -164,22 +200,29 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
 
     private void WaitForAllDeliveries()
     {
-        foreach (var room in _clients.Take(_count).Chunk(_roomSize))
-        {
-            foreach (var receiver in room)
-                WaitForDelivery(receiver, room);
-        }
+        foreach (var receiver in _clients.Take(_count))
+            WaitUntil(receiver, HasReceivedAll);
     }
 
-    private void WaitForDelivery(Client receiver, params Client[] senders)
+    private bool HasReceivedAll(Client receiver)
     {
-        bool IsDelivered(Client sender) => sender.IsDropped || receiver.Received[sender.User % _roomSize] == sender.SentAt.Count;
+        var displayed = receiver.Plan.DisplayedUsers;
+        for (var index = 0; index < displayed.Length && displayed[index] < _count; index++)
+        {
+            if (_clients[displayed[index]] is { IsDropped: false } sender && receiver.Received[index] != sender.SentAt.Count)
+                return false;
+        }
 
+        return true;
+    }
+
+    private void WaitUntil(Client receiver, Func<Client, bool> condition)
+    {
         for (var since = Stopwatch.StartNew(); since.Elapsed < DeliveryTimeout; Thread.Sleep(5))
         {
             lock (_lock)
             {
-                if (receiver.IsDropped || Array.TrueForAll(senders, IsDelivered))
+                if (receiver.IsDropped || condition(receiver))
                     return;
             }
         }
@@ -187,21 +230,34 @@ internal sealed class HubClients(HubWorkload workload, int[] ports)
         throw new TimeoutException($"Client {receiver.User} of '{workload.Name}' did not receive all changes within {DeliveryTimeout}.");
     }
 
-    private sealed class Client(int user, int roomSize, RawHubConnection connection)
+    private sealed class Client(int user, ClientPlan plan, RawHubConnection connection)
     {
         public int User => user;
+
+        public ClientPlan Plan => plan;
 
         public RawHubConnection Connection => connection;
 
         /// <summary>The timestamps of this client's changes, by sequence number.</summary>
         public List<long> SentAt { get; } = [];
 
-        /// <summary>The number of changes received from each member of the room.</summary>
-        public ushort[] Received { get; } = new ushort[roomSize];
+        /// <summary>The number of changes received from each displayed user.</summary>
+        public ushort[] Received { get; } = new ushort[plan.DisplayedUsers.Length];
+
+        public bool HasJoined { get; set; }
 
         public bool IsDropped { get; set; }
+
+        /// <returns>Negative if the sender is not among the displayed users.</returns>
+        public int IndexOfDisplayed(int sender)
+        {
+            // A full list displays consecutive users, which needs no search.
+            var (displayed, offset) = (plan.DisplayedUsers, sender - plan.DisplayedUsers[0]);
+            return (uint)offset < displayed.Length && displayed[offset] == sender ? offset : Array.BinarySearch(displayed, sender);
+        }
     }
 }
 
 /// <summary>The number of deliveries, their latency in milliseconds, and the number of clients that have lost their connection.</summary>
-internal sealed record DeliveryReport(long Deliveries, double Median, double Percentile99, int Dropped);
+/// <param name="Bytes">All that the clients have received since they connected.</param>
+internal sealed record DeliveryReport(long Deliveries, double Median, double Percentile99, int Dropped, long Bytes);

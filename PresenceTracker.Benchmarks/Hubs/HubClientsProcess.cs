@@ -5,6 +5,8 @@ namespace PresenceTracker.Benchmarks.Hubs;
 /// <summary><see cref="HubClients"/> in a child process.</summary>
 internal sealed class HubClientsProcess(HubWorkload workload, HubServers servers) : LoadProcess(CommandFor(workload, servers.HttpPorts))
 {
+    public HubWorkload Workload => workload;
+
     /// <inheritdoc cref="HubClients.Connect"/>
     public Task<TimeSpan> ConnectAsync() => AskAsync<TimeSpan>("connect");
 

@@ -9,7 +9,8 @@ internal static class HubClientsProgram
 
     public static void Run(string workloadJson, string portsJson)
     {
-        var clients = new HubClients(JsonSerializer.Deserialize<HubWorkload>(workloadJson)!, JsonSerializer.Deserialize<int[]>(portsJson)!);
+        var workload = JsonSerializer.Deserialize<HubWorkload>(workloadJson)!;
+        var clients = new HubClients(workload, new ClientPlans(workload), JsonSerializer.Deserialize<int[]>(portsJson)!);
         while (Console.In.ReadLine() is { } request)
         {
             object response = request switch

@@ -1,19 +1,21 @@
+using System.Net.Http.Json;
+
 namespace PresenceTracker.Benchmarks.Hubs;
 
 /// <summary>Two <see cref="PresenceHubProgram"/> processes, and their Redis server if they use one.</summary>
 internal sealed class HubServers(HubProcess first, HubProcess second, Process? redis) : IAsyncDisposable
 {
+    private static readonly HttpClient Http = new();
+
     public IEnumerable<int> HttpPorts => [first.Url.Port, second.Url.Port];
 
     public TimeSpan ProcessorTime =>
         first.ProcessorTime + second.ProcessorTime + (redis is null ? TimeSpan.Zero : HubProcess.TimeOf(redis));
 
-    public static async Task<HubServers> StartTrackerAsync(bool withOnlineList)
-    {
-        var kind = withOnlineList ? PresenceHubProgram.OursWithOnlineList : HubProgram.Ours;
-        var seed = await StartAsync(kind);
-        return new HubServers(seed, await StartAsync(kind, seed.Node), redis: null);
-    }
+    public static Task<HubServers> StartTrackerAsync(bool withOnlineList) =>
+        StartClusterAsync(withOnlineList ? PresenceHubProgram.OursWithOnlineList : HubProgram.Ours);
+
+    public static Task<HubServers> StartWithViewsAsync() => StartClusterAsync(PresenceHubProgram.OursWithViews);
 
     /// <returns>Null if <c>redis-server</c> is not on the PATH.</returns>
     public static async Task<HubServers?> StartRedisAsync()
@@ -34,12 +36,33 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
         }
     }
 
+    /// <summary>Tracks members on the first server until the workload's room has its size, and waits until the second lists them.</summary>
+    public async Task FillRoomAsync(HubWorkload workload)
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        var path = $"/members?topic={ClientPlans.TopicOf(workload, room: 0)}";
+        using var response = await Http.PostAsync(new Uri(first.Url, $"{path}&count={workload.RoomSize}"), content: null, deadline.Token);
+        response.EnsureSuccessStatusCode();
+        while (await Http.GetFromJsonAsync<int>(new Uri(second.Url, path), deadline.Token) < workload.RoomSize)
+            await Task.Delay(100, deadline.Token);
+    }
+
+    /// <summary>Returns the size of both servers' live heaps.</summary>
+    public async Task<long> MeasureHeapBytesAsync() =>
+        await Http.GetFromJsonAsync<long>(new Uri(first.Url, "/heap")) + await Http.GetFromJsonAsync<long>(new Uri(second.Url, "/heap"));
+
     public async ValueTask DisposeAsync()
     {
         await first.DisposeAsync();
         await second.DisposeAsync();
         redis?.Kill();
         redis?.Dispose();
+    }
+
+    private static async Task<HubServers> StartClusterAsync(string kind)
+    {
+        var seed = await StartAsync(kind);
+        return new HubServers(seed, await StartAsync(kind, seed.Node), redis: null);
     }
 
     private static Task<HubProcess> StartAsync(params string[] arguments) =>

@@ -3,4 +3,21 @@ namespace PresenceTracker.Benchmarks.Hubs;
 /// <summary>The load that one group of SignalR clients generates.</summary>
 /// <param name="Users">The number of clients that connect before the changes start.</param>
 /// <param name="RoomSize">The size of each room, where a change is a meta update. Null for an online list, where it is a login.</param>
-internal sealed record HubWorkload(string Name, int Users, int? RoomSize, int ChangesPerSecond);
+internal sealed record HubWorkload(string Name, int Users, int? RoomSize, int ChangesPerSecond, Display Display = Display.FullList);
+
+/// <summary>What each client displays of its room.</summary>
+internal enum Display
+{
+    FullList,
+
+    /// <summary>The full list, but every tenth client hides some members.</summary>
+    ListWithHiddenKeys,
+
+    FirstPage,
+
+    /// <summary>One of several pages of a room that the server has filled. Half of the changes are joins and leaves.</summary>
+    SpreadPages,
+
+    /// <summary>A keys view of random members.</summary>
+    Friends,
+}

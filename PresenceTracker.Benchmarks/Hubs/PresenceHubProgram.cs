@@ -18,21 +18,20 @@ internal static class PresenceHubProgram
     /// <summary>Selects the tracker, and adds the online list and the backplane as in the README.</summary>
     public const string OursWithOnlineList = "presence-online";
 
-    /// <param name="kind"><see cref="HubProgram.Ours"/>, <see cref="OursWithOnlineList"/> or <see cref="HubProgram.Redis"/>.</param>
+    /// <summary>Selects the tracker, and adds <see cref="ViewServerSetup"/>.</summary>
+    public const string OursWithViews = "presence-views";
+
+    /// <param name="kind">One of the two constants above, <see cref="HubProgram.Ours"/> or <see cref="HubProgram.Redis"/>.</param>
     /// <param name="endpoint">The node to join, or the port of Redis.</param>
     public static async Task RunAsync(string kind, string? endpoint)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Logging.ClearProviders();
-        await (
-            kind == HubProgram.Redis
-                ? RunOnRedisAsync(builder, endpoint!)
-                : RunOnTrackerAsync(builder, endpoint, kind == OursWithOnlineList)
-        );
+        await (kind == HubProgram.Redis ? RunOnRedisAsync(builder, endpoint!) : RunOnTrackerAsync(builder, endpoint, kind));
     }
 
-    private static async Task RunOnTrackerAsync(WebApplicationBuilder builder, string? seed, bool withOnlineList)
+    private static async Task RunOnTrackerAsync(WebApplicationBuilder builder, string? seed, string kind)
     {
         builder.Services.AddPresenceTracker(options =>
         {
@@ -41,8 +40,10 @@ internal static class PresenceHubProgram
             if (seed is not null)
                 options.Seeds.Add(seed);
         });
+        if (kind == OursWithViews)
+            ViewServerSetup.AddServices(builder.Services);
         var signalR = builder.Services.AddSignalR().AddPresence();
-        if (withOnlineList)
+        if (kind == OursWithOnlineList)
         {
             signalR.AddPresenceBackplane();
             signalR.AddPresence<OnlineHub>(options =>
@@ -55,7 +56,9 @@ internal static class PresenceHubProgram
 
         await using var app = builder.Build();
         app.MapPresenceHub(RoomsPath);
-        if (withOnlineList)
+        if (kind == OursWithViews)
+            ViewServerSetup.Map(app);
+        if (kind == OursWithOnlineList)
             MapOnlineHub<OnlineHub>(app);
         await app.StartAsync();
         var tracker = app.Services.GetRequiredService<Tracker>();

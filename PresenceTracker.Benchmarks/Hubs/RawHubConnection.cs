@@ -21,6 +21,8 @@ internal sealed class RawHubConnection(Action<int> onChange) : IDisposable
     // The digits read so far. A change ID can span frames and reads.
     private int? _partialId;
 
+    public long ReceivedBytes { get; private set; }
+
     /// <summary>Opens a WebSocket without negotiation, and selects SignalR's JSON protocol.</summary>
     public async Task ConnectAsync(int port, string path)
     {
@@ -42,15 +44,19 @@ internal sealed class RawHubConnection(Action<int> onChange) : IDisposable
         Send("""{"protocol":"json","version":1}""");
     }
 
-    /// <summary>Sends one short ASCII message. A lost connection is reported by <see cref="ReadUntilClosedAsync"/> instead.</summary>
+    /// <summary>Sends one ASCII message. A lost connection is reported by <see cref="ReadUntilClosedAsync"/> instead.</summary>
     public void Send(string json)
     {
         const int ShortPayloadMax = 125;
         var payload = Encoding.ASCII.GetBytes(json + '\u001e');
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(payload.Length, ShortPayloadMax);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(payload.Length, ushort.MaxValue);
+        ReadOnlySpan<byte> length =
+            payload.Length <= ShortPayloadMax
+                ? [(byte)(0x80 | payload.Length)]
+                : [0x80 | 126, (byte)(payload.Length >> 8), (byte)payload.Length];
 
         // A final text frame with a masking key of zero, which leaves the payload unchanged (RFC 6455, section 5.2).
-        ReadOnlySpan<byte> frame = [0x81, (byte)(0x80 | payload.Length), 0, 0, 0, 0, .. payload];
+        ReadOnlySpan<byte> frame = [0x81, .. length, 0, 0, 0, 0, .. payload];
         _socket.Send(frame, SocketFlags.None, out _);
     }
 
@@ -59,6 +65,7 @@ internal sealed class RawHubConnection(Action<int> onChange) : IDisposable
         var kept = 0;
         while (await _socket.ReceiveAsync(_buffer.AsMemory(kept)) is > 0 and var read)
         {
+            ReceivedBytes += read;
             var partialHeader = ReadFrames(_buffer.AsSpan(0, kept + read));
             partialHeader.CopyTo(_buffer);
             kept = partialHeader.Length;

@@ -1,14 +1,12 @@
 using PresenceTracker.Benchmarks.Hubs;
+using static PresenceTracker.Benchmarks.Hubs.AlternatingLoad;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Compares the presence hub and the online list with what a team would build on SignalR and Redis.</summary>
 internal sealed class HubScenario : Scenario
 {
-    private const int IntervalSeconds = 3;
-    private const int WarmUpIntervals = 2;
     private const int JitWarmUpIntervals = 5;
-    private const int MeasuredIntervals = 4;
 
     private static readonly HubWorkload Cursors = new("cursors", Users: 200, RoomSize: 20, ChangesPerSecond: 1_500);
     private static readonly HubWorkload QuietRooms = new("quiet rooms", Users: 2_000, RoomSize: 10, ChangesPerSecond: 500);
@@ -49,8 +47,6 @@ internal sealed class HubScenario : Scenario
 
     private static string Describe(HubWorkload rooms) =>
         $"{rooms.Users:n0} clients in rooms of {rooms.RoomSize}, with {rooms.ChangesPerSecond:n0} updates per second in total";
-
-    private static Task Interval() => Task.Delay(TimeSpan.FromSeconds(IntervalSeconds));
 
     private static async Task<ScenarioLine[]> MeasureRoomsAsync(Action<string> progress)
     {
@@ -96,7 +92,7 @@ internal sealed class HubScenario : Scenario
         await using var servers = await HubServers.StartTrackerAsync(withOnlineList: true);
         await using var users = new HubClientsProcess(MassLogin, servers);
         await using var subscribers = new HubClientsProcess(OtherTopics, servers);
-        await WarmUpAsync([subscribers], WarmUpIntervals);
+        await WarmUpAsync([subscribers]);
 
         var connecting = users.ConnectAsync();
         await subscribers.MakeChangesUntilAsync(connecting);
@@ -124,46 +120,15 @@ internal sealed class HubScenario : Scenario
         await using var redisClients = redis is null ? null : new HubClientsProcess(workload, redis);
         HubClientsProcess[] systems = redisClients is null ? [ourClients] : [ourClients, redisClients];
         await WarmUpAsync(systems, warmUpIntervals);
-        var cpuTimes = await AlternateAsync(systems, MeasuredIntervals);
-        var reports = await Task.WhenAll(systems.Select(clients => clients.TakeReportAsync()));
-        if (reports.Any(report => report.Dropped > 0))
-            throw new InvalidOperationException($"A server dropped clients during '{workload.Name}', which invalidates the comparison.");
+        var results = await MeasureAsync(systems);
 
         ScenarioLine Line(string measure, string unit, double[] values) =>
             new($"{workload.Name}, {measure}", unit, values[0], [.. values.Skip(1).Select(value => new PeerValue("Redis", value))], []);
         return new Comparison(
-            Line(
-                "CPU time per delivered change",
-                " µs",
-                [.. cpuTimes.Zip(reports, (cpu, report) => cpu.TotalMicroseconds / report.Deliveries)]
-            ),
-            Line("median latency", " ms", [.. reports.Select(report => report.Median)]),
-            Line("p99 latency", " ms", [.. reports.Select(report => report.Percentile99)])
+            Line("CPU time per delivered change", " µs", [.. results.Select(result => result.MicrosecondsPerDelivery)]),
+            Line("median latency", " ms", [.. results.Select(result => result.Report.Median)]),
+            Line("p99 latency", " ms", [.. results.Select(result => result.Report.Percentile99)])
         );
-    }
-
-    private static async Task WarmUpAsync(HubClientsProcess[] systems, int intervals)
-    {
-        foreach (var clients in systems)
-            await clients.ConnectAsync();
-        await AlternateAsync(systems, intervals);
-
-        // Discard the latencies so far.
-        await Task.WhenAll(systems.Select(clients => clients.TakeReportAsync()));
-    }
-
-    /// <summary>Loads one system at a time in short intervals, so that changes in the machine's speed affect all alike.</summary>
-    /// <returns>The CPU time of each system.</returns>
-    private static async Task<TimeSpan[]> AlternateAsync(HubClientsProcess[] systems, int intervals)
-    {
-        var cpuTimes = new TimeSpan[systems.Length];
-        for (var interval = 0; interval < intervals; interval++)
-        {
-            foreach (var (index, clients) in systems.Index())
-                cpuTimes[index] += await clients.MakeChangesUntilAsync(Interval());
-        }
-
-        return cpuTimes;
     }
 
     private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit) =>

@@ -56,6 +56,7 @@ internal static class ScenarioCatalog
             new LostServerScenario(),
             new SubscriptionsScenario(),
             new HubScenario(),
+            new ViewsScenario(),
             new FanOutScenario(),
             new StartScenario(),
             new MassJoinScenario(),
