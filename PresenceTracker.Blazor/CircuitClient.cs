@@ -86,7 +86,8 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         {
             IsInvisible = await IsInvisibleAsync(joined, CancellationToken.None).ConfigureAwait(false),
         };
-        await sessions.Connections.TrackAsync(Kind, request, CancellationToken.None).ConfigureAwait(false);
+        var session = Open() ?? throw Refusal.ConnectionClosed.ToException();
+        await sessions.Connections.TrackAsync(session, request, CancellationToken.None).ConfigureAwait(false);
     }
 
     /// <exception cref="PresenceRefusedException">The authorizer failed, or the page has closed.</exception>

@@ -201,6 +201,12 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     [
         new("hub.topics-max", "NUMBER", "100", "Maximum number of topics per connection"),
         new("hub.connections-per-key-max", "NUMBER", None, "Maximum number of connections (tabs and devices) per key"),
+        new(
+            "hub.connections-per-key-policy",
+            "POLICY",
+            "reject-newest",
+            "What to do when a key has too many connections: reject-newest or close-oldest"
+        ),
         new("hub.topics-per-key-max", "NUMBER", None, "Maximum number of topics that one key can be in"),
         new("hub.keys-per-topic-max", "NUMBER", None, "Maximum number of keys (users) per topic"),
         new("hub.keys-max", "NUMBER", "1000", "Maximum number of keys that a connection can watch or query at once"),

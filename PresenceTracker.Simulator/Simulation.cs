@@ -68,6 +68,7 @@ internal sealed class Simulation
                 new MemoryChecker(),
                 new MembershipChecker(),
                 new LeaseChecker(),
+                new LoginChecker(),
                 new IdleChecker(),
                 new OverlayChecker(),
                 new AnswerChecker(),
@@ -122,6 +123,7 @@ internal sealed class Simulation
         _cluster.Faults.Start();
         _cluster.Workload.Start();
         _cluster.BanModerator.Start();
+        new LoginWorkload(_cluster).Start();
         _cluster.Receiver.StartFaults();
         Advance(StartsWithin + _cluster.Options.FaultPhaseDuration, Second);
         _cluster.Workload.Stop();

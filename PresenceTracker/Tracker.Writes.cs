@@ -308,6 +308,7 @@ public sealed partial class Tracker
     private Task StartLeaveGraceAsync(string connectionId, TimeSpan silence, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(connectionId);
+        Logins.OnConnectionLost(connectionId);
 
         // During shutdown, the node's leave covers all its presences. If they ended one by one, some nodes would see a client leave
         // before they see it rejoin on another node.
@@ -328,12 +329,13 @@ public sealed partial class Tracker
     )
     {
         // Not async, to save an allocation and a continuation. Validation errors must still fail the task instead of being thrown.
-        TrackRequest request;
+        WriteOperation track;
         try
         {
-            request = _check.Complete(new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible });
+            var request = _check.Complete(new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible });
             if (Settings.PresencesMax > 0)
                 CheckCapacity([request]);
+            track = _shards.TrackOf(request, orUpdate);
         }
         catch (Exception invalid)
         {
@@ -341,7 +343,7 @@ public sealed partial class Tracker
         }
 
         var activity = PresenceActivities.Begin("presence.track", topic);
-        var tracked = WriteAsync(owner, _shards.TrackOf(request, orUpdate), cancellationToken);
+        var tracked = WriteAsync(owner, track, cancellationToken);
         return activity is null ? tracked : PresenceActivities.EndAsync(activity, tracked);
     }
 

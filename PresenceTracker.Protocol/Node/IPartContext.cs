@@ -63,5 +63,8 @@ public enum Part
     /// <summary>Knows when each key was last present.</summary>
     LastSeen,
 
+    /// <summary>Ends the sessions that newer logins have replaced.</summary>
+    Logins,
+
     Shard0,
 }

@@ -14,6 +14,9 @@ public sealed class Presence
     // Field tags, lengths, the dot, the grace and the term on the wire, rounded up: see presence.proto.
     private const int EncodedOverheadBytes = 48;
 
+    // Stored in place of a term, to indicate that a login stamp follows. Only leases have terms, and they have no logins.
+    private const int LoginMarker = -1;
+
     // Ref, owner and meta in UTF-8, one after the other. No other presence shares them. There may be millions of presences, and three
     // objects would take twice the memory. The term, if any, precedes the meta: few presences have one, and a field would cost every
     // presence 8 bytes.
@@ -84,7 +87,7 @@ public sealed class Presence
         _leaveGraceMilliseconds = checked((int)leaveGrace.TotalMilliseconds);
         _refBytesAndTermFlag = checked((short)(term == 0 ? refBytes : ~refBytes));
         _ownerBytesAndInvisibleFlag = checked((short)ownerBytes);
-        _text = new byte[MetaStart + meta.Utf8.Length];
+        _text = new byte[TermStart + TermBytes + meta.Utf8.Length];
         if (term != 0)
             BinaryPrimitives.WriteInt32LittleEndian(_text.AsSpan(TermStart), term);
         meta.Utf8.Span.CopyTo(_text.AsSpan(MetaStart));
@@ -143,7 +146,28 @@ public sealed class Presence
     /// The term of a lease, as in Raft: it starts at 1 and rises with each takeover. 0 for other owners, which never move to another node.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int Term => TermBytes == 0 ? 0 : BinaryPrimitives.ReadInt32LittleEndian(_text.AsSpan(TermStart));
+    public int Term => Math.Max(0, TermOrMarker);
+
+    /// <summary>
+    /// Orders the sessions of a key: all presences of one login have the same stamp, and a newer login has a higher one. 0 if the presence
+    /// does not belong to a login.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public long LoginStamp
+    {
+        get => TermOrMarker == LoginMarker ? BinaryPrimitives.ReadInt64LittleEndian(_text.AsSpan(TermStart + sizeof(int))) : 0;
+        init
+        {
+            if (value == 0)
+                return;
+
+            Span<byte> stamp = stackalloc byte[sizeof(int) + sizeof(long)];
+            BinaryPrimitives.WriteInt32LittleEndian(stamp, LoginMarker);
+            BinaryPrimitives.WriteInt64LittleEndian(stamp[sizeof(int)..], value);
+            _text = [.. _text.AsSpan(0, TermStart), .. stamp, .. _text.AsSpan(MetaStart)];
+            _refBytesAndTermFlag = (short)~RefBytes;
+        }
+    }
 
     /// <summary>
     /// When the presence was tracked, in Unix seconds on its node's clock. An update does not change it. 0 if that node runs a release that
@@ -178,11 +202,13 @@ public sealed class Presence
 
     private int OwnerBytes => IsInvisible ? ~_ownerBytesAndInvisibleFlag : _ownerBytesAndInvisibleFlag;
 
+    private int TermOrMarker => _refBytesAndTermFlag < 0 ? BinaryPrimitives.ReadInt32LittleEndian(_text.AsSpan(TermStart)) : 0;
+
     private int TermBytes => _refBytesAndTermFlag < 0 ? sizeof(int) : 0;
 
     private int TermStart => RefBytes + OwnerBytes;
 
-    private int MetaStart => TermStart + TermBytes;
+    private int MetaStart => TermStart + TermBytes + (TermOrMarker == LoginMarker ? sizeof(long) : 0);
 
     /// <summary>Returns whether <paramref name="owner"/> equals <see cref="Owner"/>.</summary>
     public bool IsOwnedBy(string owner) =>

@@ -61,7 +61,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     {
         if (_readable.IsLastOfKey(presence) && !_superseded.Contains(presence))
         {
-            var wait = TimeSpan.FromTicks(Math.Clamp(presence.LeaveGrace.Ticks, SuccessorWaitMin.Ticks, SuccessorWaitMax.Ticks));
+            // The successor of a replaced login is known to exist, so it is worth the full wait.
+            var waitMin = presence.LoginStamp == 0 ? SuccessorWaitMin : SuccessorWaitMax;
+            var wait = TimeSpan.FromTicks(Math.Clamp(presence.LeaveGrace.Ticks, waitMin.Ticks, SuccessorWaitMax.Ticks));
             _holds.Add(presence, now + wait, LeaveReason.Replaced);
         }
         else

@@ -89,7 +89,8 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             presence.LeaveGrace,
             presence.Term,
             presence.SinceUnixSeconds,
-            presence.IsInvisible
+            presence.IsInvisible,
+            presence.LoginStamp
         );
         if (presence.Term > 0)
         {

@@ -114,7 +114,8 @@ public sealed class PresenceSet
         TimeSpan leaveGrace,
         int term = 0,
         long since = 0,
-        bool isInvisible = false
+        bool isInvisible = false,
+        long loginStamp = 0
     )
     {
         if (_self.Get(id) is { } existing)
@@ -127,6 +128,7 @@ public sealed class PresenceSet
         {
             SinceUnixSeconds = since,
             IsInvisible = isInvisible,
+            LoginStamp = loginStamp,
         };
         InsertOwn(presence);
         CompleteOperation(presence.Dot);
@@ -166,7 +168,16 @@ public sealed class PresenceSet
     /// <param name="term">For a lease that is new on this node, <see cref="NextTerm"/>.</param>
     internal TrackResult Track(WriteOperation.Track track, int term = 0)
     {
-        var result = Track(track.Id, track.Ref, track.Meta, track.LeaveGrace, term, track.Since, track.IsInvisible == true);
+        var result = Track(
+            track.Id,
+            track.Ref,
+            track.Meta,
+            track.LeaveGrace,
+            term,
+            track.Since,
+            track.IsInvisible == true,
+            track.LoginStamp
+        );
         if (result.Status != TrackStatus.AlreadyTracked)
             return result;
 
@@ -346,6 +357,7 @@ public sealed class PresenceSet
         {
             SinceUnixSeconds = existing.SinceUnixSeconds,
             IsInvisible = existing.IsInvisible,
+            LoginStamp = existing.LoginStamp,
         };
         RemoveOwn(existing);
         InsertOwn(presence);
@@ -370,6 +382,7 @@ public sealed class PresenceSet
         {
             SinceUnixSeconds = since,
             IsInvisible = !existing.IsInvisible,
+            LoginStamp = existing.LoginStamp,
         };
         InsertOwn(toggled);
         _listing.Update(existing, toggled);

@@ -38,6 +38,9 @@ public abstract record WriteOperation(PresenceId Id)
 
         /// <summary>The requested visibility. With null, an existing presence keeps its visibility and a new one is visible.</summary>
         public bool? IsInvisible { get; init; }
+
+        /// <summary>As <see cref="Presence.LoginStamp"/>, for a presence that is new.</summary>
+        public long LoginStamp { get; init; }
     }
 
     /// <summary>Renews a lease for another node. Nothing changes if this node does not hold the lease.</summary>

@@ -31,10 +31,16 @@ public sealed class PresenceHubOptions
 
     /// <summary>
     /// The most connections (tabs and devices) that can be present under one key, over all topics. At least 1. Default: null, for no limit.
-    /// A page reload does not count as a second connection, even if it reaches another node. A join over the limit waits one second for an
-    /// old connection to close, and is then rejected.
+    /// A page reload does not count as a second connection, even if it reaches another node. <see cref="ConnectionsPerKeyPolicy"/>
+    /// decides what happens to a join over the limit.
     /// </summary>
     public int? ConnectionsPerKeyMax { get; set; }
+
+    /// <summary>
+    /// Whether a join over <see cref="ConnectionsPerKeyMax"/> is rejected, which is the default, or replaces the key's oldest connection.
+    /// Replacing requires that limit. Use the same policy on all nodes.
+    /// </summary>
+    public ConnectionsPerKeyPolicy ConnectionsPerKeyPolicy { get; set; }
 
     /// <summary>The most topics in which one key can be present. At least 1. Default: null, for no limit.</summary>
     public int? TopicsPerKeyMax { get; set; }

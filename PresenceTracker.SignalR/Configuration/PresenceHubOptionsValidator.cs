@@ -42,6 +42,10 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
 
         if (options.SortBy is { } field && !SortValue.IsValidField(field))
             Fail(nameof(options.SortBy), SortValue.ValidFields, $"'{field}'");
+        if (!Enum.IsDefined(options.ConnectionsPerKeyPolicy))
+            Fail(nameof(options.ConnectionsPerKeyPolicy), "RejectNewest or CloseOldest", options.ConnectionsPerKeyPolicy);
+        if (options is { ConnectionsPerKeyPolicy: ConnectionsPerKeyPolicy.CloseOldest, ConnectionsPerKeyMax: null })
+            Fail(nameof(options.ConnectionsPerKeyMax), "at least 1 when ConnectionsPerKeyPolicy is CloseOldest", "not set");
 
         return result.Build();
 

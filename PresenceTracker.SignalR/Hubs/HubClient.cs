@@ -180,10 +180,12 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
     {
         _isClosing = true;
 
-        // A SignalR client reconnects automatically only if the server allows it.
-        var mayReconnect = _first.UserId is null || !Bans.IsBannedEverywhere(_tracker, _first.UserId);
-        if (!mayReconnect)
+        var isBanned = _first.UserId is not null && Bans.IsBannedEverywhere(_tracker, _first.UserId);
+        if (isBanned)
             reason = reason with { Code = PresenceErrorCode.Banned };
+
+        // A SignalR client reconnects automatically only if the server allows it.
+        var mayReconnect = !isBanned && reason.Code != PresenceErrorCode.Replaced;
 
         // Does not wait for a client that has stopped reading.
         await SendReasonAsync().WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

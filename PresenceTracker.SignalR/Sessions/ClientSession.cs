@@ -239,6 +239,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
             _isDisposed = true;
             _expiryTimer?.Dispose();
             _authenticationTimer?.Dispose();
+            _logins?.ForEach(login => login.Dispose());
             _registry.Remove(this, _userIds.Union(_keys ?? []));
         }
 

@@ -209,7 +209,7 @@ internal sealed partial class ConnectionPresences
 
     private Task<string> TrackPresenceAsync(string topic, string key, Meta meta, bool isInvisible) =>
         Session.Registry.Connections.TrackAsync(
-            _client.Kind,
+            Session,
             new TrackRequest(topic, key, _owner, meta, _client.LeaveGraceOf(topic, key)) { IsInvisible = isInvisible },
             _end.Token
         );

@@ -1,4 +1,5 @@
 using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.SignalR.Hubs;
 
@@ -19,20 +20,38 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private readonly SemaphoreSlim[] _keyLocks = NewLocks();
     private readonly SemaphoreSlim[] _topicLocks = NewLocks();
 
-    private bool HasLimits => (options.ConnectionsPerKeyMax ?? options.TopicsPerKeyMax ?? options.KeysPerTopicMax) is not null;
+    private bool ClosesOldest => options.ConnectionsPerKeyPolicy == ConnectionsPerKeyPolicy.CloseOldest;
+
+    /// <summary>The number of connections of a key at which another one is rejected.</summary>
+    private int? RejectAtConnections => ClosesOldest ? null : options.ConnectionsPerKeyMax;
+
+    private bool HasLimits => (RejectAtConnections ?? options.TopicsPerKeyMax ?? options.KeysPerTopicMax) is not null;
 
     /// <returns>The ref of the presence.</returns>
     /// <exception cref="LimitExceededException">A limit has been reached; no presence is tracked.</exception>
-    /// <exception cref="PresenceRefusedException">The key is banned from the topic; no presence is tracked.</exception>
-    public async Task<string> TrackAsync(ClientKind kind, TrackRequest request, CancellationToken cancellationToken)
+    /// <exception cref="PresenceRefusedException">The key is banned, or the session was replaced; no presence is tracked.</exception>
+    public async Task<string> TrackAsync(ClientSession session, TrackRequest request, CancellationToken cancellationToken)
     {
         var (topic, key, owner, _, _) = request;
+        if (ClosesOldest)
+            session.LogIn(tracker, key, owner, options.ConnectionsPerKeyMax!.Value);
 
-        // The limits are for clients that choose their own topics. A Blazor page runs the application's code.
-        var tracked =
-            HasLimits && kind != ClientKind.Blazor
-                ? await TrackWithinLimitsAsync(request, cancellationToken).ConfigureAwait(false)
-                : (await tracker.TrackOrUpdateAsync(request).ConfigureAwait(false)).Ref!;
+        string tracked;
+        try
+        {
+            // The limits are for clients that choose their own topics. A Blazor page runs the application's code.
+            tracked =
+                HasLimits && session.Kind != ClientKind.Blazor
+                    ? await TrackWithinLimitsAsync(request, cancellationToken).ConfigureAwait(false)
+                    : (await tracker.TrackOrUpdateAsync(request).ConfigureAwait(false)).Ref!;
+        }
+        catch (LoginReplacedException replaced)
+        {
+            // Close before replying, or a Phoenix client would retry the join on its next connection.
+            session.Close(Refusal.Of(replaced));
+            throw Refusal.Of(replaced).ToException();
+        }
+
         if (Bans.RefusalOf(tracker, topic, key) is not { } banned)
             return tracked;
 
@@ -100,10 +119,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private ExceededLimit? FindExceededLimit(TrackRequest request, HashSet<string> closed)
     {
         var (topic, key, owner, _, _) = request;
-        if (
-            (options.ConnectionsPerKeyMax ?? options.TopicsPerKeyMax) is not null
-            && FindExceededKeyLimit(topic, key, owner, closed) is { } exceeded
-        )
+        if ((RejectAtConnections ?? options.TopicsPerKeyMax) is not null && FindExceededKeyLimit(topic, key, owner, closed) is { } exceeded)
             return exceeded;
 
         return request.IsInvisible == true && tracker.ListInvisible(topic).Contains(key) ? null : FindExceededRoomLimit(topic, key);
@@ -122,8 +138,10 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     {
         var present = tracker.GetAllByKey(key);
         var others = present.Where(presence => !presence.IsOwnedBy(owner.Id) && !closed.Contains(presence.Owner)).ToList();
+        if (ClosesOldest)
+            RemoveSessionsToBeReplaced(others);
         if (
-            options.ConnectionsPerKeyMax is { } connectionsMax
+            RejectAtConnections is { } connectionsMax
             && others.Where(OpenConnections.HasConnection).Select(presence => presence.Owner).Distinct(StringComparer.Ordinal).Count()
                 >= connectionsMax
         )
@@ -141,6 +159,14 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         return options.TopicsPerKeyMax is { } topicsMax && topics >= topicsMax
             ? new ExceededLimit("topics of a key", topicsMax, nameof(PresenceHubOptions.TopicsPerKeyMax), others)
             : null;
+    }
+
+    /// <summary>A new login must not be rejected because of the topics of the sessions that it replaces.</summary>
+    private void RemoveSessionsToBeReplaced(List<Presence> others)
+    {
+        var logins = others.Select(LoginId.Of).Where(login => login.Stamp != 0).Distinct().OrderByDescending(login => login.Stamp);
+        var replaced = logins.Skip(options.ConnectionsPerKeyMax!.Value - 1).ToHashSet();
+        others.RemoveAll(presence => replaced.Contains(LoginId.Of(presence)));
     }
 
     private readonly struct Releaser(SemaphoreSlim gate) : IDisposable

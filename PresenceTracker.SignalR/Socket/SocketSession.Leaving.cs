@@ -8,8 +8,14 @@ internal sealed partial class SocketSession
     public Task CloseAsync(Refusal reason)
     {
         var isKicked = reason.Code == PresenceErrorCode.Disconnected;
-        _mayRejoin = !isKicked;
+        var isReplaced = reason.Code == PresenceErrorCode.Replaced;
+        _mayRejoin = !isKicked && !isReplaced;
         _closedFor = reason;
+
+        // Some clients do not reconnect after a normal closure. The others reconnect without their channels.
+        if (isReplaced)
+            return _connection.CloseAfterReadingAsync(CloseChannelsAsync(reason), WebSocketCloseStatus.NormalClosure, $"{reason.Code}");
+
         return _connection.CloseAfterReadingAsync(
             isKicked ? ReportKickAsync(reason) : FailChannelsAsync(reason),
             WebSocketCloseStatus.PolicyViolation,
@@ -45,6 +51,19 @@ internal sealed partial class SocketSession
         {
             await SendFailedAsync(channel, reason);
         }
+    }
+
+    /// <summary>Closes every channel for good, so that a client that reconnects does not replace the newer login in turn.</summary>
+    private async Task CloseChannelsAsync(Refusal reason)
+    {
+        var joining = _joining;
+        foreach (var channel in _channels.Values.Where(channel => channel != joining))
+        {
+            await SendClosedAsync(channel, reason);
+        }
+
+        if (joining is not null)
+            await RejectPermanentlyAsync(joining.JoinRef, joining.Topic, reason);
     }
 
     /// <summary>Closes the channels that the client was removed or banned from. It rejoins the others on its next connection.</summary>

@@ -29,6 +29,12 @@ internal abstract class Checker
     /// <summary>The node closes the connections that own these presences, at the request of another node.</summary>
     public virtual void OwnersDisconnected(SimulatedNode node, ImmutableArray<PresenceId> ids) { }
 
+    /// <summary>A client has logged in, and is about to track its presence.</summary>
+    public virtual void LoggedIn(Client client) { }
+
+    /// <summary>A client is notified that newer logins have replaced its own.</summary>
+    public virtual void LoginReplaced(Client client) { }
+
     /// <summary>Called at least once per simulated second.</summary>
     public virtual void TimePassed(SimulatedCluster cluster) { }
 

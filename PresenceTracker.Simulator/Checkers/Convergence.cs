@@ -38,7 +38,8 @@ internal static class Convergence
             expected.Add(Line(refs[0], lease.Id, lease.Meta));
         }
 
-        return (readers ?? nodes).Select(node => MissingPresence(node, expected)).FirstOrDefault(missing => missing is not null);
+        return LoginChecker.ExceededLimit(cluster)
+            ?? (readers ?? nodes).Select(node => MissingPresence(node, expected)).FirstOrDefault(missing => missing is not null);
     }
 
     /// <summary>Describes a stopped node that another node has not marked down yet. Returns null if there is none.</summary>

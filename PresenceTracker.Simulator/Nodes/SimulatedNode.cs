@@ -37,7 +37,8 @@ internal sealed class SimulatedNode
         Reporter = Options.Reporting is { } reporting ? new SimulatedReporter(this, reporting) : null;
         Bans = new SimulatedBans(this);
         LastSeen = new SimulatedLastSeen(this);
-        Add([Coordinator, Monitor, Delivery, Bans, LastSeen, new SimulatedLeases(this)]);
+        Logins = new SimulatedLogins(this);
+        Add([Coordinator, Monitor, Delivery, Bans, LastSeen, Logins, new SimulatedLeases(this)]);
     }
 
     public SimulatedCluster Cluster { get; }
@@ -74,6 +75,8 @@ internal sealed class SimulatedNode
     public SimulatedBans Bans { get; }
 
     public SimulatedLastSeen LastSeen { get; }
+
+    public SimulatedLogins Logins { get; }
 
     public SimulatedForwarding Forwarding { get; }
 

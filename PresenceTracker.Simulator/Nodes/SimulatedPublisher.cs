@@ -20,6 +20,7 @@ internal sealed class SimulatedPublisher(SimulatedNode node) : SimulatedPart(nod
                 _subscribers.Remove(subscriber);
                 break;
             case ChangeBatch batch:
+                Node.Logins.OnPublished(batch);
                 foreach (var diff in batch.Diffs)
                 {
                     Publish(diff);

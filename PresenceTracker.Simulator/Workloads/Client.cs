@@ -15,13 +15,18 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
 
     public SimulatedOwner Owner { get; } = owner;
 
+    /// <summary>The login that the presences belong to, if any.</summary>
+    public Login? Login { get; init; }
+
     public bool IsBusy { get; private set; }
 
     /// <summary>Whether the pending request is a renewal, which does not change the expected presences.</summary>
     public bool IsRenewing { get; private set; }
 
     /// <summary>Whether the client has ended, so that all its presences must disappear.</summary>
-    public bool IsEnded { get; private set; }
+    public bool IsEnded => EndedAt is not null;
+
+    public MonotonicTime? EndedAt { get; private set; }
 
     /// <summary>The presences that must be listed once the client is not busy.</summary>
     public IReadOnlyDictionary<PresenceId, Meta> Live => _live;
@@ -100,15 +105,15 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
         Send(() => [.. _live.Select(entry => Track(entry.Key, entry.Value, orUpdate: false))], _ => { });
     }
 
-    /// <summary>Records that a moderator is removing the client's presences.</summary>
-    public void MarkRemoved() => IsEnded = true;
+    /// <summary>Records that a moderator or a newer login is removing the client's presences.</summary>
+    public void MarkRemoved() => EndedAt ??= node.Cluster.Events.Now;
 
     /// <summary>Ends the client, even if a request is pending.</summary>
     /// <param name="repeatsLoss">Whether a lost connection is reported repeatedly.</param>
     /// <param name="isUntracked">Whether to untrack the presences explicitly, instead of losing their owner.</param>
     public void End(bool repeatsLoss = false, bool isUntracked = false)
     {
-        IsEnded = true;
+        EndedAt ??= node.Cluster.Events.Now;
         if (isUntracked || leaveGrace == Workload.LongGrace)
         {
             UntrackOwner();
@@ -152,6 +157,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
         )
         {
             IsInvisible = node.Cluster.Workload.NextInvisibility(),
+            LoginStamp = Login?.Id.Stamp ?? 0,
         };
 
     private void Send(Func<ImmutableArray<WriteOperation>> operations, Action<ImmutableArray<WriteResult>> completed)

@@ -95,8 +95,13 @@ internal sealed class Workload(SimulatedCluster cluster, Prng prng)
     public void Join(SimulatedNode node)
     {
         var owner = new SimulatedOwner(OwnerKind.Actor, $"{OwnerKind.Actor}:{++_lastClient}", LeaseDuration());
-        var client = new Client(node, owner, [new PresenceId("topic0", "key0", owner.Id)], TimeSpan.Zero);
-        _clients[node.ProcessId].Add(client);
+        Add(new Client(node, owner, [new PresenceId("topic0", "key0", owner.Id)], TimeSpan.Zero));
+    }
+
+    /// <summary>Tracks the client's presences, and includes the client in the random operations.</summary>
+    public void Add(Client client)
+    {
+        _clients[client.Node.ProcessId].Add(client);
         client.TrackAll(NewMeta);
     }
 

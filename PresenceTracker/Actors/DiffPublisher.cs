@@ -86,6 +86,7 @@ internal sealed class DiffPublisher : ReceiveActor
         // Raise Refreshed first, so that the application invalidates its caches before a subscriber sees the diff.
         _runtime.Events.RaiseRefreshed(message.Changes);
         _runtime.Events.RaiseRemovals(message.Changes);
+        _runtime.Logins.OnPublished(message.Changes);
         foreach (var diff in message.Changes.Diffs)
         {
             if (_byTopic.TryGetValue(diff.Topic, out var subscriptions))

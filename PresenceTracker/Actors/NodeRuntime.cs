@@ -1,5 +1,6 @@
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Logins;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Reading;
@@ -37,6 +38,7 @@ internal sealed class NodeRuntime : INodeContext
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
         ViewPairs = [.. Views.Select(view => new ShardViewPair(view))];
+        Logins = new LoginRegistry(this, key => ViewPairs.SelectMany(pair => pair.GetByKey(topic: null, key)));
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped);
@@ -89,6 +91,8 @@ internal sealed class NodeRuntime : INodeContext
     public Quarantines Quarantines { get; } = new();
 
     public GossipView Gossip { get; } = new();
+
+    public LoginRegistry Logins { get; }
 
     public BanView Bans { get; } = new();
 

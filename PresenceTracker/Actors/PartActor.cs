@@ -4,6 +4,7 @@ using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
@@ -30,6 +31,7 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
         typeof(GossipInput),
         typeof(LeaseInput),
         typeof(LeavesRecorded),
+        typeof(LoginInput),
         typeof(MembershipEffect),
         typeof(MembershipInput),
         typeof(OwnerMessage),

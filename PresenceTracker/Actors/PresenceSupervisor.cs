@@ -44,6 +44,7 @@ internal sealed class PresenceSupervisor : PartActor
         );
         Runtime[Part.Bans] = Start(Props.Create(() => new BansActor(Runtime)), BansActor.Name);
         Runtime[Part.LastSeen] = Start(Props.Create(() => new LastSeenActor(Runtime)), LastSeenActor.Name);
+        Runtime[Part.Logins] = Start(Props.Create(() => new LoginsActor(Runtime)), "logins");
         Runtime[Part.Monitor] = Start(Props.Create(() => new ReplicaMonitorActor(Runtime, _options)), ReplicaMonitorActor.Name);
         Start(Props.Create(() => new LegacyPathActor()), LegacyPathActor.Name);
     }

@@ -24,6 +24,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         )
         {
             IsInvisible = request.IsInvisible,
+            LoginStamp = runtime.Logins.OnTracking(request.Key, request.Owner),
         };
 
     public WriteOperation UpdateOf(PresenceId id, Meta meta, string? expectedRef = null, TimeSpan lease = default) =>

@@ -148,13 +148,14 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     public bool Flag(string key) => Read(key, PlainText.Flags, PlainText.Flag) ?? false;
 
-    /// <summary>Reads a value for a property of the type <see cref="TimeSpan"/>, <c>bool</c>, <c>double</c> or <c>int</c>.</summary>
+    /// <summary>Reads a value of the type <see cref="TimeSpan"/>, <c>bool</c>, <c>double</c>, <c>int</c> or an enum.</summary>
     /// <returns>Null if it is not set or invalid.</returns>
     public object? OfType(string key, Type type) =>
         type == typeof(TimeSpan) ? Read(key, $"a duration, {TimeText.Forms}", TimeText.Parse)
         : type == typeof(bool) ? Read(key, PlainText.Flags, PlainText.Flag)
         : type == typeof(string) ? Read<object>(key, "text", PlainText.Unquoted)
         : type == typeof(double) ? Read<object>(key, "a number", text => (double?)PlainText.Number(text))
+        : type.IsEnum ? EnumMember(key, type)
         : Read(key, "a whole number", PlainText.Whole);
 
     /// <summary>Reads a list, which can also be comma-separated text. Invalid items are reported and left out.</summary>
@@ -214,6 +215,13 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
         var text = value.Text == AsPreset ? preset ?? AsPreset : value.Text;
         return Checked(key, text ?? value.Description, expected, text is null ? default : parse(text) ?? parse(PlainText.Unquoted(text)));
+    }
+
+    private object? EnumMember(string key, Type type)
+    {
+        var names = Enum.GetNames(type);
+        var expected = string.Join(" or ", names.Select(System.Text.Json.JsonNamingPolicy.KebabCaseLower.ConvertName));
+        return Read(key, expected, new OptionNames(names).Find) is { } name ? Enum.Parse(type, name) : null;
     }
 
     private T? Checked<T>(string key, string shown, string expected, T? parsed)

@@ -140,6 +140,7 @@ internal static class DotsCodec
             Meta = UnsafeByteOperations.UnsafeWrap(entry.Meta.Utf8),
             LeaveGraceMs = (uint)entry.LeaveGrace.TotalMilliseconds,
             Term = (uint)entry.Term,
+            LoginStamp = (ulong)entry.LoginStamp,
         };
         var sinceStep = unchecked((int)(entry.SinceUnixSeconds - (sinceBefore ?? (long)entry.Node.Incarnation.Counter)));
         if (sinceBefore is null ? entry.SinceUnixSeconds > 0 : sinceStep != 0)
@@ -188,6 +189,7 @@ internal static class DotsCodec
         Span<byte> refUtf8 = stackalloc byte[RefSource.Length];
         var grace = 0;
         var term = 0;
+        ulong loginStamp = 0;
         Meta? meta = null;
         var reader = new FieldReader(message);
         while (reader.Next())
@@ -224,12 +226,18 @@ internal static class DotsCodec
                 case Schema.Entry.TermFieldNumber:
                     term = reader.Number(0, int.MaxValue, "a term");
                     break;
+                case Schema.Entry.LoginStampFieldNumber:
+                    loginStamp = reader.Number();
+                    break;
                 case Schema.Entry.SinceStepFieldNumber:
                     // The 32-bit time wraps around.
                     since = unchecked((since ?? (uint)replica.Node.Incarnation.Counter) + (uint)reader.SignedNumber());
                     break;
             }
         }
+
+        if (loginStamp > long.MaxValue || (loginStamp > 0 && term > 0))
+            throw new WireFormatException("a login stamp is out of range, or belongs to a lease");
 
         dot = Step(dot, step, to, "the dot of an entry");
         since ??= 0;
@@ -247,6 +255,7 @@ internal static class DotsCodec
         {
             SinceUnixSeconds = since.Value,
             IsInvisible = isInvisible,
+            LoginStamp = (long)loginStamp,
         };
     }
 

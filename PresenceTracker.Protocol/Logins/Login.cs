@@ -1,0 +1,56 @@
+namespace PresenceTracker.Protocol.Logins;
+
+/// <summary>A session of a key on this node. Its presences carry its stamp.</summary>
+/// <param name="sessionsMax">The login ends when the key has this many newer ones.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class Login(string key, LoginId id, int sessionsMax)
+{
+    private volatile bool _isReplaced;
+
+    public string Key { get; } = key;
+
+    public LoginId Id { get; } = id;
+
+    public int SessionsMax { get; } = sessionsMax;
+
+    /// <summary>Whether newer logins have replaced this one, which is final. Any thread can read it.</summary>
+    public bool IsReplaced
+    {
+        get => _isReplaced;
+        internal set => _isReplaced = value;
+    }
+
+    /// <summary>Since when the login has been listed and connected; null if it is not.</summary>
+    internal MonotonicTime? ActiveSince { get; set; }
+
+    /// <summary>Set from when too many newer logins are listed until they have left, or this login's presences have.</summary>
+    internal LoginConflict? Conflict { get; set; }
+
+    internal bool IsOwnerNotified { get; set; }
+
+    public override string ToString() => $"{Key} {Id}";
+}
+
+/// <summary>The position of a login in the total order of logins. The process id orders those with equal stamps.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly record struct LoginId(long Stamp, ulong ProcessId)
+{
+    public static LoginId Of(Presence presence) => new(presence.LoginStamp, presence.Node.Incarnation.ProcessId);
+
+    public bool IsNewerThan(LoginId other) => Stamp != other.Stamp ? Stamp > other.Stamp : ProcessId > other.ProcessId;
+}
+
+/// <summary>The progress of confirming that a login is replaced, or of removing its presences. It is checked periodically.</summary>
+internal sealed class LoginConflict(MonotonicTime noticedAt)
+{
+    public MonotonicTime NoticedAt { get; } = noticedAt;
+
+    /// <summary>Identifies the queries about <see cref="Candidates"/>; 0 before the first query.</summary>
+    public ulong QueryNumber { get; set; }
+
+    /// <summary>The newer logins that were listed when the queries began.</summary>
+    public List<LoginId> Candidates { get; set; } = [];
+
+    /// <summary>The candidates that their nodes have reported as active, with times on this node's clock.</summary>
+    public List<(LoginId Id, MonotonicTime ActiveSince)> Confirmed { get; } = [];
+}

@@ -1,0 +1,212 @@
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
+
+namespace PresenceTracker.Protocol.Logins;
+
+/// <summary>
+/// Limits the sessions of a key. All nodes order logins alike, and each node ends its own logins that have too many newer ones. No node
+/// ends a login of another, so the newest always survives. See "Logins" in docs/internals/protocol.md.
+/// </summary>
+/// <remarks>
+/// A presence stays listed for a while after its connection or its node is lost, and must not replace anything then. The nodes of the newer
+/// logins therefore have to confirm that those are active: listed and connected.
+/// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource source)
+{
+    // Also the delay of the first check. It lets the new session join its topics, and lets a reloaded page's old connection close.
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    // A conflict that went unnoticed for this long indicates a network partition. The old login then stays for this long again, because
+    // other nodes may not list the new one yet.
+    private static readonly TimeSpan CatchUpTime = TimeSpan.FromSeconds(3);
+
+    // Long enough for a crashed shard to restart. If it stays down, the owner is notified although its presence is still listed.
+    private static readonly TimeSpan RemovalWaitMax = TimeSpan.FromSeconds(5);
+
+    private ulong _lastQuery;
+
+    /// <summary>Whether the change adds or removes a presence of a login. If so, send <see cref="LoginInput.KeyChanged"/>.</summary>
+    public static bool AffectsLogins(PresenceEvent change) => change.Presence.LoginStamp != (change.Previous?.LoginStamp ?? 0);
+
+    public void Receive(object message, IPartContext context)
+    {
+        switch (message)
+        {
+            case LoginInput.KeyChanged(var key):
+                Review(key, context);
+                break;
+            case LoginInput.CheckDue due:
+                Check(due, context);
+                break;
+            case LoginInput.MessageReceived(var from, { Active: null } query):
+                Review(query.Key, context);
+                Send(from, query with { Active = ActiveLoginsOf(query.Key, context.Now) }, context);
+                break;
+            case LoginInput.MessageReceived(var from, var answer):
+                OnAnswer(from.Incarnation.ProcessId, answer, context);
+                break;
+            default:
+                throw InvariantViolationException.UnknownMessage(this, message);
+        }
+    }
+
+    /// <summary>Brings the key's local logins up to date with what is listed.</summary>
+    /// <returns>The presences of the key's logins on all nodes, with the newest login first.</returns>
+    private ILookup<LoginId, Presence> Review(string key, IPartContext context)
+    {
+        var listed = source
+            .PresencesOf(key)
+            .Where(presence => presence.LoginStamp != 0)
+            .OrderByDescending(presence => (presence.LoginStamp, presence.Node.Incarnation.ProcessId))
+            .ToLookup(LoginId.Of);
+        foreach (var login in source.LoginsOf(key))
+        {
+            if (login.IsReplaced)
+                ReviewReplaced(login, listed, context);
+            else
+                Review(login, listed, context);
+        }
+
+        return listed;
+    }
+
+    private void Review(Login login, ILookup<LoginId, Presence> listed, IPartContext context)
+    {
+        // A login without a connection could not be notified. It is replaced when it resumes.
+        var isActive = listed[login.Id].Any(presence => source.IsConnected(presence.Owner));
+        login.ActiveSince = isActive ? login.ActiveSince ?? context.Now : null;
+        if (!isActive || NewerThan(login, listed).Take(login.SessionsMax).Count() < login.SessionsMax)
+        {
+            login.Conflict = null;
+            return;
+        }
+
+        var conflict = login.Conflict ?? BeginConflict(login, context);
+        if (conflict.QueryNumber == 0 && login.SessionsMax == 1 && IsInAllTopicsOf(listed.First(), listed[login.Id]))
+            Query(login, conflict, listed, context);
+    }
+
+    private void ReviewReplaced(Login login, ILookup<LoginId, Presence> listed, IPartContext context)
+    {
+        if (!listed.Contains(login.Id))
+        {
+            // Only now, because an owner that stops would remove the presences with a reason for which other nodes await no successor.
+            NotifyOwner(login, context);
+            login.Conflict = null;
+        }
+        else if (login.Conflict is null)
+        {
+            // A track call was in flight when the login was replaced.
+            BeginConflict(login, context);
+            Untrack(login, listed, context);
+        }
+    }
+
+    private void Check(LoginInput.CheckDue due, IPartContext context)
+    {
+        var (login, conflict) = due;
+        var listed = Review(login.Key, context);
+        if (login.Conflict != conflict || !source.LoginsOf(login.Key).Contains(login))
+            return;
+
+        context.Schedule(due, CheckInterval);
+        if (login.IsReplaced)
+        {
+            // The previous request may have been lost in a shard crash.
+            Untrack(login, listed, context);
+            if (context.Now - conflict.NoticedAt > RemovalWaitMax)
+                NotifyOwner(login, context);
+        }
+        else
+        {
+            Query(login, conflict, listed, context);
+        }
+    }
+
+    private void Query(Login login, LoginConflict conflict, ILookup<LoginId, Presence> listed, IPartContext context)
+    {
+        var newer = NewerThan(login, listed).ToList();
+
+        // Confirmations add up only for logins that existed when the queries began. Those logins were then active at the same time.
+        if (!conflict.Candidates.SequenceEqual(newer))
+        {
+            (conflict.QueryNumber, conflict.Candidates) = (++_lastQuery, newer);
+            conflict.Confirmed.Clear();
+        }
+
+        foreach (var node in newer.SelectMany(id => listed[id]).Select(presence => presence.Node).Distinct())
+            Send(node, new LoginMessage(login.Key, conflict.QueryNumber, Active: null), context);
+    }
+
+    private ImmutableArray<ActiveLogin> ActiveLoginsOf(string key, MonotonicTime now) =>
+        [
+            .. from login in source.LoginsOf(key)
+            where login.ActiveSince is not null && !login.IsReplaced
+            select new ActiveLogin(login.Id.Stamp, now - login.ActiveSince!.Value),
+        ];
+
+    private void OnAnswer(ulong sender, LoginMessage answer, IPartContext context)
+    {
+        var listed = Review(answer.Key, context);
+        var login = source.LoginsOf(answer.Key).FirstOrDefault(login => login.Conflict?.QueryNumber == answer.Number);
+        if (login is not { IsReplaced: false, ActiveSince: { } activeSince, Conflict: { } conflict })
+            return;
+
+        var now = context.Now;
+        var active = answer.Active!.Value.Select(other => (Id: new LoginId(other.Stamp, sender), ActiveSince: now + -other.Age));
+        conflict.Confirmed.RemoveAll(other => other.Id.ProcessId == sender);
+        conflict.Confirmed.AddRange(active.IntersectBy(conflict.Candidates, other => other.Id));
+        conflict.Confirmed.RemoveAll(other => !listed.Contains(other.Id));
+        if (conflict.Confirmed.Count < login.SessionsMax)
+            return;
+
+        var beganAt = conflict.Confirmed.Select(other => other.ActiveSince).Append(activeSince).Max();
+        if (conflict.NoticedAt - beganAt > CatchUpTime && now - conflict.NoticedAt < CatchUpTime)
+            return;
+
+        login.IsReplaced = true;
+        BeginConflict(login, context);
+        Untrack(login, listed, context);
+    }
+
+    private void Send(NodeId to, LoginMessage message, IPartContext context)
+    {
+        if (to.Incarnation.ProcessId == processId)
+            context.Tell(Part.Logins, new LoginInput.MessageReceived(to, message));
+        else
+            context.Execute(new LoginEffect.SendMessage(to, message));
+    }
+
+    private void Untrack(Login login, ILookup<LoginId, Presence> listed, IPartContext context)
+    {
+        // The reason must not reveal a login that is invisible.
+        var hasVisibleSuccessor = NewerThan(login, listed).SelectMany(id => listed[id]).Any(presence => !presence.IsInvisible);
+        var cause = hasVisibleSuccessor ? RemovalCause.Replaced : RemovalCause.Untracked;
+        foreach (var ofShard in listed[login.Id].GroupBy(presence => StableHash.ShardOf(presence.Topic, shardCount)))
+        {
+            var operations = ofShard.Select(presence => new WriteOperation.Untrack(presence.Id, cause));
+            context.Tell(Part.Shard0 + ofShard.Key, new ShardRequest([.. operations]));
+        }
+    }
+
+    private static IEnumerable<LoginId> NewerThan(Login login, ILookup<LoginId, Presence> listed) =>
+        listed.Select(other => other.Key).TakeWhile(other => other.IsNewerThan(login.Id));
+
+    private static bool IsInAllTopicsOf(IEnumerable<Presence> newer, IEnumerable<Presence> older) =>
+        !older.ExceptBy(newer.Select(presence => presence.Topic), presence => presence.Topic).Any();
+
+    private static LoginConflict BeginConflict(Login login, IPartContext context)
+    {
+        login.Conflict = new LoginConflict(context.Now);
+        context.Schedule(new LoginInput.CheckDue(login, login.Conflict), CheckInterval);
+        return login.Conflict;
+    }
+
+    private static void NotifyOwner(Login login, IPartContext context)
+    {
+        if (!login.IsOwnerNotified)
+            context.Execute(new LoginEffect.NotifyOwner(login));
+        login.IsOwnerNotified = true;
+    }
+}

@@ -1,0 +1,74 @@
+using PresenceTracker.Messages;
+using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Logins;
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Wire;
+
+namespace PresenceTracker.Actors;
+
+/// <summary>Ends this node's sessions that newer logins have replaced. The decisions are in <see cref="LoginsPart"/>.</summary>
+internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part.Logins)
+{
+    private readonly LoginsPart _part = new(runtime.StartedAs.Incarnation.ProcessId, runtime.Settings.ShardCount, runtime.Logins);
+
+    // Opened at the first login.
+    private NodeChannel? _channel;
+
+    public override void Execute(object effect)
+    {
+        switch (effect)
+        {
+            case LoginEffect.SendMessage(var to, var message):
+                Runtime.Background.Observe(nameof(LoginsActor), _channel!.SendAsync(LoginCodec.Encode(message), to));
+                break;
+            case LoginEffect.NotifyOwner(var replaced):
+                Runtime.Logins.Find(replaced.Key).FirstOrDefault(login => login.State == replaced)?.NotifyReplaced();
+                break;
+            default:
+                base.Execute(effect);
+                break;
+        }
+    }
+
+    protected override void OnReceive(object message)
+    {
+        if (message is Terminated stopped)
+        {
+            Runtime.Logins.RemoveAllOf(new Owner.ActorOwner(stopped.ActorRef));
+        }
+        else if (Admit(message))
+        {
+            _channel ??= OpenChannel();
+            if (message is LoginInput.KeyChanged(var key))
+                WatchOwners(key);
+            _part.Receive(message, this);
+        }
+    }
+
+    private void WatchOwners(string key)
+    {
+        foreach (var actor in Runtime.Logins.Find(key).Select(login => login.Actor).OfType<IActorRef>())
+            Watch(actor);
+    }
+
+    private NodeChannel OpenChannel()
+    {
+        var (channel, self) = (new NodeChannel("presence:logins", Runtime, Runtime.Messages), Self);
+        Runtime.Background.StartLoop(nameof(LoginsActor), () => ForwardAsync(channel, self));
+        return channel;
+    }
+
+    private async Task ForwardAsync(NodeChannel channel, IActorRef self)
+    {
+        await foreach (var (from, kind, content) in channel.Messages())
+        {
+            if (kind != NodeMessageKind.Content)
+                continue;
+
+            if (LoginCodec.Decode(content.Span) is { } message)
+                self.Tell(new LoginInput.MessageReceived(from, message), ActorRefs.NoSender);
+            else
+                Runtime.Metrics.DeliveryViolated("MalformedLogin", from);
+        }
+    }
+}

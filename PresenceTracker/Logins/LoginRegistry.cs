@@ -1,0 +1,183 @@
+using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Logins;
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
+
+namespace PresenceTracker.Logins;
+
+/// <summary>
+/// The logins of this node, by key and by owner. Callers add and remove them, and <see cref="LoginsPart"/> decides which are replaced.
+/// Thread-safe.
+/// </summary>
+/// <param name="presencesOf">Implements <see cref="ILoginSource.PresencesOf"/>.</param>
+internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<Presence>> presencesOf) : ILoginSource
+{
+    private readonly Lock _gate = new();
+    private readonly LoginClock _clock = new();
+    private readonly Dictionary<string, List<PresenceLogin>> _byKey = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, OwnerLogins> _byOwner = new(StringComparer.Ordinal);
+
+    // Keeps the lock out of the track calls of an application that has no logins.
+    private volatile bool _isUsed;
+
+    /// <summary>Returns the owner's login of the key, and begins one if there is none.</summary>
+    public PresenceLogin GetOrAdd(string key, Owner owner, int sessionsMax)
+    {
+        _isUsed = true;
+        lock (_gate)
+        {
+            if (_byOwner.GetValueOrDefault(owner.Id)?.ByKey.GetValueOrDefault(key) is { } existing)
+                return existing;
+
+            // The presences of a restarted actor outlive the login that it has disposed, and the session continues.
+            var stamp = TrackedBy(owner.Id, key).FirstOrDefault(presence => presence.LoginStamp != 0)?.LoginStamp
+                ?? _clock.Next(node.Clock.GetUtcNow().UtcTicks, presencesOf(key));
+            var state = new Login(key, new LoginId(stamp, node.StartedAs.Incarnation.ProcessId), sessionsMax);
+            var login = new PresenceLogin(this, state, (owner as Owner.ActorOwner)?.Ref);
+            if (!_byKey.TryGetValue(key, out var logins))
+                _byKey[key] = logins = [];
+            logins.Add(login);
+            AddOwner(login, owner);
+            NotifyChanged(key);
+            return login;
+        }
+    }
+
+    /// <summary>
+    /// Lets another owner track presences for the login, and drops its owners that have none. A Blazor page has one owner for each topic.
+    /// </summary>
+    public void AddOwner(PresenceLogin login, Owner owner)
+    {
+        lock (_gate)
+        {
+            if (login.OwnerIds.Contains(owner.Id))
+                return;
+
+            foreach (var unused in login.OwnerIds.Except(presencesOf(login.State.Key).Select(presence => presence.Owner)).ToList())
+                RemoveOwner(login, unused);
+            if (!_byOwner.TryGetValue(owner.Id, out var owned))
+                _byOwner[owner.Id] = owned = new OwnerLogins();
+            if (owned.ByKey.TryAdd(login.State.Key, login))
+                login.OwnerIds.Add(owner.Id);
+        }
+    }
+
+    public void Remove(PresenceLogin login)
+    {
+        lock (_gate)
+        {
+            if (_byKey.TryGetValue(login.State.Key, out var logins) && logins.Remove(login) && logins.Count == 0)
+                _byKey.Remove(login.State.Key);
+            foreach (var owner in login.OwnerIds.ToList())
+                RemoveOwner(login, owner);
+        }
+    }
+
+    public void RemoveAllOf(Owner owner)
+    {
+        lock (_gate)
+            _byOwner.GetValueOrDefault(owner.Id)?.ByKey.Values.ToList().ForEach(Remove);
+    }
+
+    /// <summary>Records a track call, which proves that the owner is connected.</summary>
+    /// <returns>The login stamp for the presence; 0 if the owner has no login of the key.</returns>
+    /// <exception cref="LoginReplacedException">The login has been replaced.</exception>
+    public long OnTracking(string key, Owner owner)
+    {
+        if (!_isUsed)
+            return 0;
+
+        lock (_gate)
+        {
+            var login = SetConnected(owner, isConnected: true)?.ByKey.GetValueOrDefault(key)?.State;
+            return login is { IsReplaced: true } ? throw new LoginReplacedException() : login?.Id.Stamp ?? 0;
+        }
+    }
+
+    public void OnConnectionLost(string connectionId)
+    {
+        if (!_isUsed)
+            return;
+
+        lock (_gate)
+            SetConnected(Owner.Connection(connectionId), isConnected: false);
+    }
+
+    public void OnPublished(ChangeBatch batch)
+    {
+        foreach (var diff in batch.Diffs)
+            OnPublished(diff);
+        foreach (var diff in batch.InvisibleDiffs)
+            OnPublished(diff);
+    }
+
+    public IReadOnlyList<PresenceLogin> Find(string key)
+    {
+        lock (_gate)
+            return _byKey.TryGetValue(key, out var logins) ? [.. logins] : [];
+    }
+
+    /// <summary>Returns the presences of the key that an owner has on this node.</summary>
+    public IEnumerable<Presence> TrackedBy(string owner, string key) =>
+        presencesOf(key)
+            .Where(presence => presence.IsOwnedBy(owner) && presence.Node.Incarnation.ProcessId == node.StartedAs.Incarnation.ProcessId);
+
+    public IReadOnlyList<Login> LoginsOf(string key) => [.. Find(key).Select(login => login.State)];
+
+    public IEnumerable<Presence> PresencesOf(string key) => presencesOf(key);
+
+    public bool IsConnected(string owner)
+    {
+        lock (_gate)
+            return _byOwner.GetValueOrDefault(owner)?.IsConnected == true;
+    }
+
+    private void OnPublished(TopicDiff diff)
+    {
+        foreach (var change in diff.Events)
+        {
+            if (!LoginsPart.AffectsLogins(change))
+                continue;
+
+            lock (_gate)
+            {
+                _clock.Observe(change.Presence.LoginStamp);
+                if (_byKey.ContainsKey(change.Presence.Key))
+                    NotifyChanged(change.Presence.Key);
+            }
+        }
+    }
+
+    private OwnerLogins? SetConnected(Owner owner, bool isConnected)
+    {
+        if (_byOwner.TryGetValue(owner.Id, out var owned) && owned.IsConnected != isConnected)
+        {
+            owned.IsConnected = isConnected;
+            foreach (var key in owned.ByKey.Keys)
+                NotifyChanged(key);
+        }
+
+        return owned;
+    }
+
+    private void RemoveOwner(PresenceLogin login, string owner)
+    {
+        login.OwnerIds.Remove(owner);
+        var logins = _byOwner[owner].ByKey;
+        if (logins.Remove(login.State.Key) && logins.Count == 0)
+            _byOwner.Remove(owner);
+    }
+
+    private void NotifyChanged(string key)
+    {
+        if (!node.Stopped.IsCompleted)
+            node[Part.Logins].Tell(new LoginInput.KeyChanged(key), ActorRefs.NoSender);
+    }
+
+    private sealed class OwnerLogins
+    {
+        public Dictionary<string, PresenceLogin> ByKey { get; } = new(StringComparer.Ordinal);
+
+        public bool IsConnected { get; set; } = true;
+    }
+}
