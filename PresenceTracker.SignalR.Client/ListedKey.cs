@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
+using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client;
 
@@ -39,9 +40,23 @@ public sealed record ListedMeta(string Ref, JsonElement Json)
 
     /// <summary>Deserializes the meta.</summary>
     /// <exception cref="JsonException">The meta cannot be deserialized as <typeparamref name="TMeta"/>.</exception>
-    public TMeta As<TMeta>() => ClientJson.Read<TMeta>(Json, Options)!;
+    public TMeta As<TMeta>() =>
+        ClientJson.TryRead<TMeta>(Json, Options, out var meta) ? meta! : ClientJson.Read<TMeta>(WithoutServerFields(), Options)!;
 
     /// <summary>Deserializes the meta if possible. Prefer it to <see cref="As"/>, because other clients can publish any JSON.</summary>
     /// <returns>False if the meta does not match <typeparamref name="TMeta"/>.</returns>
-    public bool TryAs<TMeta>([NotNullWhen(true)] out TMeta? meta) => ClientJson.TryRead(Json, Options, out meta);
+    public bool TryAs<TMeta>([NotNullWhen(true)] out TMeta? meta) =>
+        ClientJson.TryRead(Json, Options, out meta) || ClientJson.TryRead(WithoutServerFields(), Options, out meta);
+
+    // Some types read phx_ref, so it is removed only for those that reject it, such as a dictionary of numbers.
+    private JsonElement WithoutServerFields()
+    {
+        if (Json.ValueKind != JsonValueKind.Object)
+            return Json;
+
+        var fields = new Dictionary<string, JsonElement>();
+        foreach (var field in Json.EnumerateObject().Where(field => !field.Name.StartsWith("phx_", StringComparison.Ordinal)))
+            fields[field.Name] = field.Value;
+        return WireValues.ToJson(fields);
+    }
 }

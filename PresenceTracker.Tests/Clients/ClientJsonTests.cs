@@ -72,6 +72,16 @@ public sealed class ClientJsonTests : EdgeTest
         Assert.Equal(matches, new RoomMessage("name", JsonElement.Parse(json), "ann").TryAs<Player>(out _));
     }
 
+    [Fact]
+    public void A_meta_is_read_without_the_fields_of_the_server_if_its_type_rejects_them()
+    {
+        var meta = new ListedMeta("ref", JsonElement.Parse("""{"score":1,"phx_ref":"ref"}"""));
+
+        Assert.Equal(["score"], meta.As<Dictionary<string, int>>().Keys);
+        Assert.True(meta.TryAs<Dictionary<string, int>>(out _));
+        Assert.Equal(["score", "phx_ref"], meta.As<Dictionary<string, object>>().Keys);
+    }
+
     private static ChannelReader<RoomMessage> MessagesOf(PresenceRoom room)
     {
         var messages = Channel.CreateUnbounded<RoomMessage>();

@@ -84,6 +84,13 @@ public sealed class ClientTokenTests : EdgeTest
 
         Assert.Equal("hello", await messages.Reader.ReadAsync().AsTask().InTime());
         await Expect.UntilAsync(() => room.Keys.ContainsKey("ann") && client.Friends.Online.Contains("ann"), "ann to be listed");
+
+        // That release has neither TrackPresence nor views.
+        await room.LeaveAsync().InTime();
+        await room.TrackAsync().InTime();
+        using var page = client.WatchPage(Room, offset: 0, limit: 1);
+        var unsupported = await Assert.ThrowsAsync<HubException>(() => page.WaitUntilActiveAsync().InTime());
+        Assert.Contains("does not support views", unsupported.Message, StringComparison.Ordinal);
     }
 
     private static Task<string?> Token(int lifetimeSeconds = 3600, string user = "ann", string topic = Room)

@@ -50,6 +50,14 @@ public sealed class PublishedClientTests
                 Console.WriteLine("unknown type");
             }
 
+            var ownTopic = "home:" + name;
+            await new PresenceRoom(client, ownTopic).TrackAsync(name, new Player(Team.Blue));
+            using var keys = client.WatchKeys(ownTopic, new[] { name });
+            using var page = client.WatchPage(ownTopic, offset: 0, limit: 10);
+            using var counts = client.WatchCounts(new[] { ownTopic });
+            await Task.WhenAll(keys.WaitUntilActiveAsync(), page.WaitUntilActiveAsync(), counts.WaitUntilActiveAsync());
+            Console.WriteLine($"views {page.Users[0].Key} {keys.Users[name].Metas[0].As<Player>().Team} {counts.Counts[ownTopic].Keys}");
+
             await room.LeaveAsync();
             await client.DisposeAsync();
         }
@@ -106,6 +114,9 @@ public sealed class PublishedClientTests
 
         var printed = await ConsoleProcess.ExecuteAsync(Expect.WaitTimeout, Path.Combine(output, "Game"), $"{host.Hub}");
 
-        Assert.Equal(["ann Blue Red 2", "unknown type", "bob Blue Red 2", "unknown type"], printed.Trim().Split(Environment.NewLine));
+        Assert.Equal(
+            ["ann Blue Red 2", "unknown type", "views ann Blue 1", "bob Blue Red 2", "unknown type", "views bob Blue 1"],
+            printed.Trim().Split(Environment.NewLine)
+        );
     }
 }

@@ -37,5 +37,10 @@ public sealed class ClientModelTests
         server.Calls.Clear();
         server.Time.Advance(3600);
         Assert.Empty(server.Calls);
+
+        foreach (var view in run.Views)
+            view.Dispose();
+        server.Time.Advance(1);
+        Assert.Empty(Assert.Single(server.Connections).Views);
     }
 }

@@ -1,4 +1,5 @@
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.Tests.Clients.Model;
 
@@ -18,7 +19,7 @@ internal sealed class ModelRoom
 
     public ConcurrentQueue<string> Messages { get; } = [];
 
-    public bool IsCountOnly { get; private set; }
+    public Feed Feed { get; private set; }
 
     public bool IsListening { get; private set; }
 
@@ -31,13 +32,15 @@ internal sealed class ModelRoom
 
     /// <param name="key">Null to watch.</param>
     /// <param name="n">The number of the step, which also serves as the meta.</param>
-    public void Enter(string? key, int n, bool countOnly, bool isDeclarative)
+    public void Enter(string? key, int n, Feed feed, bool isDeclarative)
     {
         Leave();
-        (_key, _isDeclarative, IsCountOnly, EntryOrder) = (key, isDeclarative, countOnly && !isDeclarative, n);
+        (_key, _isDeclarative, Feed, EntryOrder) = (key, isDeclarative, feed, n);
+        var countOnly = feed == Feed.Count;
         _entry =
             isDeclarative ? Declare(n)
             : key is null ? Room.WatchAsync(countOnly)
+            : feed == Feed.None ? Room.TrackAsync(key, new { n })
             : Room.JoinAsync(key, new { n }, countOnly);
         RecordMeta(n, _entry);
     }
@@ -64,7 +67,7 @@ internal sealed class ModelRoom
 
     private Task Declare(int n)
     {
-        Room.Declare(_key, new { n }, watchOnly: _key is null);
+        Room.Declare(_key, new { n }, watchOnly: _key is null, Feed);
         return Task.CompletedTask;
     }
 

@@ -1,5 +1,6 @@
 using CsCheck;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.Tests.Clients.Model;
 
@@ -13,6 +14,9 @@ internal enum ModelAction
     Send,
     AddFriend,
     RemoveFriend,
+    OpenView,
+    ChangeView,
+    CloseView,
     RenewToken,
     ChangeOtherUser,
     DropConnection,
@@ -23,7 +27,7 @@ internal enum ModelAction
     ToggleFriendAccess,
 }
 
-/// <param name="Target">Selects the room or the friend.</param>
+/// <param name="Target">Selects the room, the view or the friend.</param>
 /// <param name="Variant">Selects the action's other arguments.</param>
 internal sealed record ModelStep(ModelAction Action, int Target, int Variant, int WaitMilliseconds);
 
@@ -38,11 +42,12 @@ internal sealed class ModelRun
         Gen.Int[0, 59],
         OneOf(0, 0, 10, 30, 100, 600, 5_000),
         (action, target, variant, wait) => new ModelStep(action, target, variant, wait)
-    ).Array[1, 80];
+    ).Array[1, 100];
 
     // Rooms join the second topic like Blazor components.
-    private static readonly string[] Topics = ["awaited", "declared"];
-    private static readonly string[] Users = ["ann", "bob", "cat"];
+    public static readonly string[] Topics = ["awaited", "declared"];
+    public static readonly string[] Users = ["ann", "bob", "cat"];
+
     private static readonly string[] Codes = Enum.GetNames<PresenceErrorCode>();
     private static readonly string[] FinalCodes =
     [
@@ -57,6 +62,7 @@ internal sealed class ModelRun
 
     private readonly ModelServer _server;
     private readonly ModelRoom[] _rooms;
+    private readonly Dictionary<int, ModelView> _views = [];
     private readonly ConcurrentQueue<Exception> _internalErrors = [];
     private bool _hasInjectedFinalError;
 
@@ -70,6 +76,10 @@ internal sealed class ModelRun
     public PresenceHubClient Client { get; }
 
     public SortedSet<string> Friends { get; } = new(StringComparer.Ordinal);
+
+    public IEnumerable<HubView> Views => _views.Values.Select(view => view.View);
+
+    private bool IsLegacyServer => _server is SimulatedServer { IsLegacy: true };
 
     private IEnumerable<ModelRoom> EnteredRooms => _rooms.Where(room => room.IsEntered).OrderBy(room => room.EntryOrder);
 
@@ -99,6 +109,9 @@ internal sealed class ModelRun
             Assert.Equal(Friends.Count == 0 ? PresenceSubscriptionStatus.Idle : PresenceSubscriptionStatus.Active, Client.Friends.Status);
             Assert.Empty(Client.Friends.Rejected);
         });
+
+        // A counts view learns of a newly allowed topic only when the server checks again.
+        await _server.ReauthorizeAsync();
         await CompareWithNewClientAsync();
         Assert.Empty(_internalErrors);
     }
@@ -115,10 +128,10 @@ internal sealed class ModelRun
         switch (step.Action)
         {
             case ModelAction.Join:
-                room.Enter(OwnKeys[variant % 2], number, countOnly: variant % 3 == 0, isDeclarative: topic == "declared");
+                room.Enter(OwnKeys[variant % 2], number, (Feed)(variant % 3), isDeclarative: topic == "declared");
                 break;
             case ModelAction.Watch:
-                room.Enter(key: null, number, countOnly: variant % 2 == 0, isDeclarative: variant % 3 == 0);
+                room.Enter(key: null, number, variant % 2 == 0 ? Feed.Count : Feed.List, isDeclarative: variant % 3 == 0);
                 break;
             case ModelAction.Update:
                 room.Update(number);
@@ -139,6 +152,16 @@ internal sealed class ModelRun
             case ModelAction.RemoveFriend:
                 Friends.Remove(user);
                 Client.Friends.Remove(user);
+                break;
+            case ModelAction.ChangeView when _views.TryGetValue(step.Target, out var view):
+                view.ChangeQuery(variant);
+                break;
+            case ModelAction.OpenView or ModelAction.ChangeView:
+                _views.GetValueOrDefault(step.Target)?.View.Dispose();
+                _views[step.Target] = new ModelView(Client, topic, variant);
+                break;
+            case ModelAction.CloseView when _views.Remove(step.Target, out var view):
+                view.View.Dispose();
                 break;
             case ModelAction.RenewToken:
                 room.Calls.Add(Client.RenewTokenAsync());
@@ -184,13 +207,21 @@ internal sealed class ModelRun
         Assert.All(EnteredRooms, room => Assert.Equal((PresenceSubscriptionStatus.Active, null), (room.Room.Status, room.Room.Error)));
         Assert.All(_rooms.Except(EnteredRooms), room => Assert.Equal(0, room.Room.Count));
         Assert.Equal(Friends.Except(_server.Denied).Where(_server.IsOnline), Client.Friends.Online.ToList());
+        var viewStatus = IsLegacyServer ? PresenceSubscriptionStatus.Failed : PresenceSubscriptionStatus.Active;
+        Assert.All(_views.Values, view => Assert.Equal(view.IsEmptyQuery ? PresenceSubscriptionStatus.Idle : viewStatus, view.View.Status));
         foreach (var topic in Topics)
         {
             var rooms = EnteredRooms.Where(room => room.Room.Topic == topic).ToList();
-            var feed =
-                rooms.Count == 0 ? null
-                : rooms.TrueForAll(room => room.IsCountOnly) ? "count"
-                : "list";
+            var feed = rooms.Max(room => (Feed?)room.Feed) switch
+            {
+                null => null,
+                Feed.List => "list",
+                Feed.Count => "count",
+
+                // An old server cannot keep a presence without sending the list or the count.
+                _ when _server is SimulatedServer { IsLegacy: true } old => old.Connections[0].UseOf(topic).Feed,
+                _ => "none",
+            };
             var presence = rooms.Select(room => room.ExpectedPresence).LastOrDefault(presence => presence is not null);
             _server.AssertTopic(topic, new TopicUse(feed, presence, rooms.Exists(room => room.IsListening)));
         }
@@ -213,9 +244,12 @@ internal sealed class ModelRun
             foreach (var room in EnteredRooms)
             {
                 var expected = rooms[room.Room.Topic];
-                Assert.Equal(expected.Count, room.Room.Count);
-                Assert.Equal(room.IsCountOnly ? [] : Describe(expected), Describe(room.Room));
+                Assert.Equal(room.Feed == Feed.None ? 0 : expected.Count, room.Room.Count);
+                Assert.Equal(room.Feed == Feed.List ? Describe(expected) : [], Describe(room.Room));
             }
+
+            if (!IsLegacyServer)
+                Assert.All(_views.Values, view => view.AssertMatches(rooms));
         });
 
         foreach (var room in rooms.Values)

@@ -1,0 +1,103 @@
+using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Tests.Clients;
+
+/// <summary>Views and joins without a list in the .NET client, against a real server.</summary>
+public sealed class ClientViewTests : EdgeTest
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Views_that_exceed_one_message_show_typed_metas_over_both_protocols(bool usesMessagePack)
+    {
+        var app = await StartAsync();
+        var client = Connect(app, usesMessagePack);
+        var room = new PresenceRoom(client, Room);
+        var unusedNames = Enumerable.Range(0, 1_200).Select(index => $"{index:D36}").ToList();
+        await app.Tracker.TrackAsync(Room, "bob", Owner.Connection("bob"));
+        await room.TrackAsync("ann", Gamer.Casual).InTime();
+
+        using var friends = client.WatchKeys(Room, [.. unusedNames, "ann"]);
+        using var page = client.WatchPage(Room, offset: 1, limit: 5);
+        using var counts = client.WatchCounts([.. unusedNames, Room]);
+        await Task.WhenAll(friends.WaitUntilActiveAsync(), page.WaitUntilActiveAsync(), counts.WaitUntilActiveAsync()).InTime();
+
+        Assert.Empty(room.Keys);
+        Assert.Equal(Gamer.Casual, Assert.Single(friends.Users).Value.Metas[0].As<Gamer>());
+        Assert.Equal(("bob", 1, 2), (Assert.Single(page.Users).Key, page.Offset, page.Total));
+        Assert.Equal((1_201, new RoomCount(Keys: 2, Metas: 2)), (counts.Counts.Count, counts.Counts[Room]));
+
+        await room.UpdateAsync(Gamer.Ranked).InTime();
+        await Expect.UntilAsync(() => friends.Users["ann"].Metas[0].As<Gamer>() == Gamer.Ranked, "the update");
+        await room.LeaveAsync().InTime();
+        await Expect.UntilAsync(
+            () => friends.Users.IsEmpty && page is { Users: [], Total: 1 } && counts.Counts[Room].Keys == 1,
+            "the leave"
+        );
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Adding_and_removing_the_list_of_a_joined_topic_shows_others_no_leave(bool hasCount)
+    {
+        var app = await StartAsync();
+        var client = Connect(app);
+        var (member, watcher) = (new PresenceRoom(client, Room), new PresenceRoom(client, Room));
+        await (hasCount ? member.JoinAsync("ann", countOnly: true) : member.TrackAsync("ann")).InTime();
+        await using var others = await app.Tracker.SubscribeAsync(Room);
+
+        await watcher.WatchAsync().InTime();
+        Assert.Equal(["ann"], watcher.Keys.Keys);
+        await watcher.LeaveAsync().InTime();
+        await member.UpdateAsync(Gamer.Ranked).InTime();
+
+        // The join of another user marks the end of the events.
+        await app.Tracker.TrackAsync(Room, "bob", Owner.Connection("bob"));
+        List<PresenceEventKind> events = [];
+        while (!events.Contains(PresenceEventKind.Joined))
+            events.AddRange((await others.NextAsync()).Events.Select(next => next.Kind));
+        Assert.DoesNotContain(PresenceEventKind.Left, events);
+    }
+
+    [Fact]
+    public async Task The_room_and_the_view_of_an_invisible_user_become_active_without_listing_them()
+    {
+        var client = Connect(await StartAsync(authorizer: new InvisibleAuthorizer()));
+        var room = new PresenceRoom(client, Room);
+
+        await room.JoinAsync("ann").InTime();
+        await room.UpdateAsync(Gamer.Ranked).InTime();
+        using var self = client.WatchKeys(Room, ["ann"]);
+        await self.WaitUntilActiveAsync().InTime();
+
+        Assert.Equal((PresenceSubscriptionStatus.Active, 0, 0), (room.Status, room.Count, self.Users.Count));
+    }
+
+    private async Task<HubApp> StartAsync(Action<PresenceHubOptions>? configure = null, IPresenceAuthorizer? authorizer = null) =>
+        DisposeAfterTest(
+            await HubApp.StartAsync(
+                add: services => services.AddSignalR().AddMessagePackProtocol(),
+                configure: configure + (options => options.CountInterval = TimeSpan.FromMilliseconds(20)),
+                authorizer: authorizer
+            )
+        );
+
+    private PresenceHubClient Connect(HubApp app, bool usesMessagePack = false)
+    {
+        var builder = new HubConnectionBuilder().WithUrl(app.Hub).WithAutomaticReconnect();
+        if (usesMessagePack)
+            builder.AddMessagePackProtocol();
+        var client = DisposeAfterTest(new PresenceHubClient(builder.Build(), new() { JsonSerializerOptions = GameJson.Default.Options }));
+        client.Start();
+        return client;
+    }
+
+    private sealed class InvisibleAuthorizer : OpenAuthorizer, IPresenceAuthorizer
+    {
+        public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
+            new(true);
+    }
+}
