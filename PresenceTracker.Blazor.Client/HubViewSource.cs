@@ -1,9 +1,10 @@
 using Microsoft.AspNetCore.Components.Rendering;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.Blazor.Client;
 
-/// <summary>Implements a <see cref="PresenceView"/> in the browser, through the presence hub.</summary>
+/// <summary>Implements <see cref="PresenceView"/> and <see cref="TrackPresence"/> in the browser, through the presence hub.</summary>
 internal sealed class HubViewSource(PageConnection connection) : PresenceViewSource, IDisposable
 {
     private PresenceRoom? _room;
@@ -24,23 +25,20 @@ internal sealed class HubViewSource(PageConnection connection) : PresenceViewSou
             _room = OpenRoom();
         }
 
-        _room.Declare(string.IsNullOrEmpty(View.Key) ? null : View.Key, View.Meta, View.WatchOnly);
+        _room.Declare(
+            string.IsNullOrEmpty(View.Key) ? null : View.Key,
+            View.Meta,
+            View.WatchOnly,
+            View.Render is null ? Feed.None : Feed.List
+        );
         ReadUsers();
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        if (_room?.Error is { } error)
-        {
-            builder.OpenElement(0, "p");
-            builder.AddAttribute(1, "class", "presence-removed");
-            builder.AddAttribute(2, "role", "alert");
-            builder.AddContent(3, error.Message);
-            builder.CloseElement();
-        }
-
+        builder.AddContent(0, ComponentErrors.Alert(_room?.Error?.Message));
         if (_users is not null)
-            builder.AddContent(4, View.Render(_users));
+            builder.AddContent(1, View.Render, _users);
     }
 
     private PresenceRoom OpenRoom()

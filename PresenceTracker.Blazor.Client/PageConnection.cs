@@ -1,26 +1,41 @@
-using Microsoft.AspNetCore.SignalR.Client;
 using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Blazor.Client;
 
-/// <summary>The hub connection of a page. It is open while any component has a room. Call it only on the renderer's dispatcher.</summary>
-internal sealed class PageConnection(Func<HubConnection> buildConnection, PresenceHubClientOptions? options) : IAsyncDisposable
+/// <summary>The client of a page. It is connected while any component uses it. Call it only on the renderer's dispatcher.</summary>
+internal sealed class PageConnection(Func<PresenceHubClient> createClient) : IAsyncDisposable
 {
     private readonly List<PresenceRoom> _closingRooms = [];
     private PresenceHubClient? _client;
-    private int _openRooms;
+    private int _useCount;
 
-    public PresenceRoom OpenRoom(string topic)
+    /// <summary>Whether the client runs within the server, and so can also serve prerendering.</summary>
+    public bool IsInProcess { get; init; }
+
+    /// <summary>Returns the client, and keeps it connected until <see cref="ReleaseAsync"/> is called.</summary>
+    public PresenceHubClient Acquire()
     {
         if (_client is null)
         {
-            _client = new PresenceHubClient(buildConnection(), options);
+            _client = createClient();
             _client.Start();
         }
 
-        _openRooms++;
-        return new PresenceRoom(_client, topic);
+        _useCount++;
+        return _client;
     }
+
+    /// <param name="view">The component's view, which is closed.</param>
+    public async Task ReleaseAsync(HubView? view)
+    {
+        // After the current render, so that a component that replaces this one keeps the connection and the shared data.
+        await Task.Yield();
+        view?.Dispose();
+        if (--_useCount == 0)
+            await DisposeAsync();
+    }
+
+    public PresenceRoom OpenRoom(string topic) => new(Acquire(), topic);
 
     public async Task CloseRoomAsync(PresenceRoom room)
     {
@@ -37,8 +52,8 @@ internal sealed class PageConnection(Func<HubConnection> buildConnection, Presen
         await _client
             .LeaveTogether(rooms)
             .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
-        _openRooms -= rooms.Length;
-        if (_openRooms == 0)
+        _useCount -= rooms.Length;
+        if (_useCount == 0)
             await DisposeAsync();
     }
 

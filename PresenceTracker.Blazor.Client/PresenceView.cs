@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Rendering;
-using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Client;
 
@@ -18,8 +17,6 @@ public sealed class PresenceView : ComponentBase
 {
     // A longer list needs a template.
     private const int NamesMax = 100;
-
-    private PresenceViewSource.Registration? _source;
 
     /// <summary>The topic, such as <c>room:1</c>.</summary>
     [Parameter]
@@ -48,36 +45,11 @@ public sealed class PresenceView : ComponentBase
     [Inject]
     private IServiceProvider Services { get; set; } = null!;
 
-    internal RenderFragment Render(IReadOnlyCollection<ListedKey> users) =>
+    protected override void BuildRenderTree(RenderTreeBuilder builder) =>
+        builder.AddContent(0, PresenceViewSource.For(this, Services, RendererInfo, new(Topic, Key, Meta, WatchOnly, Render)));
+
+    private RenderFragment Render(IReadOnlyCollection<ListedKey> users) =>
         ChildContent?.Invoke(users) ?? (builder => BuildNames(builder, users));
-
-    protected override void OnParametersSet()
-    {
-        if (string.IsNullOrEmpty(Topic))
-        {
-            throw new InvalidOperationException("PresenceView requires a Topic, as in <PresenceView Topic=\"room:1\" />.");
-        }
-
-        // A server that only prerenders WebAssembly pages has no source, and renders nothing.
-        _source ??= Services.GetService<PresenceViewSource.Registration>();
-        if (_source is null && RendererInfo.IsInteractive)
-        {
-            throw new InvalidOperationException(
-                "PresenceView is not set up. Call builder.Services.AddPresenceClient() in the WebAssembly project, and "
-                    + "AddInteractiveServerComponents().AddPresence() in the server project."
-            );
-        }
-    }
-
-    protected override void BuildRenderTree(RenderTreeBuilder builder)
-    {
-        if (_source is null)
-            return;
-
-        builder.OpenComponent(0, _source.Component);
-        builder.AddComponentParameter(1, nameof(PresenceViewSource.View), this);
-        builder.CloseComponent();
-    }
 
     private static void BuildNames(RenderTreeBuilder builder, IReadOnlyCollection<ListedKey> users)
     {

@@ -13,7 +13,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds presence to Blazor WebAssembly.</summary>
 public static class PresenceViewServiceCollectionExtensions
 {
-    /// <summary>Adds the services that <see cref="PresenceView"/> needs in the browser. All its instances share one connection.</summary>
+    /// <summary>Adds the services that the presence components need in the browser. All components share one connection.</summary>
     /// <param name="hubUrl">The URL of <c>MapPresenceHub</c>, absolute or relative to the application's base URL.</param>
     /// <param name="configure">
     /// Changes the connection options, for example to set an access token. By default the connection uses WebSockets without negotiation,
@@ -29,21 +29,18 @@ public static class PresenceViewServiceCollectionExtensions
 
         // If shared code calls this on the server too, the server's own source wins in either order.
         services.TryAddSingleton(new PresenceViewSource.Registration(typeof(HubViewSource)));
-        services.TryAddScoped(provider => new PageConnection(
-            () =>
-                new HubConnectionBuilder()
-                    .WithUrl(
-                        provider.GetRequiredService<NavigationManager>().ToAbsoluteUri(hubUrl),
-                        HttpTransportType.WebSockets,
-                        options =>
-                        {
-                            options.SkipNegotiation = true;
-                            configure?.Invoke(provider, options);
-                        }
-                    )
-                    .Build(),
-            provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value
-        ));
+        services.TryAddScoped(provider => new PageConnection(() => CreateClient(provider)));
         return services;
+
+        PresenceHubClient CreateClient(IServiceProvider provider)
+        {
+            var url = provider.GetRequiredService<NavigationManager>().ToAbsoluteUri(hubUrl);
+            var builder = new HubConnectionBuilder().WithUrl(url, HttpTransportType.WebSockets, options =>
+            {
+                options.SkipNegotiation = true;
+                configure?.Invoke(provider, options);
+            });
+            return new PresenceHubClient(builder.Build(), provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value);
+        }
     }
 }

@@ -1,17 +1,44 @@
 using System.Collections;
 using Microsoft.AspNetCore.Components;
+using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Blazor.Client;
 
-/// <summary>The component that implements a <see cref="PresenceView"/>. The server and the browser each register their own.</summary>
+/// <summary>
+/// The component that implements <see cref="PresenceView"/> and <see cref="TrackPresence"/>. The server and the browser each register
+/// their own.
+/// </summary>
 internal abstract class PresenceViewSource : ComponentBase
 {
     [Parameter]
-    public PresenceView View { get; set; } = null!;
+    public TopicParameters View { get; set; } = null!;
+
+    /// <summary>Renders the registered implementation for a public component.</summary>
+    public static RenderFragment? For(IComponent component, IServiceProvider services, RendererInfo renderer, TopicParameters parameters)
+    {
+        var name = component.GetType().Name;
+        if (string.IsNullOrEmpty(parameters.Topic))
+            throw new InvalidOperationException($"{name} requires a Topic, as in <{name} Topic=\"room:1\" />.");
+
+        // A server that only prerenders WebAssembly pages has no source, and renders nothing.
+        if (services.GetService<Registration>() is not { } source)
+            return renderer.IsInteractive ? throw ComponentErrors.NotSetUp(component) : null;
+
+        return builder =>
+        {
+            builder.OpenComponent(0, source.Component);
+            builder.AddComponentParameter(1, nameof(View), parameters);
+            builder.CloseComponent();
+        };
+    }
 
     public sealed record Registration(Type Component);
 }
+
+/// <summary>The parameters of a component that joins or watches a topic.</summary>
+/// <param name="Render">Renders the users; null to join without a list.</param>
+internal sealed record TopicParameters(string Topic, string? Key, object? Meta, bool WatchOnly, RenderFragment<ListedKeys>? Render);
 
 /// <summary>A list that is built during enumeration, so that showing only the count costs nothing in a large topic.</summary>
 internal sealed class ListedKeys(int count, IEnumerable<ListedKey> keys) : IReadOnlyCollection<ListedKey>

@@ -5,7 +5,6 @@ using PresenceTracker.Errors;
 using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Errors;
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Blazor;
@@ -14,7 +13,7 @@ namespace PresenceTracker.Blazor;
 /// The session of a page: its user, and the topics that its components show and join. Closing the session revokes all of them and leaves
 /// the circuit open, so the page can subscribe again. Thread-safe.
 /// </summary>
-internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy policy, AuthenticationStateProvider? users = null)
+internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPolicy policy, AuthenticationStateProvider? users = null)
     : ISessionClient,
         IDisposable
 {
@@ -103,6 +102,7 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
 
     public bool TryEndReads(Refusal reason)
     {
+        CloseViews(reason);
         foreach (var (_, grant) in _grants.Where(entry => IsReader(entry.Key)))
             sessions.Background.Observe(nameof(CircuitClient), grant.RevokeAsync(reason));
         return true;
@@ -114,6 +114,7 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         {
             _session?.Dispose();
             _session = null;
+            CloseViews(reason);
         }
 
         return Task.WhenAll(_grants.Values.Select(grant => grant.RevokeAsync(reason)));
@@ -124,6 +125,7 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
         lock (_gate)
         {
             _isDisposed = true;
+            CloseViews(Refusal.ConnectionClosed);
             _session?.Dispose();
             users?.AuthenticationStateChanged -= OnUserChanged;
         }
@@ -157,7 +159,7 @@ internal sealed class CircuitClient(SessionRegistry sessions, CircuitPolicy poli
             _isFollowingUser = true;
             if (_session is null)
             {
-                _session = new ClientSession(sessions, _caller.ConnectionId, this, policy.Policy, () => _grants.Values);
+                _session = new ClientSession(sessions, _caller.ConnectionId, this, policy.Policy, AllGrants);
                 _session.Start();
             }
 

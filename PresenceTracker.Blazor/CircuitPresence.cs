@@ -193,14 +193,14 @@ public sealed partial class CircuitPresence
         });
 
     /// <summary>Handles the page being kicked from the topic.</summary>
-    internal Task RemovedAsync(CircuitTopic joined, string reason) =>
+    internal Task RemovedAsync(CircuitTopic joined, PresenceErrorCode code, string reason) =>
         ExclusiveAsync(async () =>
         {
             if (_topics.GetValueOrDefault(joined.Topic) == joined)
             {
                 // The page may have reconnected since the kick, and be listed under a new connection id.
                 await UntrackPresenceAsync(joined, joined.ConnectionId).ConfigureAwait(false);
-                Remove(joined, reason);
+                Remove(joined, code, reason);
             }
         });
 
@@ -242,7 +242,7 @@ public sealed partial class CircuitPresence
             revoked =>
                 revoked.Code == PresenceErrorCode.Unavailable
                     ? ExclusiveAsync(() => UntrackAndRetryAsync(joined))
-                    : RemovedAsync(joined, TextOf(revoked, topic, key)),
+                    : RemovedAsync(joined, revoked.Code, TextOf(revoked, topic, key)),
             timeout => UpdateVisibilityAsync(joined, timeout)
         );
         if (await subscribing.ConfigureAwait(false) is { } refusal)
@@ -254,7 +254,7 @@ public sealed partial class CircuitPresence
             }
 
             await UntrackPresenceAsync(joined, joined.ConnectionId).ConfigureAwait(false);
-            Remove(joined, refusal.Message);
+            Remove(joined, refusal.Code, refusal.Message);
             return;
         }
 
@@ -282,7 +282,7 @@ public sealed partial class CircuitPresence
         catch (PresenceRefusedException refused)
         {
             await UntrackPresenceAsync(joined, joined.ConnectionId).ConfigureAwait(false);
-            Remove(joined, TextOf(Refusal.Of(refused), topic, key));
+            Remove(joined, refused.Code, TextOf(Refusal.Of(refused), topic, key));
         }
         catch (PresenceException failure)
         {
@@ -338,9 +338,9 @@ public sealed partial class CircuitPresence
         return Task.CompletedTask;
     }
 
-    private void Remove(CircuitTopic joined, string reason)
+    private void Remove(CircuitTopic joined, PresenceErrorCode code, string reason)
     {
-        joined.IsRemoved = true;
+        (joined.IsRemoved, joined.RemovalCode) = (true, code);
         Client.Unsubscribe(joined);
 
         // Report each reason once, or a Removed handler that rejoins would loop for as long as a ban lasts.

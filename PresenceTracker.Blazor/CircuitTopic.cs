@@ -18,8 +18,11 @@ internal sealed class CircuitTopic(string topic, string key)
     /// <summary>The components and application code that have joined the topic. The presence ends when the last of them leaves.</summary>
     public HashSet<object> Holders { get; } = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Whether the page was kicked or denied access. It stays out until application code joins again.</summary>
+    /// <summary>Whether the page was kicked or denied access. It stays out until it is explicitly joined again.</summary>
     public bool IsRemoved { get; set; }
+
+    /// <summary>The error code of the last removal.</summary>
+    public PresenceErrorCode RemovalCode { get; set; }
 
     /// <summary>Whether other code has ended the presence without a kick. A reconnect must not restore it.</summary>
     public bool IsUntracked { get; set; }
@@ -53,7 +56,10 @@ internal sealed class CircuitTable
         tracker.ConnectionRemoved += (connectionId, reason) =>
         {
             if (_connections.TryGetValue(connectionId, out var found))
-                found.Circuit.Background.Observe(nameof(CircuitTopic), found.Circuit.RemovedAsync(found.Joined, reason));
+                found.Circuit.Background.Observe(
+                    nameof(CircuitTopic),
+                    found.Circuit.RemovedAsync(found.Joined, PresenceErrorCode.Disconnected, reason)
+                );
         };
         tracker.Events.ConnectionPresenceRemoved += (connectionId, _) =>
         {

@@ -8,11 +8,13 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Blazor;
 
-/// <summary>Implements a <see cref="PresenceView"/> on the server, with a <see cref="PresenceList"/>.</summary>
-internal sealed class CircuitViewSource(CircuitPresence circuit) : PresenceViewSource
+/// <summary>Implements <see cref="PresenceView"/> and <see cref="TrackPresence"/> on the server.</summary>
+internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker) : PresenceViewSource
 {
     // Null until the authentication state is known.
     private bool? _hasUserId;
+
+    private bool IsWatchOnly => View.WatchOnly || (_hasUserId == false && string.IsNullOrEmpty(View.Key));
 
     protected override async Task OnParametersSetAsync() => _hasUserId = await circuit.HasUserIdAsync();
 
@@ -21,28 +23,36 @@ internal sealed class CircuitViewSource(CircuitPresence circuit) : PresenceViewS
         if (_hasUserId is null)
             return;
 
-        builder.OpenComponent<CascadingValue<CircuitViewSource>>(0);
-        builder.AddComponentParameter(1, nameof(CascadingValue<>.Value), this);
-        builder.AddComponentParameter(2, nameof(CascadingValue<>.IsFixed), true);
-        builder.AddComponentParameter(3, nameof(CascadingValue<>.ChildContent), (RenderFragment)BuildList);
-        builder.CloseComponent();
+        if (View.Render is not null)
+        {
+            builder.OpenComponent<CascadingValue<CircuitViewSource>>(0);
+            builder.AddComponentParameter(1, nameof(CascadingValue<>.Value), this);
+            builder.AddComponentParameter(2, nameof(CascadingValue<>.IsFixed), true);
+            builder.AddComponentParameter(3, nameof(CascadingValue<>.ChildContent), (RenderFragment)BuildList);
+            builder.CloseComponent();
+        }
+        else if (!IsWatchOnly)
+        {
+            builder.OpenComponent<CircuitJoin>(4);
+            builder.AddComponentParameter(5, nameof(CircuitJoin.Parameters), View);
+            builder.CloseComponent();
+        }
     }
 
     private void BuildList(RenderTreeBuilder builder)
     {
-        var watchOnly = View.WatchOnly || (_hasUserId == false && string.IsNullOrEmpty(View.Key));
-        RenderFragment<TopicView> content = room => View.Render(new ListedKeys(room.KeyCount, room.Keys.Select(key => Listed(room, key))));
+        RenderFragment<TopicView> content = room => View.Render!(new ListedKeys(room.KeyCount, room.Keys.Select(key => Listed(room, key))));
         builder.OpenComponent<PresenceList>(0);
         builder.AddComponentParameter(1, nameof(PresenceList.Topic), View.Topic);
         builder.AddComponentParameter(2, nameof(PresenceList.Key), View.Key);
         builder.AddComponentParameter(3, nameof(PresenceList.Meta), View.Meta);
-        builder.AddComponentParameter(4, nameof(PresenceList.WatchOnly), watchOnly);
+        builder.AddComponentParameter(4, nameof(PresenceList.WatchOnly), IsWatchOnly);
         builder.AddComponentParameter(5, nameof(PresenceList.ChildContent), content);
         builder.CloseComponent();
     }
 
     /// <summary>The key's entry in the format that the hub sends to a browser.</summary>
-    private static ListedKey Listed(TopicView room, string key)
+    private ListedKey Listed(TopicView room, string key)
     {
         var presences = room.GetByKey(key).OrderBy(presence => presence.Ref, StringComparer.Ordinal).ToList();
         var buffer = new ArrayBufferWriter<byte>();
@@ -64,7 +74,9 @@ internal sealed class CircuitViewSource(CircuitPresence circuit) : PresenceViewS
         }
 
         var entry = JsonElement.Parse(buffer.WrittenSpan);
-        var metas = presences.Zip(entry.GetProperty("metas").EnumerateArray(), (presence, meta) => new ListedMeta(presence.Ref, meta));
+        var metas = presences.Zip(entry.GetProperty("metas").EnumerateArray(), (presence, meta) =>
+            new ListedMeta(presence.Ref, meta) { Options = tracker.JsonSerializerOptions }
+        );
         return new ListedKey(key, [.. metas], entry);
     }
 }

@@ -8,6 +8,7 @@ using PresenceTracker;
 using PresenceTracker.Blazor;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions;
 
@@ -17,7 +18,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class PresenceServerSideBlazorBuilderExtensions
 {
     /// <summary>
-    /// Adds <see cref="CircuitPresence"/> and the services for <see cref="PresenceList"/>. Also adds a node that reads the
+    /// Adds <see cref="CircuitPresence"/> and the services for the presence components. Also adds a node that reads the
     /// <c>Presence</c> configuration section, unless you have already registered a <see cref="Tracker"/>. To set the node's options in
     /// code, call <c>AddPresenceTracker</c>.
     /// </summary>
@@ -43,6 +44,9 @@ public static class PresenceServerSideBlazorBuilderExtensions
         );
         builder.Services.TryAddScoped<CircuitClient>();
         builder.Services.Replace(ServiceDescriptor.Singleton(new PresenceViewSource.Registration(typeof(CircuitViewSource))));
+        builder.Services.Replace(
+            ServiceDescriptor.Scoped(services => new PageConnection(() => CreateViewClient(services)) { IsInProcess = true })
+        );
         builder.Services.TryAddSingleton<CircuitTable>();
         builder.Services.TryAddSingleton<PagesLoading>();
         builder.Services.TryAddScoped(services => new CircuitPresence(
@@ -70,5 +74,11 @@ public static class PresenceServerSideBlazorBuilderExtensions
     {
         builder.Services.AddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>()));
         return builder;
+    }
+
+    private static PresenceHubClient CreateViewClient(IServiceProvider services)
+    {
+        var options = new PresenceHubClientOptions { JsonSerializerOptions = services.GetRequiredService<Tracker>().JsonSerializerOptions };
+        return new(ActivatorUtilities.CreateInstance<CircuitViewTransport>(services), options, TimeProvider.System, Random.Shared);
     }
 }

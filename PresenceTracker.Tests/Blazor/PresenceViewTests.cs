@@ -1,9 +1,5 @@
 using Microsoft.AspNetCore.Components;
-using Microsoft.AspNetCore.Components.HtmlRendering.Infrastructure;
 using Microsoft.AspNetCore.Components.Rendering;
-using Microsoft.AspNetCore.Components.Web;
-using Microsoft.AspNetCore.Components.Web.HtmlRendering;
-using Microsoft.Extensions.Logging.Abstractions;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 
@@ -92,12 +88,7 @@ public sealed class PresenceViewTests : EdgeTest
         IServiceProvider services;
         if (isBrowser)
         {
-            services = DisposeAfterTest(
-                new ServiceCollection()
-                    .AddSingleton<NavigationManager>(new Navigation(app.Url))
-                    .AddPresenceClient(user is null ? "hubs/presence" : $"hubs/presence?user={user}")
-                    .BuildServiceProvider()
-            );
+            services = DisposeAfterTest(InteractivePage.BrowserServices(app, user));
         }
         else
         {
@@ -139,32 +130,13 @@ public sealed class PresenceViewTests : EdgeTest
         }
     }
 
-    private sealed class Navigation : NavigationManager
-    {
-        public Navigation(Uri url) => Initialize($"{url}", $"{url}");
-    }
-
-    private sealed class Page(IServiceProvider services) : StaticHtmlRenderer(services, NullLoggerFactory.Instance)
+    private sealed class Page(IServiceProvider services) : InteractivePage(services)
     {
         private readonly Content _content = new();
-        private HtmlRootComponent _root;
 
-        protected override RendererInfo RendererInfo { get; } = new("Test", isInteractive: true);
-
-        protected override IComponentRenderMode GetComponentRenderMode(IComponent component) => RenderMode.InteractiveAuto;
-
-        public Task OpenAsync() =>
-            Dispatcher.InvokeAsync(() => (_root = BeginRenderingComponent(_content, ParameterView.Empty)).QuiescenceTask);
+        public Task OpenAsync() => RenderAsync(_content);
 
         public Task SetAsync(string topic, string status) => _content.SetAsync(topic, status);
-
-        public Task<string> HtmlAsync() => Dispatcher.InvokeAsync(() => _root.ToHtmlString());
-
-        public Task ShowsAsync(string text) => Eventually.HoldsAsync(text, Expect.WaitTimeout, async () =>
-            {
-                var html = await HtmlAsync();
-                return html.Contains(text, StringComparison.Ordinal) ? null : html;
-            });
     }
 
     private sealed class Content : ComponentBase

@@ -16,6 +16,7 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
         <p id="mode">@RendererInfo.Name</p>
         <button id="busy" @onclick="@(() => _status = "busy")">Busy</button>
         <OnlineList Status="@_status" />
+        <aside><Sidebar /></aside>
         @code { private string _status = "here"; }
         """;
 
@@ -54,6 +55,7 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
         foreach (var page in new[] { ann, bob })
         {
             await Expect(page.Locator("li")).ToHaveTextAsync(["ann is busy", "bob is busy"]);
+            await Expect(page.Locator("aside p")).ToHaveTextAsync(["bob is available", "2 online: ann, bob", "lobby (2)", "support (0)"]);
             await Expect(page.Locator("#blazor-error-ui")).ToBeHiddenAsync();
         }
 
@@ -69,6 +71,8 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
         Edit("Online/Program.cs", "app.Run();", $"{endpoints}\n{SignIn}\napp.Run();");
         Edit("Online.Client/Program.cs", "await builder.Build()", $"{examples[1].Text}\nawait builder.Build()");
         File.WriteAllText(Path.Combine(folder, examples[2].File!), examples[2].Text);
+        var sidebar = Example.All.Single(example => example.Page == "docs/guides/blazor-views.md");
+        File.WriteAllText(Path.Combine(folder, sidebar.File!), sidebar.Text);
         File.Delete(Path.Combine(folder, "Online/Components/Pages/Home.razor"));
         File.WriteAllText(Path.Combine(folder, "Online.Client/Home.razor"), Home);
 
