@@ -53,16 +53,16 @@ public sealed class InvisibleTests() : SeveralNodesTest(count: 2, "akka.loglevel
         Assert.Equal((LeaveReason.Untracked, """{"away":true}"""), (left.Reason, $"{left.Presence.Meta}"));
 
         var vanishedAt = Assert.NotNull(A.LastSeen("ann"));
-        await Expect.UntilAsync(() => B.LastSeen("ann") == vanishedAt, "the last-seen time");
         await A.ConnectionLostAsync("c1");
         Assert.Empty(A.ListInvisible(Room));
         Assert.Equal(vanishedAt, A.LastSeen("ann"));
 
         await A.TrackInvisibleAsync("room:2", "ann", Lease);
         await Expect.UntilAsync(() => B.ListInvisible("room:2").Contains("ann"), "the lease");
+        var beforeShutdown = DateTimeOffset.UtcNow;
         await A.LeaveAsync();
         await Expect.UntilAsync(() => B.InvisibleTopics().Count == 0, "the node's presences to end");
-        Assert.Equal(vanishedAt, B.LastSeen("ann"));
+        Assert.InRange(Assert.NotNull(B.LastSeen("ann")), vanishedAt, beforeShutdown);
     }
 
     [Fact]

@@ -123,8 +123,9 @@ public sealed class InvisibleUserTests : EdgeTest
         var joining = JoinAsync("hub");
         await _authorizer.Asked.Task.InTime();
 
+        // This handler runs after the endpoints' own, which was added first.
+        Tracker.ReauthorizationRequested += _ => outdated.SetResult(false);
         await AnswerAsync(Task.FromResult(true));
-        outdated.SetResult(false);
         await joining;
 
         await UntilInvisibleAsync();
