@@ -35,6 +35,9 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private string? _joined;
     private string? _removalReason;
 
+    // Why the user is not listed. It stays on display when the list recovers from a failure.
+    private string? _joinRemovalReason;
+
     // Null while the user may not see the topic.
     private TopicView? _room;
 
@@ -102,9 +105,14 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             : Key
         );
         if (_watched != watched)
+        {
+            _joinRemovalReason = null;
             await WatchAsync(watched);
+        }
         else if (_room is not null)
+        {
             _room = ListVisible(Topic);
+        }
 
         // The parameters changed or the component was disposed during the await.
         if (_watched != watched)
@@ -163,7 +171,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         if (end.IsCancellationRequested)
             return;
 
-        _removalReason = refusal?.Message;
+        _removalReason = refusal?.Message ?? _joinRemovalReason;
         if (refusal is not null)
         {
             RetryIfTemporary(refusal, watched);
@@ -329,7 +337,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             {
                 if (topic == _joined)
                 {
-                    _removalReason = TextOf(reason);
+                    _removalReason = _joinRemovalReason = TextOf(reason);
                     StateHasChanged();
                 }
             })
@@ -342,7 +350,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             {
                 if (topic == _joined)
                 {
-                    _removalReason = null;
+                    _removalReason = _joinRemovalReason = null;
                     if (_room is null && _watched is { } watched)
                         await WatchAsync(watched);
                     StateHasChanged();

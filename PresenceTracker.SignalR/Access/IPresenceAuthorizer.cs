@@ -75,7 +75,7 @@ public interface IPresenceAuthorizer
 
     /// <summary>
     /// Returns the keys that appear offline to the caller in every topic, such as the users who have blocked them. Their messages are
-    /// still delivered. Empty by default.
+    /// still delivered. The caller can be anonymous. Empty by default.
     /// </summary>
     /// <remarks>
     /// Called before a connection's first read, for each HTTP read, for a new token and after <see cref="Tracker.ReauthorizeAsync"/>.

@@ -35,24 +35,26 @@ internal sealed partial class ClientSession
     {
         var load = _hiddenKeysLoad;
         if (load is null || (load.IsCompleted && await load is not null))
-            load = TryLoadHiddenKeysAsync();
+            load = TryLoadHiddenKeysAsync(grantsChecked: Task.CompletedTask);
         (await load)?.Throw();
         return HiddenKeys;
     }
 
-    // Every subscription depends on the keys, so a failure closes the connection. The client then reconnects.
-    private async Task ReloadHiddenKeysAsync()
+    private async Task ReloadHiddenKeysAsync(Task grantsChecked)
     {
-        if (
-            _hiddenKeysLoad is not null
-            && ClosedFor is null
-            && await TryLoadHiddenKeysAsync() is { } failure
-            && !_client.TryEndReads(failure)
-        )
+        if (_hiddenKeysLoad is null || ClosedFor is not null)
+            return;
+
+        // Every subscription depends on the keys, so a failure closes the connection. The client then reconnects.
+        if (await TryLoadHiddenKeysAsync(grantsChecked) is { } failure && !_client.TryEndReads(failure))
             Close(failure);
     }
 
-    private async Task<Refusal?> TryLoadHiddenKeysAsync()
+    /// <param name="grantsChecked">
+    /// No key is revealed until it completes. Otherwise a client that signs out would see the key in a topic that it is about to lose.
+    /// </param>
+    /// <returns>Null on success.</returns>
+    private async Task<Refusal?> TryLoadHiddenKeysAsync(Task grantsChecked)
     {
         // Published before the authorizer runs, so that a reauthorization during the first load starts another one.
         var load = new TaskCompletionSource<Refusal?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -60,16 +62,21 @@ internal sealed partial class ClientSession
         lock (_gate)
             (_hiddenKeysLoad, sequence) = (load.Task, ++_hiddenKeysSequence);
 
+        HiddenKeys keys;
         try
         {
-            HiddenKeys.Set(await FetchHiddenKeysAsync(_registry, _policy, _client.Caller), sequence);
-            load.SetResult(null);
+            keys = await FetchHiddenKeysAsync(_registry, _policy, _client.Caller);
         }
         catch (Exception failure)
         {
             load.SetResult(Refusal.Of(failure) ?? CheckFailed);
+            return await load.Task;
         }
 
-        return await load.Task;
+        HiddenKeys.Add(keys, sequence);
+        load.SetResult(null);
+        await grantsChecked;
+        HiddenKeys.Set(keys, sequence);
+        return null;
     }
 }

@@ -137,10 +137,16 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     }
 
     /// <summary>Reloads the hidden keys, checks all grants again, and revokes those that fail. Never throws.</summary>
-    public Task ReauthorizeAsync()
+    public async Task ReauthorizeAsync()
     {
         Interlocked.Increment(ref _epoch);
-        return Task.WhenAll(RunInContextAsync(ReloadHiddenKeysAsync), CheckAgainAsync(_grants()));
+
+        // The reload starts first, because a check that restores access waits for the new hidden keys.
+        var grantsChecked = new TaskCompletionSource();
+        var reload = RunInContextAsync(() => ReloadHiddenKeysAsync(grantsChecked.Task));
+        await CheckAgainAsync(_grants());
+        grantsChecked.SetResult();
+        await reload;
     }
 
     /// <summary>Checks the grants of one topic again, and revokes those that fail.</summary>

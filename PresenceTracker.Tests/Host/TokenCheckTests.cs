@@ -82,6 +82,17 @@ public sealed class TokenCheckTests
         Assert.Matches("(?s)^Accepted.*bob.*room:1", (await CheckAsync(token, options)).Output);
     }
 
+    [Theory]
+    [InlineData("true", "--invisible")]
+    [InlineData("true", "--invisible", "true")]
+    [InlineData("false", "--invisible=False")]
+    public async Task A_created_token_has_the_visibility_claims(string invisible, params string[] flag)
+    {
+        var token = TokenCommand.Run(["--user=bob", "--hide", "ann, 42", .. flag, "--jwt-secret", TestJwts.Secret]);
+
+        Assert.Matches($"""(?s)^Accepted.*hide: \["ann","42"\].*invisible: {invisible}""", (await CheckAsync(token, [])).Output);
+    }
+
     private static async Task<(bool IsAccepted, string Output)> CheckAsync(string text, string[] options, string secret = TestJwts.Secret)
     {
         using var input = new MemoryStream(Encoding.UTF8.GetBytes(text));

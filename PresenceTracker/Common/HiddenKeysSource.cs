@@ -17,6 +17,10 @@ internal sealed class HiddenKeysSource
     /// <exception cref="InvalidOperationException">The keys are not loaded, so nothing may be shown to the client yet.</exception>
     public HiddenKeys Current => _current ?? throw new InvalidOperationException("The client's hidden keys have not been loaded.");
 
+    /// <summary>Like <see cref="Set"/>, but the current keys stay hidden too.</summary>
+    public void Add(HiddenKeys keys, int sequence) =>
+        Set(_current is { IsEmpty: false } current ? HiddenKeys.Of([.. current, .. keys]) : keys, sequence);
+
     /// <param name="sequence">The number of the authorizer call. Calls can finish out of order, and an outdated result is ignored.</param>
     public void Set(HiddenKeys keys, int sequence)
     {

@@ -1,0 +1,141 @@
+using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Access;
+using PresenceTracker.Tests.Blazor;
+using PresenceTracker.Tests.SignalR.Access;
+
+namespace PresenceTracker.Tests.SignalR.HiddenUsers;
+
+public sealed class HiddenKeysTests : EdgeTest
+{
+    private readonly HidingAuthorizer _authorizer = new();
+    private readonly FakeTimeProvider _time = TestTokens.NewClock();
+    private HubApp _app = null!;
+
+    public override async Task InitializeAsync()
+    {
+        _app = DisposeAfterTest(
+            await HubApp.StartAsync(
+                authorizer: _authorizer,
+                configure: options => options.HiddenKeysMax = 2,
+                add: services => TestTokens.AddTo(services.AddSingleton<TimeProvider>(_time))
+            )
+        );
+        await TrackAsync("ann");
+        await TrackAsync("bob");
+    }
+
+    [Fact]
+    public async Task A_new_token_replaces_the_hidden_keys_of_an_open_connection()
+    {
+        _authorizer.HiddenKeysOf = caller => Task.FromResult<string[]>(caller.User!.IsInRole("guest") ? ["bob"] : ["ann", "bob"]);
+        var client = await WatchAsync("ann");
+
+        await client.CallAsync("RenewPresenceToken", TestTokens.For(Viewer.UserId, role: "member"));
+
+        Assert.Equal(["ann"], (await client.NextDiffAsync()).Leaves);
+        await client.CallAsync("RenewPresenceToken", TestTokens.For(Viewer.UserId));
+        Assert.Equal(["ann"], (await client.NextDiffAsync()).Joins);
+    }
+
+    [Fact]
+    public async Task Reads_are_rejected_while_the_authorizer_throws_and_succeed_afterwards()
+    {
+        _authorizer.HiddenKeysOf = _ => throw new IOException("The database is down.");
+        var client = await ConnectAsync();
+        string[] keys = ["ann"];
+
+        foreach (var method in (string[])["Watch", "WatchCount", "List"])
+            await client.AssertRejectedAsync("UnavailableHubException", method, Room);
+        foreach (var method in (string[])["SubscribeKeys", "IsOnline", "SecondsSinceSeen"])
+            await client.AssertRejectedAsync("UnavailableHubException", method, [keys]);
+        foreach (var path in (string[])[EdgeServer.PathOf(Room, "presences"), EdgeServer.PathOf(Room, "count"), "/api/keys/ann"])
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await _app.Http.GetAsync(path)).StatusCode);
+        foreach (var path in (string[])[EdgeServer.PathOf(Room, "events"), "/api/events"])
+            Assert.Matches("^: Unavailable: .*\nretry: [0-9]+\n\n$", await _app.Http.GetStringAsync(path));
+
+        _authorizer.Hide("ann");
+        await client.CallAsync("Watch", Room);
+        Assert.Equal(["bob"], (await client.NextAsync()).Keys);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_reload_that_hangs_or_throws_closes_the_connection_without_revealing_a_key(bool hangs)
+    {
+        _authorizer.Hide("ann");
+        var (client, asked) = (await WatchAsync("bob"), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        _authorizer.HiddenKeysOf = _ =>
+        {
+            asked.SetResult();
+            return hangs ? new TaskCompletionSource<string[]>().Task : throw new IOException("The database is down.");
+        };
+
+        await _app.Tracker.ReauthorizeAsync(Viewer.UserId);
+        await asked.Task.InTime();
+        _time.Advance(TimeSpan.FromSeconds(5));
+
+        Assert.Contains("could not check access", (await client.CloseErrorAsync())?.Message, StringComparison.Ordinal);
+        Assert.Empty(await client.Events().ToListAsync());
+    }
+
+    [Fact]
+    public async Task A_Blazor_list_is_cleared_by_a_failed_reload_and_recovers_by_itself()
+    {
+        var services = new ServiceCollection().AddLogging().AddSingleton(_app.Tracker).AddSingleton<IPresenceAuthorizer>(_authorizer);
+        var pages = DisposeAfterTest(services.AddServerSideBlazor().AddPresence().Services.BuildServiceProvider());
+        var (page, screen) = (DisposeAfterTest(new BlazorPage(pages, Viewer.UserId)), new Screen("Blazor", Detail.Keys));
+        DisposeAfterTest(await InteractiveList.RenderAsync(page, Room, screen));
+        await page.Presence.JoinAsync(Room);
+        await ShowsAsync("ann,bob,viewer");
+
+        _authorizer.HiddenKeysOf = _ => throw new IOException("The database is down.");
+        await _app.Tracker.ReauthorizeAsync(Viewer.UserId);
+        await ShowsAsync("");
+        _authorizer.Hide("ann");
+
+        await ShowsAsync("bob,viewer");
+
+        Task ShowsAsync(string keys) => Expect.UntilAsync(() => screen.Text == keys, $"the list '{keys}'", () => screen.Text);
+    }
+
+    [Fact]
+    public async Task More_hidden_keys_than_the_limit_reject_the_read()
+    {
+        var client = await ConnectAsync();
+
+        _authorizer.Hide("x", "y", "ann");
+        await client.AssertRejectedAsync("3 hidden keys, which exceeds the limit of 2 (option: HiddenKeysMax)", "Watch", Room);
+
+        _authorizer.Hide("x", "ann");
+        await WatchAsync("bob");
+    }
+
+    [Fact]
+    public async Task The_ids_of_an_event_stream_have_no_gap_for_hidden_changes()
+    {
+        _authorizer.Hide("ann", "cat");
+        await using var events = await _app.WatchAsync(Room);
+        Assert.Equal("1", (await events.NextAsync())?.EventId);
+
+        await TrackAsync("cat");
+        await TrackAsync("dan");
+
+        var diff = await events.NextAsync();
+        Assert.Equal("2", diff?.EventId);
+        Assert.Contains("\"dan\"", diff?.Data, StringComparison.Ordinal);
+    }
+
+    private Task<TrackResult> TrackAsync(string key) => _app.Tracker.TrackAsync(Room, key, Owner.Connection(key));
+
+    private async Task<SignalRClient> ConnectAsync() =>
+        DisposeAfterTest(await SignalRClient.ConnectAsync(new Uri($"{_app.Hub}?access_token={TestTokens.For(Viewer.UserId)}")));
+
+    private async Task<SignalRClient> WatchAsync(string expectedKey)
+    {
+        var client = await ConnectAsync();
+        await client.CallAsync("Watch", Room);
+        Assert.Equal([expectedKey], (await client.NextAsync()).Keys);
+        return client;
+    }
+}
