@@ -180,7 +180,7 @@ internal sealed record SwarmOptions
                     ShardCount = shards,
                     OperationLogBytesMax = faults.Contains(FaultKind.SmallLog) ? prng.Between(0, 1_500) : 1024 * 1024,
                     MessageBytesMax = faults.Contains(FaultKind.SmallMessages) ? prng.Between(MessageBytesMin, 4_000) : 60_000,
-                    WalkEntriesMax = prng.Chance(0.5) ? prng.Between(1, 20) : 1_000,
+                    VisibilityChangesPerBatch = prng.Chance(0.5) ? prng.Between(1, 20) : 1_000,
                 },
             },
         };
@@ -207,7 +207,7 @@ internal sealed record SwarmOptions
                 + $"push {(Gossip.PushEnabled ? "on" : "off")}, fan-out {Gossip.FanOut}, window {Gossip.PushBytesMax} B, "
                 + $"{Gossip.PullsMax} pulls, "
                 + $"log {Replication.Set.OperationLogBytesMax} B, message {Replication.Set.MessageBytesMax} B, slice "
-                + $"{Replication.Set.WalkEntriesMax}, "
+                + $"{Replication.Set.VisibilityChangesPerBatch}, "
                 + $"{(Reporting is null ? "no reports" : $"reports within {Reporting.BytesMax} B")}, "
                 + $"clock skews [{string.Join(", ", ClockSkews.Select(skew => (long)skew.TotalMilliseconds))}] ms, "
                 + $"faults {(Faults.IsEmpty ? "none" : string.Join(", ", Faults))}"

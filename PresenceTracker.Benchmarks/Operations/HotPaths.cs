@@ -29,7 +29,7 @@ public class HotPaths
     private readonly ShardView _view = new();
     private readonly ContextTable _contexts = new(shardCount: 1);
     private readonly BucketGrid _grid = BucketGrid.For(shardCount: 1, Replicas);
-    private Dots _delta = null!;
+    private ReplicaChanges _delta = null!;
     private ByteString _bytes = null!;
     private ChangeBatch _batch = null!;
 
@@ -63,14 +63,14 @@ public class HotPaths
     }
 
     [Benchmark]
-    public ImmutableArray<Dots> Extract() => _writer.OwnOperationsAfter(0);
+    public ImmutableArray<ReplicaChanges> Extract() => _writer.OwnOperationsAfter(0);
 
     // Encode a copy, because each delta instance caches its encoding.
     [Benchmark]
-    public ByteString Encode() => DotsCodec.Encode(_delta with { }, isBrief: true);
+    public ByteString Encode() => ChangesCodec.Encode(_delta with { }, isBrief: true);
 
     [Benchmark]
-    public Dots Decode() => DotsCodec.Decode(_bytes.Span, WriterReplica);
+    public ReplicaChanges Decode() => ChangesCodec.Decode(_bytes.Span, WriterReplica);
 
     /// <summary>The hashes of all buckets of 1,000 replicas.</summary>
     [Benchmark]

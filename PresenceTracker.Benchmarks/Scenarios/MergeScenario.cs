@@ -92,7 +92,7 @@ internal sealed class MergeScenario : Scenario
         ReadOnlySpan<Stores.PresenceKey> leaves
     ) => Merge(reader, Write(writer, joins, leaves));
 
-    private static ImmutableArray<Dots> Write(
+    private static ImmutableArray<ReplicaChanges> Write(
         PresenceSet writer,
         ReadOnlySpan<Stores.PresenceKey> joins,
         ReadOnlySpan<Stores.PresenceKey> leaves
@@ -113,7 +113,7 @@ internal sealed class MergeScenario : Scenario
         return writer.OwnOperationsAfter(from);
     }
 
-    private static void Merge(PresenceSet reader, ImmutableArray<Dots> deltas)
+    private static void Merge(PresenceSet reader, ImmutableArray<ReplicaChanges> deltas)
     {
         foreach (var delta in deltas)
         {

@@ -124,13 +124,13 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         }
     }
 
-    // Uses RepeatEnds, which keeps a lease that a newer ban has renewed. An ordinary end would also be remembered by the holder, and
+    // Uses ResendLeaseEnds, which keeps a lease that a newer ban has renewed. An ordinary end would also be remembered by the holder, and
     // applied to the lease of the next ban.
     private void SendRemoteEnds(IPartContext context)
     {
         foreach (var ends in _remoteEnds.GroupBy(entry => entry.Holder, entry => WithMargin(entry.End, context.Now)))
         {
-            context.Tell(Part.Leases, new LeaseInput.RepeatEnds(ends.Key, [.. ends]));
+            context.Tell(Part.Leases, new LeaseInput.ResendLeaseEnds(ends.Key, [.. ends]));
         }
 
         _remoteEnds.Clear();

@@ -271,7 +271,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         if (!peer.IsFirstDigestRead)
         {
             peer.IsFirstDigestRead = true;
-            effects.Add(new GossipEffect.ShowTarget(peer.Id, OwnContextsOf(peer, reading)));
+            effects.Add(new GossipEffect.ShowWhenCaughtUp(peer.Id, OwnContextsOf(peer, reading)));
         }
 
         // A peer that is not synced is still catching up itself, so its contexts do not show how far this node must catch up. This node

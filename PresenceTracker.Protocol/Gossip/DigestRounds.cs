@@ -31,7 +31,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     private const int RoundsPerRoutineDigest = 5;
 
     private ulong? _roundTimer;
-    private ulong? _beatTimer;
+    private ulong? _stalledPeersTimer;
     private MonotonicTime _lastActivity;
     private MonotonicTime? _lastLossSignal;
 
@@ -45,7 +45,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
 
     public void Start(MonotonicTime now, List<GossipEffect> effects)
     {
-        ScheduleBeat(effects);
+        ScheduleStalledPeers(effects);
         OnPossibleLoss(now, effects);
     }
 
@@ -66,9 +66,9 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     public void OnActivity(MonotonicTime now, List<GossipEffect> effects)
     {
         _lastActivity = now;
-        if (_roundTimer is null && _beatTimer is not null)
+        if (_roundTimer is null && _stalledPeersTimer is not null)
         {
-            effects.Add(new GossipEffect.IdleRootChanged(null));
+            effects.Add(new GossipEffect.IdleStateHashChanged(null));
 
             // Delay the round, because the push of the change that restarted the rounds is still in flight.
             ScheduleRound(Interval * state.Prng.NextDouble(), effects);
@@ -103,13 +103,13 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         }
         else
         {
-            effects.Add(new GossipEffect.IdleRootChanged(state.Contexts.Root));
+            effects.Add(new GossipEffect.IdleStateHashChanged(state.Contexts.Root));
         }
     }
 
-    public void BeatDue(ulong token, MonotonicTime now, List<GossipEffect> effects)
+    public void ContactStalledPeers(ulong token, MonotonicTime now, List<GossipEffect> effects)
     {
-        if (token != _beatTimer)
+        if (token != _stalledPeersTimer)
         {
             return;
         }
@@ -119,7 +119,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
             SendRoot(peer, now, effects);
         }
 
-        ScheduleBeat(effects);
+        ScheduleStalledPeers(effects);
     }
 
     /// <summary>Sends the root hash. The peer answers with its bucket hashes if its own root hash differs.</summary>
@@ -144,8 +144,8 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
             || now - _lastLossSignal < state.Options.IdleAfter;
         if (mayBeBehind)
         {
-            // Skip peers that are behind with acknowledging pushes: they get a root hash every BeatInterval, and more would only fill the
-            // send buffers. A node that is not synced yet chooses among all peers, not only its neighbors.
+            // Skip peers that are behind with acknowledging pushes: they get a root hash every StalledPeerInterval, and more would only
+            // fill the send buffers. A node that is not synced yet chooses among all peers, not only its neighbors.
             return state.Peers.Choose(state.Options.FanOut, peer =>
                 peer.AcceptsPushes(now) && (state.Peers.IsNeighbor(peer) || !sync.IsSynced)
             );
@@ -169,9 +169,11 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.Round(_roundTimer.Value), after));
     }
 
-    private void ScheduleBeat(List<GossipEffect> effects)
+    private void ScheduleStalledPeers(List<GossipEffect> effects)
     {
-        _beatTimer = state.Tokens.Next();
-        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.Beat(_beatTimer.Value), state.Options.BeatInterval));
+        _stalledPeersTimer = state.Tokens.Next();
+        effects.Add(
+            new GossipEffect.ScheduleTimer(new GossipTimer.StalledPeersDue(_stalledPeersTimer.Value), state.Options.StalledPeerInterval)
+        );
     }
 }

@@ -70,15 +70,15 @@ public sealed class GossipCore
             case GossipInput.GapFound gap when _state.Peers.Get(gap.Via) is not null:
                 _pulls.OfferGap(gap.Replica, gap.Via, _lag.HighestReported(gap.Replica), now, effects);
                 break;
-            case GossipInput.RootDiffers(var differing) when _state.Peers.Get(differing) is { } other:
+            case GossipInput.StateHashDiffers(var differing) when _state.Peers.Get(differing) is { } other:
                 _rounds.OnPossibleLoss(now, effects);
                 _rounds.SendRoot(other, now, effects);
                 break;
             case GossipInput.NeighborsChanged(var neighbors):
                 _state.Peers.Neighbors = neighbors;
                 break;
-            case GossipInput.BroadcastReceived(var via, var dots):
-                OnBroadcast(via, dots, now, effects);
+            case GossipInput.BroadcastReceived(var via, var changes):
+                OnBroadcast(via, changes, now, effects);
                 break;
             case GossipInput.MessageReceived received:
                 Receive(received, now, effects);
@@ -168,8 +168,8 @@ public sealed class GossipCore
             case GossipTimer.Round round:
                 _rounds.RoundDue(round.Token, now, effects);
                 break;
-            case GossipTimer.Beat beat:
-                _rounds.BeatDue(beat.Token, now, effects);
+            case GossipTimer.StalledPeersDue stalled:
+                _rounds.ContactStalledPeers(stalled.Token, now, effects);
                 break;
             case GossipTimer.AckDue ack:
                 _state.Peers.Get(ack.Peer)?.Receipts.TimerFired(ack.Token, effects);
@@ -205,8 +205,8 @@ public sealed class GossipCore
     {
         IEnumerable<ReplicaContext> reported = message switch
         {
-            GossipMessage.Push push => [new ReplicaContext(push.Dots.Replica, push.Dots.Horizon)],
-            GossipMessage.PullReply { Dots: { } dots } => [new ReplicaContext(dots.Replica, dots.Horizon)],
+            GossipMessage.Push push => [new ReplicaContext(push.Changes.Replica, push.Changes.LatestVersion)],
+            GossipMessage.PullReply { Changes: { } changes } => [new ReplicaContext(changes.Replica, changes.LatestVersion)],
             GossipMessage.DigestContexts digest => digest.Contexts,
             _ => [],
         };
@@ -251,7 +251,7 @@ public sealed class GossipCore
     /// Sends a local change to every peer that keeps up. In a full mesh receivers do not forward it. In a large cluster, this node instead
     /// broadcasts the change through its overlay neighbors, which forward it.
     /// </summary>
-    private void Push(ImmutableArray<Dots> deltas, MonotonicTime now, List<GossipEffect> effects)
+    private void Push(ImmutableArray<ReplicaChanges> deltas, MonotonicTime now, List<GossipEffect> effects)
     {
         if (!_state.Options.PushEnabled)
         {
@@ -269,7 +269,7 @@ public sealed class GossipCore
 
         foreach (var delta in deltas)
         {
-            var bytes = DotsSize.Of(delta);
+            var bytes = ChangesSize.Of(delta);
             foreach (var peer in _state.Peers.All.Where(peer => !peer.IsSuspect))
             {
                 if (peer.Window.Reserve(bytes, now) is var number and > 0)
@@ -283,7 +283,7 @@ public sealed class GossipCore
     private GossipViolation? OnPush(Peer peer, GossipMessage.Push push, MonotonicTime now, List<GossipEffect> effects)
     {
         var lacksEarlier = peer.Receipts.HasGapBefore(push.Number);
-        if (!peer.Receipts.Receive(push.Number, DotsSize.Of(push.Dots)))
+        if (!peer.Receipts.Receive(push.Number, ChangesSize.Of(push.Changes)))
         {
             return GossipViolation.MalformedPush;
         }
@@ -295,33 +295,33 @@ public sealed class GossipCore
             _rounds.SendRoot(peer, now, effects);
         }
 
-        if (CanApply(push.Dots.Replica))
+        if (CanApply(push.Changes.Replica))
         {
-            Deliver(new GossipEffect.DeliverDots(push.Dots, peer.Id, push.Number), now, effects);
+            Deliver(new GossipEffect.DeliverChanges(push.Changes, peer.Id, push.Number), now, effects);
             return null;
         }
 
         peer.Receipts.Handle(push.Number, effects);
-        return _state.Self.Owns(push.Dots.Replica) ? GossipViolation.OwnReplica : null;
+        return _state.Self.Owns(push.Changes.Replica) ? GossipViolation.OwnReplica : null;
     }
 
     /// <summary>Handles dots from a broadcast. Drops them if their replica is not known yet, and the digests repair that later.</summary>
-    private void OnBroadcast(NodeId via, Dots dots, MonotonicTime now, List<GossipEffect> effects)
+    private void OnBroadcast(NodeId via, ReplicaChanges changes, MonotonicTime now, List<GossipEffect> effects)
     {
-        if (_state.Self.Owns(dots.Replica))
+        if (_state.Self.Owns(changes.Replica))
         {
             effects.Add(new GossipEffect.ReportViolation(GossipViolation.OwnReplica, via));
             return;
         }
 
-        _lag.OnReported(dots.Replica, dots.Horizon, now);
-        if (CanApply(dots.Replica))
-            Deliver(new GossipEffect.DeliverDots(dots, via, PushNumber: 0, IsBroadcast: true), now, effects);
+        _lag.OnReported(changes.Replica, changes.LatestVersion, now);
+        if (CanApply(changes.Replica))
+            Deliver(new GossipEffect.DeliverChanges(changes, via, PushNumber: 0, IsBroadcast: true), now, effects);
     }
 
-    private void Deliver(GossipEffect.DeliverDots delivery, MonotonicTime now, List<GossipEffect> effects)
+    private void Deliver(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<GossipEffect> effects)
     {
-        _sync.DotsReceived(delivery.Dots, now);
+        _sync.ChangesReceived(delivery.Changes, now);
         effects.Add(delivery);
     }
 
@@ -339,21 +339,21 @@ public sealed class GossipCore
 
     private GossipViolation? OnPullReply(Peer peer, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
     {
-        if (reply.Dots is { } dots)
+        if (reply.Changes is { } changes)
         {
-            if (dots.Replica != reply.Replica)
+            if (changes.Replica != reply.Replica)
             {
                 return GossipViolation.ReplicaMismatch;
             }
 
-            if (_state.Self.Owns(dots.Replica))
+            if (_state.Self.Owns(changes.Replica))
             {
                 return GossipViolation.OwnReplica;
             }
 
-            if (CanApply(dots.Replica))
+            if (CanApply(changes.Replica))
             {
-                Deliver(new GossipEffect.DeliverDots(dots, peer.Id, PushNumber: 0), now, effects);
+                Deliver(new GossipEffect.DeliverChanges(changes, peer.Id, PushNumber: 0), now, effects);
             }
         }
 

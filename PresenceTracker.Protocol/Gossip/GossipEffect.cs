@@ -26,12 +26,12 @@ public abstract record GossipEffect
     /// <param name="IsBroadcast">
     /// Whether the dots came in a broadcast. As with a push, the shard then treats a gap before them as lost, not as in flight.
     /// </param>
-    public sealed record DeliverDots(Dots Dots, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect;
+    public sealed record DeliverChanges(ReplicaChanges Changes, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect;
 
     /// <summary>
     /// Broadcasts this local change over the overlay, the neighbor links of a large cluster. Occurs only while the overlay has neighbors.
     /// </summary>
-    public sealed record Publish(Dots Dots) : GossipEffect;
+    public sealed record Publish(ReplicaChanges Changes) : GossipEffect;
 
     /// <summary>
     /// Asks the shard for the changes that a peer at this position lacks. It answers with <see cref="GossipInput.PullServed"/>, in at most
@@ -46,7 +46,7 @@ public abstract record GossipEffect
     /// <param name="Contexts">
     /// The contexts of the peer's replicas that have written anything, including those that this node has already reached.
     /// </param>
-    public sealed record ShowTarget(NodeId Node, ImmutableArray<ReplicaContext> Contexts) : GossipEffect;
+    public sealed record ShowWhenCaughtUp(NodeId Node, ImmutableArray<ReplicaContext> Contexts) : GossipEffect;
 
     /// <summary>This node has caught up with the cluster that it joined. It stays synced from now on.</summary>
     /// <param name="Alone">
@@ -58,7 +58,7 @@ public abstract record GossipEffect
     /// Digest rounds have stopped because nothing changes. The failure detector's probes carry this root hash until the next such effect. A
     /// null root hash means that rounds have resumed and probes carry no root hash.
     /// </summary>
-    public sealed record IdleRootChanged(ulong? Root) : GossipEffect;
+    public sealed record IdleStateHashChanged(ulong? Root) : GossipEffect;
 
     /// <summary>
     /// A digest named an unknown replica of a known peer. A shard of that peer may have restarted without this node learning of it.
@@ -77,10 +77,10 @@ public abstract record GossipTimer(ulong Token)
     public sealed record Round(ulong Token) : GossipTimer(Token);
 
     /// <summary>
-    /// Fires every <see cref="GossipOptions.BeatInterval"/>. The core then sends its root hash to each peer that is suspect or behind with
-    /// acknowledging pushes.
+    /// Fires every <see cref="GossipOptions.StalledPeerInterval"/>. The core then sends its root hash to each peer that is suspect or
+    /// behind with acknowledging pushes.
     /// </summary>
-    public sealed record Beat(ulong Token) : GossipTimer(Token);
+    public sealed record StalledPeersDue(ulong Token) : GossipTimer(Token);
 
     /// <summary>Pushes of that peer have been handled and must be acknowledged now.</summary>
     public sealed record AckDue(NodeId Peer, ulong Token) : GossipTimer(Token);

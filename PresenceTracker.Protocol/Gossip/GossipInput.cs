@@ -51,14 +51,14 @@ public abstract record GossipInput
     public sealed record ContextMoved(ReplicaId Replica, PullPosition Position) : GossipInput;
 
     /// <summary>A shard has flushed its own writes, as deltas of at most one message each, oldest first.</summary>
-    public sealed record LocalChange(ImmutableArray<Dots> Deltas) : GossipInput;
+    public sealed record LocalChange(ImmutableArray<ReplicaChanges> Deltas) : GossipInput;
 
     /// <summary>A shard has finished with a push: it applied the push, knew it already, dropped it or found a gap.</summary>
     public sealed record PushHandled(NodeId From, ulong Number) : GossipInput;
 
     /// <summary>A shard's response to <see cref="GossipEffect.ServePull"/>.</summary>
     /// <param name="Parts">Empty when the shard has nothing newer.</param>
-    public sealed record PullServed(NodeId To, ulong Token, ReplicaId Replica, ImmutableArray<Dots> Parts) : GossipInput;
+    public sealed record PullServed(NodeId To, ulong Token, ReplicaId Replica, ImmutableArray<ReplicaChanges> Parts) : GossipInput;
 
     /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier dots are missing.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
@@ -67,7 +67,7 @@ public abstract record GossipInput
     /// A peer's probe, or its response to a probe, carried a root hash that differs from this node's. The root hash covers a node's whole
     /// state, and probes carry it while digest rounds are stopped.
     /// </summary>
-    public sealed record RootDiffers(NodeId Peer) : GossipInput;
+    public sealed record StateHashDiffers(NodeId Peer) : GossipInput;
 
     /// <summary>
     /// Tells the core to gossip with these neighbors and to broadcast its changes, or to gossip with all peers again, as it does at the
@@ -78,7 +78,7 @@ public abstract record GossipInput
 
     /// <summary>A broadcast has brought a change of another node.</summary>
     /// <param name="Via">The neighbor that forwarded the broadcast.</param>
-    public sealed record BroadcastReceived(NodeId Via, Dots Dots) : GossipInput;
+    public sealed record BroadcastReceived(NodeId Via, ReplicaChanges Changes) : GossipInput;
 
     /// <summary>A message from another node.</summary>
     public sealed record MessageReceived(NodeId From, GossipMessage Message) : GossipInput;
@@ -102,7 +102,7 @@ public static class PeerInputs
             MembershipEffect.NodeRemoved(var node, _) => [new GossipInput.PeerGone(node)],
             MembershipEffect.NodeRenamed(var old, var record) => [new GossipInput.PeerGone(old), new GossipInput.PeerUp(record.Node)],
             MembershipEffect.SeedsContacted(var unanswered) => [new GossipInput.SeedsPending(unanswered.Length)],
-            MembershipEffect.RootDiffers(var node) => [new GossipInput.RootDiffers(node)],
+            MembershipEffect.StateHashDiffers(var node) => [new GossipInput.StateHashDiffers(node)],
             _ => [],
         };
 }

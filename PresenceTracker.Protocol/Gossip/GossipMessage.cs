@@ -14,8 +14,8 @@ public abstract record GossipMessage
 
     /// <summary>A change, sent immediately to every peer.</summary>
     /// <param name="Number">Counts the pushes from this node to that peer, from 1; acknowledged cumulatively.</param>
-    /// <param name="Dots">The delta.</param>
-    public sealed record Push(ulong Number, Dots Dots) : GossipMessage;
+    /// <param name="Changes">The delta.</param>
+    public sealed record Push(ulong Number, ReplicaChanges Changes) : GossipMessage;
 
     /// <summary>
     /// Every push up to <paramref name="Number"/> was applied or lost. None of them is still queued at the node that acknowledges.
@@ -73,9 +73,9 @@ public abstract record GossipMessage
     public sealed record Pull(ulong Token, ReplicaId Replica, PullPosition Position) : GossipMessage;
 
     /// <summary>One part of the response to a <see cref="Pull"/>.</summary>
-    /// <param name="Dots">Null when the sender has nothing newer.</param>
+    /// <param name="Changes">Null when the sender has nothing newer.</param>
     /// <param name="Last">Whether this is the last part of the reply. If dots are still missing, the receiver pulls again.</param>
-    public sealed record PullReply(ulong Token, ReplicaId Replica, Dots? Dots, bool Last) : GossipMessage;
+    public sealed record PullReply(ulong Token, ReplicaId Replica, ReplicaChanges? Changes, bool Last) : GossipMessage;
 }
 
 /// <summary>One entry of a causal context: the highest contiguous sequence of the replica that was applied.</summary>

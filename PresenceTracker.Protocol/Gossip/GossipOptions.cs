@@ -36,7 +36,7 @@ public sealed record GossipOptions
     /// How often the root hash of this node's state is sent to a peer whose pushes are paused for lack of acknowledgements. Default 1 s:
     /// the protocol period of SWIM.
     /// </summary>
-    public TimeSpan BeatInterval { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan StalledPeerInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The limit on unacknowledged pushes to one peer, in estimated bytes. Default 256 KB (an estimate): it allows 20 MB/s at a round
@@ -81,13 +81,13 @@ public sealed record GossipOptions
     /// oldest declares itself synced. Also how long a joining node waits for an unknown replica that a digest names, if the replica's node
     /// is not a peer. Default 2 s: two tries of the handshake.
     /// </summary>
-    public TimeSpan AgreementWait { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan ShortSyncTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// How long a node with seeds waits for its first peer before it becomes ready alone. Also how long it waits for a peer's replica that
     /// its shards do not hold yet. Default 10 s: ten tries of the handshake.
     /// </summary>
-    public TimeSpan AloneWait { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan LongSyncTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <exception cref="ArgumentOutOfRangeException">Names the first option that is out of its range.</exception>
     internal void Validate()
@@ -100,12 +100,12 @@ public sealed record GossipOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(AckBytesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(DigestBytesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(RoundInterval, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(BeatInterval, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(StalledPeerInterval, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(PullTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(PushAgeMax, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(AckDelay, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(IdleAfter, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThan(AgreementWait, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThan(AloneWait, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThan(ShortSyncTimeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThan(LongSyncTimeout, TimeSpan.Zero);
     }
 }

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan timeout, MonotonicTime now)
 {
-    private Dots? _lastPart;
+    private ReplicaChanges? _lastPart;
     private bool _isAnswered;
 
     public ulong Token { get; } = token;
@@ -24,10 +24,10 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     /// <summary>
     /// Whether the response has anything that this node lacked when it asked. Checks only the last part, which reaches furthest.
     /// </summary>
-    public bool IsUseful => _lastPart is { } part && from.Context < part.AsOf && (part.IsDelta || from.CoveredTo < part.To);
+    public bool IsUseful => _lastPart is { } part && from.Context < part.AsOf && (part.IsDelta || from.SnapshotReceivedTo < part.To);
 
     /// <summary>Records that a part of the response was passed to the shard, or that the response has ended.</summary>
-    public void OnPart(Dots? part, bool isLast, MonotonicTime now)
+    public void OnPart(ReplicaChanges? part, bool isLast, MonotonicTime now)
     {
         LastProgress = now;
         HasBegun = true;
@@ -49,7 +49,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
         // that completes a catch-up advances the context past itself instead.
         return part.IsDelta
             ? position.Context >= part.AsOf
-            : position.CoveredTo >= part.To || position.Context >= Math.Max(part.To, from.Context + 1);
+            : position.SnapshotReceivedTo >= part.To || position.Context >= Math.Max(part.To, from.Context + 1);
     }
 }
 

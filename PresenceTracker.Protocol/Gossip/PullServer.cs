@@ -35,6 +35,6 @@ internal sealed class PullServer(PeerTable peers, ContextTable contexts)
         }
     }
 
-    private static void Send(GossipInput.PullServed served, Dots? part, bool isLast, List<GossipEffect> effects) =>
+    private static void Send(GossipInput.PullServed served, ReplicaChanges? part, bool isLast, List<GossipEffect> effects) =>
         effects.Add(new GossipEffect.SendMessage(served.To, new GossipMessage.PullReply(served.Token, served.Replica, part, isLast)));
 }

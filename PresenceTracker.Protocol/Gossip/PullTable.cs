@@ -75,10 +75,10 @@ internal sealed class PullTable(GossipState state)
             return;
         }
 
-        pull.OnPart(reply.Dots, reply.Last, now);
-        if (reply.Dots is { } dots)
+        pull.OnPart(reply.Changes, reply.Last, now);
+        if (reply.Changes is { } changes)
         {
-            wanted.OnResponse(from.Id, dots.Horizon);
+            wanted.OnResponse(from.Id, changes.LatestVersion);
         }
 
         if (reply.Last && !pull.IsUseful)
@@ -238,7 +238,7 @@ internal sealed class PullTable(GossipState state)
     private TimeSpan TimeoutFor(PullSource source, PullPosition position)
     {
         var longest = state.Options.PullTimeout - source.SilentFor;
-        if (position.CoveredTo > position.Context || source.Context - position.Context > SmallResponseMax)
+        if (position.SnapshotReceivedTo > position.Context || source.Context - position.Context > SmallResponseMax)
         {
             return longest;
         }

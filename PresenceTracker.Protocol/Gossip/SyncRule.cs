@@ -107,10 +107,10 @@ internal sealed class SyncRule(GossipState state)
         _target.Add(read, now);
     }
 
-    public void DotsReceived(Dots dots, MonotonicTime now)
+    public void ChangesReceived(ReplicaChanges changes, MonotonicTime now)
     {
         if (!IsSynced)
-            _target.Extend(dots, now);
+            _target.Extend(changes, now);
     }
 
     public void TimerFired(ulong token)
@@ -141,7 +141,7 @@ internal sealed class SyncRule(GossipState state)
 
     private MonotonicTime? EvaluateAlone(MonotonicTime now, List<GossipEffect> effects)
     {
-        var due = _aloneSince + state.Options.AloneWait;
+        var due = _aloneSince + state.Options.LongSyncTimeout;
         if (_unansweredSeeds == 0 && !_hasHadPeer)
         {
             BecomeSynced(isAlone: false, effects);
@@ -168,7 +168,7 @@ internal sealed class SyncRule(GossipState state)
         else if (peersRead == 0 && state.Peers.All.All(peer => peer.IsSynced == false && Precedes(self, peer.Id)))
         {
             // Wait longer if a synced peer was lost, because it had the full state and may be wrongly considered dead.
-            due = _lostSyncedAt is { } lostAt ? lostAt + state.Options.AloneWait : _firstPeerAt + state.Options.AgreementWait;
+            due = _lostSyncedAt is { } lostAt ? lostAt + state.Options.LongSyncTimeout : _firstPeerAt + state.Options.ShortSyncTimeout;
             if ((_unansweredSeeds == 0 && _lostSyncedAt is null) || now >= due)
             {
                 BecomeSynced(isAlone: false, effects);

@@ -27,10 +27,10 @@ internal sealed class SyncTarget(GossipState state)
     /// that were updated after its range, so this node also needs those updates. Messages that begin at or above the target leave it alone.
     /// The first range of a replica can arrive before the replica is in the target.
     /// </summary>
-    public void Extend(Dots dots, MonotonicTime now)
+    public void Extend(ReplicaChanges changes, MonotonicTime now)
     {
-        if (dots.From == 0 || dots.From < _missing.GetValueOrDefault(dots.Replica).Context)
-            Add([new ReplicaContext(dots.Replica, dots.Horizon)], now);
+        if (changes.From == 0 || changes.From < _missing.GetValueOrDefault(changes.Replica).Context)
+            Add([new ReplicaContext(changes.Replica, changes.LatestVersion)], now);
     }
 
     /// <summary>Removes a replica that is no longer held from the target.</summary>
@@ -49,7 +49,7 @@ internal sealed class SyncTarget(GossipState state)
         foreach (var (replica, (context, readAt)) in _missing)
         {
             var isInFlight = state.Peers.Get(replica.Node) is not null && !state.Contexts.HasLaterEpoch(replica);
-            var waitsUntil = readAt + (isInFlight ? state.Options.AloneWait : state.Options.AgreementWait);
+            var waitsUntil = readAt + (isInFlight ? state.Options.LongSyncTimeout : state.Options.ShortSyncTimeout);
             if (state.Contexts.PositionOf(replica) is { } position ? position.Context >= context : now >= waitsUntil)
             {
                 settled.Add(replica);

@@ -95,7 +95,7 @@ public sealed class LastSeenPart
             else
             {
                 _unreported.Add(key, new SeenLeave(presence.Node, since, now));
-                if (_unreported.YoungCount >= _options.KeysMin)
+                if (_unreported.CurrentGenerationCount >= _options.KeysMin)
                     Rotate(now);
             }
         }

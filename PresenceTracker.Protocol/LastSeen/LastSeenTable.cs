@@ -23,7 +23,7 @@ internal sealed class LastSeenTable(int keysMin)
         Rows.Merge(key, departure, source);
 
         // One device timed out after another had left normally on a different node. The later sign of life must win.
-        if (departure.Hides(known) || known.Hides(departure))
+        if (departure.MasksLaterSignOfLife(known) || known.MasksLaterSignOfLife(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), Math.Max(known.At, departure.At)), 0);
         if (Rows.Count > 2 * keysMin)
             ForgetOldest(now);

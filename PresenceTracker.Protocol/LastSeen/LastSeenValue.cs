@@ -20,5 +20,6 @@ public readonly record struct LastSeenValue(long Rank, long At)
     /// That happens when this value's writer had not received the other value yet. A tiny difference in rank does not count, because a
     /// writer that deliberately overrides a time from a fast clock raises the rank by only a tick.
     /// </summary>
-    internal bool Hides(LastSeenValue other) => other.At > At && other.Rank >= other.At && Rank - other.Rank > TimeSpan.TicksPerMillisecond;
+    internal bool MasksLaterSignOfLife(LastSeenValue other) =>
+        other.At > At && other.Rank >= other.At && Rank - other.Rank > TimeSpan.TicksPerMillisecond;
 }

@@ -9,7 +9,7 @@ internal sealed class UnreportedLeaves
     private Generation _young = new();
     private Generation _old = new();
 
-    public int YoungCount => _young.Keys.Count;
+    public int CurrentGenerationCount => _young.Keys.Count;
 
     public bool IsEmpty => _young.Keys.Count + _old.Keys.Count == 0;
 

@@ -69,7 +69,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 if (PeerFor(number, at, effects) is { } holder)
                     SendCalls(number, holder, call, now, effects);
                 break;
-            case LeaseInput.RepeatEnds(var at, var ends):
+            case LeaseInput.ResendLeaseEnds(var at, var ends):
                 ResendEnds(at, ends, clock: null, now, effects);
                 break;
             case LeaseInput.Served served:
@@ -79,7 +79,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 ResendEnds(silent.Holder, silent.Ends, clock: null, now, effects);
                 break;
             case LeaseInput.AnswerOverdue(var token):
-                Settle(token, LeaseOutcome.Unanswered, default, effects);
+                Complete(token, LeaseOutcome.Unanswered, default, effects);
                 break;
             case LeaseInput.MessageReceived(var from, var message) when !IsValidSender(from, message):
                 effects.Add(new LeaseEffect.ReportViolation(LeaseViolation.NotAPeer, from));
@@ -116,7 +116,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
         foreach (var (token, _) in _outstanding.Where(request => request.Value.Holder == peer).ToList())
         {
-            Settle(token, LeaseOutcome.Unanswered, default, effects);
+            Complete(token, LeaseOutcome.Unanswered, default, effects);
         }
 
         foreach (var (token, _) in _repeated.Where(request => request.Value.Holder == peer).ToList())
@@ -125,7 +125,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         }
     }
 
-    /// <summary>Returns the holder's current id. If the holder cannot be asked, settles the request and returns null.</summary>
+    /// <summary>Returns the holder's current id. If the holder cannot be asked, completes the request and returns null.</summary>
     private NodeId? PeerFor(ulong number, NodeId holder, List<LeaseEffect> effects)
     {
         // Compare process ids: while a node moves to a higher incarnation, readers still see its presences under the old one. A newer
@@ -134,7 +134,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         if (isUp && _outstanding.Count < options.OutstandingMax)
             return peer;
 
-        effects.Add(new LeaseEffect.Settle(number, isUp ? LeaseOutcome.Refused : LeaseOutcome.Unanswered, default));
+        effects.Add(new LeaseEffect.RequestCompleted(number, isUp ? LeaseOutcome.Refused : LeaseOutcome.Unanswered, default));
         return null;
     }
 
@@ -164,7 +164,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         var (sent, next) = (calls, default(ImmutableArray<LeaseCall>));
         if (_clocks.TryGetValue(holder.Address, out var clock))
         {
-            sent = WhileAwaited(calls, clock, until);
+            sent = WithRenewalDeadlines(calls, clock, until);
         }
         else if (calls.FirstOrDefault(call => !call.IsEnd) is { } renewal)
         {
@@ -182,7 +182,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     /// ended since, and the repeated end would then look older than the renewal. An end needs no deadline, because a late end is still
     /// wanted.
     /// </summary>
-    private static ImmutableArray<LeaseCall> WhileAwaited(ImmutableArray<LeaseCall> calls, PeerClock clock, MonotonicTime until) =>
+    private static ImmutableArray<LeaseCall> WithRenewalDeadlines(ImmutableArray<LeaseCall> calls, PeerClock clock, MonotonicTime until) =>
         [.. calls.Select(call => call.IsEnd ? call : call with { RenewUntil = clock.LatestAt(until) })];
 
     /// <param name="message">Must carry the next token.</param>
@@ -213,7 +213,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
             // Repeated ends have their own limit, so that a silent holder cannot cause callers' requests to be rejected.
             if (_repeated.Count >= options.RepeatedMax)
             {
-                effects.Add(new LeaseEffect.ReportEndsForgotten(ends.Length - sent));
+                effects.Add(new LeaseEffect.ReportLeaseEndsDropped(ends.Length - sent));
                 return;
             }
 
@@ -259,7 +259,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
         if (!_outstanding.TryGetValue(answer.Token, out var request))
         {
-            // The answer is late, and the request is already settled.
+            // The answer is late, and the request is already completed.
             return;
         }
 
@@ -272,7 +272,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         RecordClock(from, request.SentAt, answer);
         if (request.Next.IsDefault)
         {
-            Settle(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
+            Complete(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
         }
         else if (now < request.Until)
         {
@@ -324,11 +324,11 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         return ago.Ticks >= clock.Ticks ? default : clock + -ago;
     }
 
-    private void Settle(ulong token, LeaseOutcome outcome, ImmutableArray<TrackResult> results, List<LeaseEffect> effects)
+    private void Complete(ulong token, LeaseOutcome outcome, ImmutableArray<TrackResult> results, List<LeaseEffect> effects)
     {
         if (_outstanding.Remove(token, out var request))
         {
-            effects.Add(new LeaseEffect.Settle(request.Number, outcome, results));
+            effects.Add(new LeaseEffect.RequestCompleted(request.Number, outcome, results));
         }
     }
 }

@@ -27,7 +27,7 @@ public abstract record LeaseEffect
 
     /// <summary>The outcome of <see cref="LeaseInput.Asked"/>. The core reports it once.</summary>
     /// <param name="Results">In the order of the calls if they were answered; default otherwise.</param>
-    public sealed record Settle(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
+    public sealed record RequestCompleted(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
 
     /// <summary>
     /// Notify the shards that another node has tracked or renewed these leases since they were ended, so the ends are obsolete.
@@ -35,7 +35,7 @@ public abstract record LeaseEffect
     public sealed record ForgetEnds(ImmutableArray<LeaseEnd> Ends) : LeaseEffect;
 
     /// <summary>Count these ends as dropped. The core does not resend them, because too many requests already wait for an answer.</summary>
-    public sealed record ReportEndsForgotten(int Count) : LeaseEffect;
+    public sealed record ReportLeaseEndsDropped(int Count) : LeaseEffect;
 
     /// <summary>Count a violation: a node sent an invalid message or was not (yet) a peer. Nothing else changed.</summary>
     public sealed record ReportViolation(LeaseViolation Violation, NodeId From) : LeaseEffect;

@@ -17,8 +17,8 @@ public abstract record LeaseInput
     public sealed record PeerGone(NodeId Peer, bool MayReturn = true) : LeaseInput;
 
     /// <summary>
-    /// A local caller has these calls for the holder of the leases. The core answers with <see cref="LeaseEffect.Settle"/> and the same
-    /// number.
+    /// A local caller has these calls for the holder of the leases. The core answers with <see cref="LeaseEffect.RequestCompleted"/> and
+    /// the same number.
     /// </summary>
     /// <param name="Calls">The calls, which must fit into one message: see <see cref="LeaseCore.Split"/>.</param>
     public sealed record Asked(ulong Number, NodeId Holder, ImmutableArray<LeaseCall> Calls) : LeaseInput;
@@ -30,7 +30,7 @@ public abstract record LeaseInput
     /// These leases were ended through this node, and the holder has missed that. The core resends the ends until the holder answers or
     /// goes away. The holder keeps any lease that it has tracked or renewed since the end.
     /// </summary>
-    public sealed record RepeatEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : LeaseInput;
+    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : LeaseInput;
 
     /// <summary>The shards have carried out <see cref="LeaseEffect.Serve"/>.</summary>
     /// <param name="Results">In the order of the calls; default if a shard has failed and the outcome is unknown.</param>

@@ -50,12 +50,12 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
     }
 
     /// <summary>Moves the member's timestamps forward, so that a pause of this node does not count against the member.</summary>
-    public void Shift(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
+    public void DiscountPause(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
     {
         var since = Since + pause;
         Since = since < now ? since : now;
         JoinedAt = JoinedAt + pause < now ? JoinedAt + pause : now;
-        Suspicion?.Shift(pause, notBefore);
+        Suspicion?.DiscountPause(pause, notBefore);
     }
 }
 

@@ -239,11 +239,11 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     public MemberUpdate? LeaveUpdateFor(string address) =>
         HasLeft(address) && _removed.TryGet(address, out var record) ? new MemberUpdate(record.Node, 0, UpdateKind.Left) : null;
 
-    public void Shift(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
+    public void DiscountPause(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
     {
         foreach (var member in _members.Values)
         {
-            member.Shift(pause, now, notBefore);
+            member.DiscountPause(pause, now, notBefore);
         }
     }
 

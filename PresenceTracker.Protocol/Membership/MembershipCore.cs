@@ -109,7 +109,7 @@ public sealed class MembershipCore
         if (late <= period)
             return;
 
-        _state.Members.Shift(late, step.Now, step.Now + period);
+        _state.Members.DiscountPause(late, step.Now, step.Now + period);
         _detector.AbandonProbes(step.Now);
         _state.Health.Worsen();
     }
@@ -131,7 +131,7 @@ public sealed class MembershipCore
             case MembershipInput.PeerUnreachable unreachable:
                 _detector.OnUnreachable(unreachable.Address, step);
                 break;
-            case MembershipInput.IdleRootChanged(var root):
+            case MembershipInput.IdleStateHashChanged(var root):
                 _state.Root = root;
                 break;
             case MembershipInput.UnknownReplicaSeen(var replica):
@@ -140,8 +140,8 @@ public sealed class MembershipCore
             case MembershipInput.NeighborsChanged(var neighbors):
                 ChangeNeighbors(neighbors, step);
                 break;
-            case MembershipInput.Supplanted:
-                _refuter.OnSupplanted(step);
+            case MembershipInput.AddressTakenOver:
+                _refuter.OnAddressTakenOver(step);
                 break;
             case MembershipInput.ShardEpochCompleted completed:
                 OnShardEpoch(completed.Epoch, step);
@@ -188,7 +188,7 @@ public sealed class MembershipCore
                 _state.Members.ExpireRemovals(step.Now);
                 _suspicions.NotifySuspects(step);
                 _suspicions.SendMissedFailures(step);
-                _refuter.StopIfSupplanted(_state.Options.Swim.ProtocolPeriod * SilentPeriodsMax, step);
+                _refuter.StopIfAddressTakenOver(_state.Options.Swim.ProtocolPeriod * SilentPeriodsMax, step);
                 break;
             case MembershipTimer.ContactDue:
                 break;
@@ -225,7 +225,7 @@ public sealed class MembershipCore
                 LearnNeighbors(ack);
                 _detector.OnAck(ack);
                 _indirectProbes.OnAck(ack, step);
-                CompareRoot(ack.Self.Node, ack.Root, step);
+                CompareStateHash(ack.Self.Node, ack.Root, step);
                 break;
             case MembershipMessage.Nack nack
                 when IsAcceptable(nack.Self, step) && _receiver.Receive(nack.Self, nack.Updates, willReply: false, step):
@@ -265,7 +265,7 @@ public sealed class MembershipCore
                     _state.Neighbors ?? []
                 )
             );
-            CompareRoot(ping.Self.Node, ping.Root, step);
+            CompareStateHash(ping.Self.Node, ping.Root, step);
         }
     }
 
@@ -324,10 +324,10 @@ public sealed class MembershipCore
     /// Reports a member whose root hash (the hash of all its replicated state) differs from ours. A node has a root hash here only while
     /// its gossip is idle.
     /// </summary>
-    private void CompareRoot(NodeId member, ulong? root, MembershipStep step)
+    private void CompareStateHash(NodeId member, ulong? root, MembershipStep step)
     {
         if (root is not null && _state.Root is not null && root != _state.Root)
-            step.Emit(new MembershipEffect.RootDiffers(member));
+            step.Emit(new MembershipEffect.StateHashDiffers(member));
     }
 
     private bool IsOwn(NodeRecord record) =>

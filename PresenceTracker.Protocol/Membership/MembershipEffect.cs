@@ -74,7 +74,7 @@ public abstract record MembershipEffect
     /// <summary>
     /// A member's probe or acknowledgement carried a hash of the replicated state that differs from this idle node's hash.
     /// </summary>
-    public sealed record RootDiffers(NodeId Node) : MembershipEffect;
+    public sealed record StateHashDiffers(NodeId Node) : MembershipEffect;
 
     /// <summary>
     /// The node cannot be part of this cluster. The caller must stop it and show the cause to the operator. This is a core's last effect.

@@ -10,7 +10,7 @@ public abstract record MembershipInput
     /// Sets the root hash of the replicated state while the gossip is idle. Probes and acknowledgements carry it until the next such
     /// input. Null means that the state is changing, and they carry no hash.
     /// </summary>
-    public sealed record IdleRootChanged(ulong? Root) : MembershipInput;
+    public sealed record IdleStateHashChanged(ulong? Root) : MembershipInput;
 
     /// <summary>Another node holds this replica (the data of one run of one node's shard), which this node may not know yet.</summary>
     public sealed record UnknownReplicaSeen(ReplicaId Replica) : MembershipInput;
@@ -33,7 +33,7 @@ public abstract record MembershipInput
     /// <summary>
     /// A peer's transport permanently rejects this process, because another process talks to the peer from the same address.
     /// </summary>
-    public sealed record Supplanted : MembershipInput;
+    public sealed record AddressTakenOver : MembershipInput;
 
     /// <summary>
     /// Sets the overlay neighbors that this node probes and gossips to. A node starts by probing and gossiping to all members.

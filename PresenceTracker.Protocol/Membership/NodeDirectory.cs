@@ -19,7 +19,7 @@ public sealed class NodeDirectory(NodeId self)
     /// <summary>
     /// The effects that introduce the known nodes to a shard that starts or restarts: one for each node that is up or suspect.
     /// </summary>
-    public IEnumerable<MembershipEffect.NodeUp> Introductions =>
+    public IEnumerable<MembershipEffect.NodeUp> LiveNodeEffects =>
         Nodes.Where(node => node.State != MemberState.Down).Select(node => new MembershipEffect.NodeUp(node.Record));
 
     /// <summary>

@@ -28,7 +28,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     private long _backlogBytes;
     private MonotonicTime _hadRoomAt;
     private (ulong Number, MonotonicTime Until)? _drain;
-    private bool _isBeatScheduled;
+    private bool _isTickScheduled;
 
     /// <summary>The size in bytes of the longest queue for any peer.</summary>
     public long QueuedBytes
@@ -62,10 +62,10 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         if (_drain is { } drain)
             CompleteDrainIfDone(drain.Number, isLate: now >= drain.Until, effects);
 
-        if (!_isBeatScheduled && (_groups.IsWaiting || _searches.Count > 0 || _peers.Any(peer => peer.NeedsBeat)))
+        if (!_isTickScheduled && (_groups.IsWaiting || _searches.Count > 0 || _peers.Any(peer => peer.NeedsTick)))
         {
-            _isBeatScheduled = true;
-            effects.Add(new DeliveryEffect.ScheduleBeat(options.Beat));
+            _isTickScheduled = true;
+            effects.Add(new DeliveryEffect.ScheduleTick(options.TickInterval));
         }
     }
 
@@ -102,8 +102,8 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             case DeliveryInput.Handled(var bytes):
                 OnHandled(bytes, effects);
                 break;
-            case DeliveryInput.Beat:
-                Beat(now, effects);
+            case DeliveryInput.Tick:
+                Tick(now, effects);
                 break;
             case DeliveryInput.PeerUp(var node):
                 AddPeer(node, effects);
@@ -316,9 +316,9 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             SendAcknowledgements(effects);
     }
 
-    private void Beat(MonotonicTime now, List<DeliveryEffect> effects)
+    private void Tick(MonotonicTime now, List<DeliveryEffect> effects)
     {
-        _isBeatScheduled = false;
+        _isTickScheduled = false;
         if (HasRoom)
             SendAcknowledgements(effects);
         else if (now - _hadRoomAt >= options.ReadWaitMax)
@@ -353,6 +353,6 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
         public bool IsReachable => !Queue.IsGone && !Queue.IsLinkBroken;
 
-        public bool NeedsBeat => Queue.HasFramesInFlight || Inbox.OwesAck;
+        public bool NeedsTick => Queue.HasFramesInFlight || Inbox.OwesAck;
     }
 }

@@ -41,8 +41,8 @@ public abstract record DeliveryEffect
     /// </summary>
     public sealed record Abandoned(NodeId Peer, int Count) : DeliveryEffect;
 
-    /// <summary>Pass <see cref="DeliveryInput.Beat"/> to the core after this delay.</summary>
-    public sealed record ScheduleBeat(TimeSpan After) : DeliveryEffect;
+    /// <summary>Pass <see cref="DeliveryInput.Tick"/> to the core after this delay.</summary>
+    public sealed record ScheduleTick(TimeSpan After) : DeliveryEffect;
 
     /// <summary>Count these messages as dropped: the peer is gone, suspected or silent, or the stream to it has restarted.</summary>
     public sealed record ReportDropped(NodeId To, int Count) : DeliveryEffect;

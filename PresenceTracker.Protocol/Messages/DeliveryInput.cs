@@ -72,6 +72,6 @@ public abstract record DeliveryInput
     /// <summary>A message from another node.</summary>
     public sealed record MessageReceived(NodeId From, DeliveryMessage Message) : DeliveryInput;
 
-    /// <summary>The timer of <see cref="DeliveryEffect.ScheduleBeat"/> has fired.</summary>
-    public sealed record Beat : DeliveryInput;
+    /// <summary>The timer of <see cref="DeliveryEffect.ScheduleTick"/> has fired.</summary>
+    public sealed record Tick : DeliveryInput;
 }

@@ -42,7 +42,7 @@ public sealed record DeliveryOptions
     /// <summary>
     /// How often the core sends pending acknowledgements and checks for overdue ones. Default 250 ms, as for presence replication.
     /// </summary>
-    public TimeSpan Beat { get; init; } = TimeSpan.FromMilliseconds(250);
+    public TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
     /// How long a group join or search waits for silent peers. Default 1 s: the longest that a client should wait for a join.

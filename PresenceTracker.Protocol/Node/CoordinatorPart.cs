@@ -26,13 +26,13 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             case MembershipEffect effect and not MembershipEffect.StopNode:
                 Route(effect, context);
                 break;
-            case GossipEffect.IdleRootChanged(var root):
-                context.Tell(Part.Monitor, new MembershipInput.IdleRootChanged(root));
+            case GossipEffect.IdleStateHashChanged(var root):
+                context.Tell(Part.Monitor, new MembershipInput.IdleStateHashChanged(root));
                 break;
             case GossipEffect.UnknownReplicaSeen(var replica):
                 context.Tell(Part.Monitor, new MembershipInput.UnknownReplicaSeen(replica));
                 break;
-            case CoordinatorMessage.IntroductionRequested(var shard):
+            case CoordinatorMessage.LiveNodesRequested(var shard):
                 SendLiveNodes(shard, context);
                 break;
             case ReplicationEffect.AnnounceEpoch(var epoch):
@@ -140,12 +140,12 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 
     private void SendLiveNodes(int shard, IPartContext context)
     {
-        foreach (var nodeUp in directory.Introductions)
+        foreach (var nodeUp in directory.LiveNodeEffects)
         {
             context.Tell(Part.Shard0 + shard, nodeUp);
         }
 
-        context.Tell(Part.Shard0 + shard, new ReplicationInput.Introduced());
+        context.Tell(Part.Shard0 + shard, new ReplicationInput.LiveNodesSent());
     }
 }
 
@@ -156,7 +156,7 @@ public abstract record CoordinatorMessage
     private CoordinatorMessage() { }
 
     /// <summary>A restarted shard asks for the list of live nodes.</summary>
-    public sealed record IntroductionRequested(int Shard) : CoordinatorMessage;
+    public sealed record LiveNodesRequested(int Shard) : CoordinatorMessage;
 
     /// <summary>This node has announced its graceful shutdown to every peer, and can stop.</summary>
     public sealed record LeaveSent : CoordinatorMessage;

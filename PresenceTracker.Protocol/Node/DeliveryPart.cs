@@ -134,8 +134,8 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     {
         switch (effect)
         {
-            case DeliveryEffect.ScheduleBeat(var after):
-                context.Schedule(new DeliveryInput.Beat(), after);
+            case DeliveryEffect.ScheduleTick(var after):
+                context.Schedule(new DeliveryInput.Tick(), after);
                 break;
             case DeliveryEffect.Interrupted(var peer) when !_reachable.Contains(peer):
                 // Callers that were waiting for that node were already notified when it became unreachable.

@@ -44,20 +44,20 @@ public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
             case GossipEffect.Publish:
                 context.Tell(Part.Overlay, effect);
                 break;
-            case GossipEffect.DeliverDots delivery:
-                context.Tell(Part.Shard0 + delivery.Dots.Replica.Shard, delivery);
+            case GossipEffect.DeliverChanges delivery:
+                context.Tell(Part.Shard0 + delivery.Changes.Replica.Shard, delivery);
                 break;
             case GossipEffect.ServePull pull:
                 context.Tell(Part.Shard0 + pull.Replica.Shard, pull);
                 break;
-            case GossipEffect.ShowTarget:
+            case GossipEffect.ShowWhenCaughtUp:
                 for (var shard = 0; shard < options.ShardCount; shard++)
                 {
                     context.Tell(Part.Shard0 + shard, effect);
                 }
 
                 break;
-            case GossipEffect.BecameSynced or GossipEffect.IdleRootChanged or GossipEffect.UnknownReplicaSeen:
+            case GossipEffect.BecameSynced or GossipEffect.IdleStateHashChanged or GossipEffect.UnknownReplicaSeen:
                 context.Tell(Part.Coordinator, effect);
                 break;
             default:

@@ -15,7 +15,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 {
     private readonly LeaseCore _core = new(options, self.Incarnation.ProcessId);
     private readonly List<LeaseEffect> _effects = [];
-    private readonly LookupTable<ulong, Action<LeaseEffect.Settle>> _callbacks = new();
+    private readonly LookupTable<ulong, Action<LeaseEffect.RequestCompleted>> _callbacks = new();
     private ulong _lastNumber;
     private bool _isExecuting;
     private bool _haveShardsStarted;
@@ -94,10 +94,10 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 context.Execute(effect);
                 Serve(to, call, ResponderFor(to, token, context), context);
                 break;
-            case LeaseEffect.Settle settle:
-                context.Execute(settle);
-                _callbacks.Remove(settle.Number, out var onCompleted);
-                onCompleted!(settle);
+            case LeaseEffect.RequestCompleted completed:
+                context.Execute(completed);
+                _callbacks.Remove(completed.Number, out var onCompleted);
+                onCompleted!(completed);
                 break;
             case LeaseEffect.ForgetEnds(var ends):
                 foreach (var end in ends)
@@ -119,7 +119,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         NodeId holder,
         ImmutableArray<LeaseCall> calls,
         HolderCall? holderCall,
-        Action<LeaseEffect.Settle> onCompleted,
+        Action<LeaseEffect.RequestCompleted> onCompleted,
         IPartContext context
     )
     {
@@ -130,7 +130,9 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 holder,
                 holderCall,
                 results =>
-                    onCompleted(new LeaseEffect.Settle(0, results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered, results)),
+                    onCompleted(
+                        new LeaseEffect.RequestCompleted(0, results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered, results)
+                    ),
                 context
             );
             return;
@@ -173,7 +175,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         {
             if (forwarded.IsAwaited && messages.TryDequeue(out var calls))
             {
-                SendRequest(holder, calls, step.HolderCall, settle => OnResponse(settle, holder, messages, indexes), context);
+                SendRequest(holder, calls, step.HolderCall, completed => OnResponse(completed, holder, messages, indexes), context);
             }
             else if (--waiting == 0)
             {
@@ -184,16 +186,21 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             }
         }
 
-        void OnResponse(LeaseEffect.Settle settle, NodeId holder, Queue<ImmutableArray<LeaseCall>> messages, Queue<int> indexes)
+        void OnResponse(
+            LeaseEffect.RequestCompleted completed,
+            NodeId holder,
+            Queue<ImmutableArray<LeaseCall>> messages,
+            Queue<int> indexes
+        )
         {
-            isRejected |= settle.Outcome == LeaseOutcome.Refused;
-            if (settle.Outcome != LeaseOutcome.Answered)
+            isRejected |= completed.Outcome == LeaseOutcome.Refused;
+            if (completed.Outcome != LeaseOutcome.Answered)
             {
                 messages.Clear();
             }
             else
             {
-                foreach (var result in settle.Results)
+                foreach (var result in completed.Results)
                     step.Answers[indexes.Dequeue()] = result;
             }
 
@@ -245,7 +252,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
         if (request.Fault is not null)
         {
-            context.Execute(new CallsUnserved(request.From, request.Results.Length, request.Fault));
+            context.Execute(new HolderRequestFailed(request.From, request.Results.Length, request.Fault));
         }
         else if (request.DisconnectCall is { } call)
         {
@@ -325,7 +332,7 @@ public abstract class ForwardedStep(WriteStep.AtHolders step)
 /// <summary>A request for <paramref name="Count"/> local presences gets no response, because a shard has failed.</summary>
 /// <param name="From">The node that made the request; this node if the caller is local.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CallsUnserved(NodeId From, int Count, RequestFault Fault);
+public sealed record HolderRequestFailed(NodeId From, int Count, RequestFault Fault);
 
 /// <summary>A caller has ended presences of this node, and the connections that own them must close too.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -9,10 +9,12 @@ namespace PresenceTracker.Protocol.Node;
 /// Runs <see cref="TopologyCore"/>, reports the current neighbors to gossip and membership, and broadcasts their messages. In a large
 /// cluster, each node gossips with only a few neighbors, and these links form the overlay.
 /// </summary>
-/// <param name="encode">Encodes a broadcast of this node: <see cref="Dots"/> or a <see cref="MembershipMessage.Announcement"/>.</param>
+/// <param name="encode">
+/// Encodes a broadcast of this node: <see cref="ReplicaChanges"/> or a <see cref="MembershipMessage.Announcement"/>.
+/// </param>
 /// <param name="decode">
-/// Returns the <see cref="Dots"/>, or the announcement in the form in which the monitor receives messages from other nodes. Returns null
-/// for anything else, and the context must deal with that case.
+/// Returns the <see cref="ReplicaChanges"/>, or the announcement in the form in which the monitor receives messages from other nodes.
+/// Returns null for anything else, and the context must deal with that case.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OverlayPart(
@@ -34,8 +36,8 @@ public sealed class OverlayPart(
             case TopologyInput input:
                 Handle(input, context);
                 break;
-            case GossipEffect.Publish(var dots):
-                Handle(new TopologyInput.Publish(encode(dots)), context);
+            case GossipEffect.Publish(var changes):
+                Handle(new TopologyInput.Publish(encode(changes)), context);
                 break;
             case MembershipEffect.Broadcast(var announcement):
                 Handle(new TopologyInput.Publish(encode(announcement)), context);
@@ -81,8 +83,8 @@ public sealed class OverlayPart(
     {
         switch (decode(deliver))
         {
-            case Dots dots:
-                context.Tell(Part.Heartbeat, new GossipInput.BroadcastReceived(deliver.Via, dots));
+            case ReplicaChanges changes:
+                context.Tell(Part.Heartbeat, new GossipInput.BroadcastReceived(deliver.Via, changes));
                 break;
             case { } announcement:
                 context.Tell(Part.Monitor, announcement);

@@ -139,7 +139,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         // forever.
         foreach (
             var gone in _effects.Where(effect =>
-                effect is ReplicationEffect.ForgetContext or ReplicationEffect.TellGossip(GossipInput.ReplicaRemoved)
+                effect is ReplicationEffect.ForgetProgress or ReplicationEffect.TellGossip(GossipInput.ReplicaRemoved)
             )
         )
         {
@@ -159,7 +159,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ShardRequest request:
                 request.Fail(fault, context);
                 break;
-            case GossipEffect.DeliverDots { PushNumber: > 0 } push:
+            case GossipEffect.DeliverChanges { PushNumber: > 0 } push:
                 // Otherwise the sender would wait for the acknowledgement forever, and push nothing more.
                 context.Tell(Part.Heartbeat, new GossipInput.PushHandled(push.From, push.PushNumber));
                 break;
@@ -215,11 +215,11 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ReplicationEffect.WriteRejected(var token):
                 _requests.Reject(token).Fail(new RequestFault.QueueFull(options.WaitingOperationsMax), context);
                 break;
-            case ReplicationEffect.OwnEnded(var id):
+            case ReplicationEffect.EndedAutomatically(var id):
                 _requests.RecordEnded(id);
                 break;
-            case ReplicationEffect.RepeatEnds(var holder, var ends):
-                context.Tell(Part.Leases, new Leases.LeaseInput.RepeatEnds(holder, ends));
+            case ReplicationEffect.ResendLeaseEnds(var holder, var ends):
+                context.Tell(Part.Leases, new Leases.LeaseInput.ResendLeaseEnds(holder, ends));
                 break;
             case ReplicationEffect.ScheduleTimer(var timer, var after) when after <= TimeSpan.Zero:
                 context.Tell(Part.Shard0 + identity.Shard, new ReplicationInput.TimerFired(timer));
@@ -230,8 +230,8 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ReplicationEffect.RequestReplay(var epoch):
                 context.Tell(Part.Owners, new OwnerMessage.ReplayRequested(identity.Shard, epoch));
                 break;
-            case ReplicationEffect.RequestIntroduction:
-                context.Tell(Part.Coordinator, new CoordinatorMessage.IntroductionRequested(identity.Shard));
+            case ReplicationEffect.RequestLiveNodes:
+                context.Tell(Part.Coordinator, new CoordinatorMessage.LiveNodesRequested(identity.Shard));
                 break;
             case ReplicationEffect.AnnounceEpoch:
                 context.Tell(Part.Coordinator, effect);

@@ -29,7 +29,7 @@ internal sealed class AdaptiveWindow(double deltasPerSecond)
     private TimeSpan _previous;
 
     /// <summary>Counts a delta that another node has pushed or broadcast.</summary>
-    public void Count(Dots delta, bool isBroadcast, MonotonicTime now)
+    public void Count(ReplicaChanges delta, bool isBroadcast, MonotonicTime now)
     {
         Advance(now);
         _isBroadcast |= isBroadcast;

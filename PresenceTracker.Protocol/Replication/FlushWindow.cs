@@ -23,7 +23,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
     private ulong? _timer;
 
     /// <summary>Call this for each new delta that another node has pushed or broadcast.</summary>
-    public void PeerFlushed(Dots delta, bool isBroadcast, MonotonicTime now) => _adaptive?.Count(delta, isBroadcast, now);
+    public void PeerFlushed(ReplicaChanges delta, bool isBroadcast, MonotonicTime now) => _adaptive?.Count(delta, isBroadcast, now);
 
     /// <summary>Call this after each batch.</summary>
     public void BatchCompleted(MonotonicTime now, List<ReplicationEffect> effects)

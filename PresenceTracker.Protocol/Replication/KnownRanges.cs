@@ -22,10 +22,10 @@ internal sealed class KnownRanges
     public ulong Context { get; private set; }
 
     /// <summary>Every dot up to here is known as of a version above the context: where the next chunk begins.</summary>
-    public ulong CoveredTo { get; private set; }
+    public ulong SnapshotReceivedTo { get; private set; }
 
-    /// <summary>The lowest version that a dot up to <see cref="CoveredTo"/> is known as of; zero if there is none.</summary>
-    public ulong CoveredAsOf { get; private set; }
+    /// <summary>The lowest version that a dot up to <see cref="SnapshotReceivedTo"/> is known as of; zero if there is none.</summary>
+    public ulong SnapshotVersion { get; private set; }
 
     /// <summary>Every dot up to here is known, as of any version.</summary>
     public ulong ContiguousTo { get; private set; }
@@ -68,7 +68,7 @@ internal sealed class KnownRanges
     /// Records that a message covered (from, to] as of <paramref name="asOf"/>. A delta also says what happened to all older dots since
     /// <paramref name="from"/>.
     /// </summary>
-    public void Cover(ulong from, ulong to, ulong asOf, bool isDelta)
+    public void MarkKnown(ulong from, ulong to, ulong asOf, bool isDelta)
     {
         if (isDelta && from == Context && asOf == to && _ranges is [{ From: 0 } only] && only.To == from && only.AsOf == from)
         {
@@ -155,17 +155,17 @@ internal sealed class KnownRanges
             Context = Math.Max(Context, Math.Min(ContiguousTo, lowestAsOf));
         }
 
-        CoveredTo = 0;
-        CoveredAsOf = 0;
+        SnapshotReceivedTo = 0;
+        SnapshotVersion = 0;
         foreach (var range in _ranges)
         {
-            if (range.From != CoveredTo || range.AsOf <= Context)
+            if (range.From != SnapshotReceivedTo || range.AsOf <= Context)
             {
                 break;
             }
 
-            CoveredTo = range.To;
-            CoveredAsOf = range.From == 0 ? range.AsOf : Math.Min(CoveredAsOf, range.AsOf);
+            SnapshotReceivedTo = range.To;
+            SnapshotVersion = range.From == 0 ? range.AsOf : Math.Min(SnapshotVersion, range.AsOf);
         }
     }
 }

@@ -25,7 +25,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     public ulong Version => _readable.Version;
 
-    public MonotonicTime? NextHoldDeadline => _holds.NextDeadline;
+    public MonotonicTime? NextDelayedLeave => _holds.NextDeadline;
 
     /// <summary>
     /// Lists a presence. It replaces held presences of the same topic, key and visibility, except those in their leave grace that are
@@ -148,7 +148,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// Whether the presence is held for its leave grace. A presence that waits for its successor does not count, because its own node sends
     /// nothing more about it.
     /// </summary>
-    public bool IsHeld(Presence presence) => _holds.ReasonOf(presence) is not (null or LeaveReason.Replaced);
+    public bool IsInLeaveGrace(Presence presence) => _holds.ReasonOf(presence) is not (null or LeaveReason.Replaced);
 
     /// <summary>Returns the held presences of a process, whatever its incarnation counter.</summary>
     public ImmutableArray<Presence> HeldOf(NodeId node) => _holds.Of(node);
@@ -156,7 +156,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <returns>Whether it was held.</returns>
     public bool Release(Presence presence) => _holds.Remove(presence, out _);
 
-    public void ExpireHolds(MonotonicTime now)
+    public void CompleteDelayedLeaves(MonotonicTime now)
     {
         while (_holds.TryTakeExpired(now, out var presence, out var reason))
         {
@@ -175,7 +175,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         // If another node's held presence comes back under a new dot, readers see no leave. A local presence stays live until it is
         // untracked.
-        if (held.Find(present => present.HasSameId(presence) && present.Replica != self && IsHeld(present)) is { } previous)
+        if (held.Find(present => present.HasSameId(presence) && present.Replica != self && IsInLeaveGrace(present)) is { } previous)
         {
             held.Remove(previous);
             Exchange(previous, presence);

@@ -106,7 +106,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     {
         // The check avoids about 10 ms of JIT compilation for the query when the first peer joins.
         if (!_ended.IsEmpty)
-            ResendEnds(holder, set.HeldAt(holder.Address, _ended.Ids(now)), now, effects);
+            ResendEnds(holder, set.PresencesAt(holder.Address, _ended.Ids(now)), now, effects);
     }
 
     /// <summary>
@@ -133,7 +133,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 
         if (_forgotten > 0)
         {
-            effects.Add(new ReplicationEffect.ReportEndsForgotten(_forgotten));
+            effects.Add(new ReplicationEffect.ReportLeaseEndsDropped(_forgotten));
             _forgotten = 0;
         }
     }
@@ -146,7 +146,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         ];
         if (!ends.IsEmpty)
         {
-            effects.Add(new ReplicationEffect.RepeatEnds(holder, ends));
+            effects.Add(new ReplicationEffect.ResendLeaseEnds(holder, ends));
         }
     }
 }

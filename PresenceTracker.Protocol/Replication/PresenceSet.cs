@@ -18,7 +18,7 @@ public sealed class PresenceSet
     private readonly ReplicaTable _replicas;
     private readonly Listing _listing;
     private readonly LogBudget _budget = new();
-    private readonly List<PresenceId> _ownEnded = [];
+    private readonly List<PresenceId> _endedAutomatically = [];
     private readonly SortedSet<ulong> _ownInvisibleDots = [];
 
     /// <param name="version">
@@ -28,7 +28,7 @@ public sealed class PresenceSet
     {
         _options = options;
         Self = self;
-        _listing = new Listing(self, version, EndOwn);
+        _listing = new Listing(self, version, EndAutomatically);
         _self = new ReplicaState(self, _budget, isShown: true);
         _replicas = new ReplicaTable(_self, _listing, _budget);
     }
@@ -42,8 +42,8 @@ public sealed class PresenceSet
     /// <summary>The sequence of the last local operation that was sent to the peers; null for a set that sends nothing.</summary>
     internal ulong? FlushedTo { get; set; }
 
-    /// <summary>When <see cref="ExpireHolds"/> is due next; null if no presence is waiting to be unlisted.</summary>
-    public MonotonicTime? NextHoldDeadline => _listing.NextHoldDeadline;
+    /// <summary>When <see cref="CompleteDelayedLeaves"/> is due next; null if no presence is waiting to be unlisted.</summary>
+    public MonotonicTime? NextDelayedLeave => _listing.NextDelayedLeave;
 
     /// <summary>
     /// All stored replicas, hidden ones too, sorted by id. Tests have no other way to check that no replica is kept forever.
@@ -59,8 +59,10 @@ public sealed class PresenceSet
     /// <summary>The version of the readable state after the last batch.</summary>
     public ulong Version => _listing.Version;
 
-    /// <summary>Whether a node's presences are still being added to or removed from what readers see. See <see cref="RunWalks"/>.</summary>
-    public bool HasWalks => _replicas.HasWalks;
+    /// <summary>
+    /// Whether a node's presences are still being added to or removed from what readers see. See <see cref="AdvanceVisibilityChanges"/>.
+    /// </summary>
+    public bool HasVisibilityChanges => _replicas.HasVisibilityChanges;
 
     /// <summary>The local invisible presence that was written longest ago; null if there is none.</summary>
     internal Presence? OldestLocalInvisible => _ownInvisibleDots.Count == 0 ? null : _self.Get(_ownInvisibleDots.Min);
@@ -72,7 +74,9 @@ public sealed class PresenceSet
 
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
     public PullPosition? PositionOf(ReplicaId replica) =>
-        _replicas.Get(replica) is { } state ? new PullPosition(state.Context, state.Known.CoveredTo, state.Known.CoveredAsOf) : null;
+        _replicas.Get(replica) is { } state
+            ? new PullPosition(state.Context, state.Known.SnapshotReceivedTo, state.Known.SnapshotVersion)
+            : null;
 
     /// <summary>
     /// Whether this set has every entry of the replica that was live at that version, or the later update or removal of the entry.
@@ -86,7 +90,7 @@ public sealed class PresenceSet
     /// Returns the presences with these ids that the node at this address holds, including hidden ones. All incarnations at the address
     /// count, because the node may have raised its incarnation while it was unreachable.
     /// </summary>
-    public IEnumerable<Presence> HeldAt(string address, IEnumerable<PresenceId> ids) => _replicas.HeldAt(address, ids);
+    public IEnumerable<Presence> PresencesAt(string address, IEnumerable<PresenceId> ids) => _replicas.PresencesAt(address, ids);
 
     /// <summary>
     /// Returns the term for a lease that this node takes. It is above every known term of the same topic, key and owner, including hidden
@@ -103,7 +107,7 @@ public sealed class PresenceSet
     /// <summary>
     /// Lists a presence of this node. If the owner already tracks the key in the topic, this only cancels a running leave grace. If
     /// another node has a newer presence of the same lease, the local presence ends in the same batch, and
-    /// <see cref="ChangeBatch.OwnEnded"/> reports it.
+    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it.
     /// </summary>
     /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
     /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
@@ -234,7 +238,7 @@ public sealed class PresenceSet
             return Untrack(id, RemovalCause.ConnectionLost);
         }
 
-        if (!_listing.IsHeld(existing))
+        if (!_listing.IsInLeaveGrace(existing))
         {
             _listing.Hold(existing, now);
         }
@@ -243,43 +247,43 @@ public sealed class PresenceSet
     }
 
     /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
-    public void ExpireHolds(MonotonicTime now) => _listing.ExpireHolds(now);
+    public void CompleteDelayedLeaves(MonotonicTime now) => _listing.CompleteDelayedLeaves(now);
 
     /// <summary>Applies a message with another node's dots.</summary>
     /// <param name="now">
-    /// The current time. A replaced presence stays listed briefly from then on, until its successor arrives or <see cref="ExpireHolds"/>
-    /// ends it. With null, it leaves immediately.
+    /// The current time. A replaced presence stays listed briefly from then on, until its successor arrives or
+    /// <see cref="CompleteDelayedLeaves"/> ends it. With null, it leaves immediately.
     /// </param>
-    public ApplyVerdict Apply(Dots dots, MonotonicTime? now = null)
+    public ApplyVerdict Apply(ReplicaChanges changes, MonotonicTime? now = null)
     {
-        if (dots.Replica == Self)
+        if (changes.Replica == Self)
         {
-            return dots.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
+            return changes.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
         }
 
         // Drop data for a replica that is being hidden. Hiding proceeds in slices, in descending dot order, so a new entry with a low dot
         // would be shown and then hidden again.
-        if (_replicas.Get(dots.Replica) is not { Visibility.Walk: not WalkDirection.Hiding } replica)
+        if (_replicas.Get(changes.Replica) is not { Visibility.Direction: not VisibilityDirection.Hiding } replica)
         {
             return ApplyVerdict.UnknownReplica;
         }
 
-        if (!dots.IsWellFormed(_options.ShardCount))
+        if (!changes.IsWellFormed(_options.ShardCount))
         {
             return ApplyVerdict.Malformed;
         }
 
-        if (dots.AsOf <= replica.Context)
+        if (changes.AsOf <= replica.Context)
         {
             return ApplyVerdict.Stale;
         }
 
-        if (!replica.Known.HasRoomFor(dots.From))
+        if (!replica.Known.HasRoomFor(changes.From))
         {
             return ApplyVerdict.TooScattered;
         }
 
-        DotsMerge.Apply(replica, dots, _listing, now);
+        ChangesMerge.Apply(replica, changes, _listing, now);
         _replicas.ContextMoved(replica);
         _replicas.TrimLogs(_options.OperationLogBytesMax, Context - (FlushedTo ?? Context));
         return replica.IsCaughtUp ? ApplyVerdict.Applied : ApplyVerdict.Incomplete;
@@ -288,16 +292,16 @@ public sealed class PresenceSet
     /// <summary>
     /// The messages that a peer at this position lacks, at most <paramref name="partsMax"/>; empty if this set has nothing newer.
     /// </summary>
-    public ImmutableArray<Dots> Serve(ReplicaId replica, PullPosition position, int partsMax) =>
-        _replicas.Get(replica) is { } state ? DotsBuilder.Build(state, position, _options.MessageBytesMax, partsMax) : [];
+    public ImmutableArray<ReplicaChanges> Serve(ReplicaId replica, PullPosition position, int partsMax) =>
+        _replicas.Get(replica) is { } state ? ChangesBuilder.Build(state, position, _options.MessageBytesMax, partsMax) : [];
 
     /// <summary>
     /// The local operations after <paramref name="from"/>, to be pushed; empty if there are none, or more than the log still holds.
     /// </summary>
-    public ImmutableArray<Dots> OwnOperationsAfter(ulong from) =>
+    public ImmutableArray<ReplicaChanges> OwnOperationsAfter(ulong from) =>
         from < _self.Log.Start
             ? []
-            : DotsBuilder.Build(_self, new PullPosition(from, 0, 0), _options.MessageBytesMax, partsMax: int.MaxValue);
+            : ChangesBuilder.Build(_self, new PullPosition(from, 0, 0), _options.MessageBytesMax, partsMax: int.MaxValue);
 
     /// <summary>Stores and shows the replica of a node that is up, or that came back after it was removed.</summary>
     public void NodeUp(NodeRecord node) => _replicas.NodeUp(node);
@@ -331,24 +335,24 @@ public sealed class PresenceSet
 
     /// <summary>Shows, hides or purges the next slice of every node whose visibility is changing.</summary>
     /// <returns>Whether there is more to do, in another batch.</returns>
-    public bool RunWalks(MonotonicTime now)
+    public bool AdvanceVisibilityChanges(MonotonicTime now)
     {
-        _replicas.RunWalks(_options.WalkEntriesMax, now);
-        return HasWalks;
+        _replicas.AdvanceVisibilityChanges(_options.VisibilityChangesPerBatch, now);
+        return HasVisibilityChanges;
     }
 
     /// <summary>Ends the batch and returns what it changed for readers.</summary>
     public ChangeBatch CompleteBatch()
     {
         var batch = _listing.CompleteBatch();
-        if (_ownEnded.Count == 0)
+        if (_endedAutomatically.Count == 0)
         {
             return batch;
         }
 
-        ImmutableArray<PresenceId> ended = [.. _ownEnded];
-        _ownEnded.Clear();
-        return batch with { OwnEnded = ended };
+        ImmutableArray<PresenceId> ended = [.. _endedAutomatically];
+        _endedAutomatically.Clear();
+        return batch with { EndedAutomatically = ended };
     }
 
     private TrackResult Replace(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace)
@@ -404,18 +408,18 @@ public sealed class PresenceSet
             _ownInvisibleDots.Remove(presence.Dot);
     }
 
-    private void EndOwn(PresenceId id, RemovalCause cause)
+    private void EndAutomatically(PresenceId id, RemovalCause cause)
     {
         Untrack(id, cause);
-        _ownEnded.Add(id);
+        _endedAutomatically.Add(id);
     }
 
     private ulong NextSequence() => _self.Context + 1;
 
     private void CompleteOperation(ulong sequence)
     {
-        _self.Known.Cover(sequence - 1, sequence, sequence, isDelta: true);
-        _self.Horizon = sequence;
+        _self.Known.MarkKnown(sequence - 1, sequence, sequence, isDelta: true);
+        _self.LatestVersion = sequence;
         _replicas.TrimLogs(_options.OperationLogBytesMax, Context - (FlushedTo ?? Context));
     }
 }

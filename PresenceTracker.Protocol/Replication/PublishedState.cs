@@ -33,7 +33,7 @@ public sealed record ChangeBatch(ulong Version, ImmutableArray<TopicDiff> Diffs)
     /// Local presences that ended in this batch without a caller's request, because their leave grace ended or their lease moved to another
     /// node.
     /// </summary>
-    public ImmutableArray<PresenceId> OwnEnded { get; init; } = [];
+    public ImmutableArray<PresenceId> EndedAutomatically { get; init; } = [];
 
     /// <summary>The local presences that timed out in this batch, each with the time since its owner's last sign of life.</summary>
     public ImmutableArray<(PresenceId Id, TimeSpan Silence)> TimedOut { get; init; } = [];

@@ -33,7 +33,7 @@ internal sealed class ReaderPublication(PublishedState before)
         }
     }
 
-    public void PublishContext(ReplicaId replica, ulong context, List<ReplicationEffect> effects)
+    public void PublishProgress(ReplicaId replica, ulong context, List<ReplicationEffect> effects)
     {
         if (_isHeldBack)
         {
@@ -41,11 +41,11 @@ internal sealed class ReaderPublication(PublishedState before)
         }
         else
         {
-            effects.Add(new ReplicationEffect.PublishContext(replica, context));
+            effects.Add(new ReplicationEffect.PublishProgress(replica, context));
         }
     }
 
-    public void ForgetContext(ReplicaId replica, List<ReplicationEffect> effects)
+    public void ForgetProgress(ReplicaId replica, List<ReplicationEffect> effects)
     {
         if (_isHeldBack)
         {
@@ -53,7 +53,7 @@ internal sealed class ReaderPublication(PublishedState before)
         }
         else
         {
-            effects.Add(new ReplicationEffect.ForgetContext(replica));
+            effects.Add(new ReplicationEffect.ForgetProgress(replica));
         }
     }
 
@@ -65,12 +65,12 @@ internal sealed class ReaderPublication(PublishedState before)
         Publish(new ChangeBatch(version, DiffsBetween(before.Topics, _heldTopics, version)) { InvisibleDiffs = invisibleDiffs }, effects);
         foreach (var replica in before.Contexts.Select(entry => entry.Key).Order().Where(replica => !_heldContexts.ContainsKey(replica)))
         {
-            ForgetContext(replica, effects);
+            ForgetProgress(replica, effects);
         }
 
         foreach (var (replica, context) in _heldContexts)
         {
-            PublishContext(replica, context, effects);
+            PublishProgress(replica, context, effects);
         }
 
         _heldTopics.Clear();

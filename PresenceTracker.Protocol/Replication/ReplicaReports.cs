@@ -24,7 +24,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         {
             if (_reported.Remove(gone))
             {
-                publication.ForgetContext(gone, effects);
+                publication.ForgetProgress(gone, effects);
                 NotifyGossip(new GossipInput.ReplicaRemoved(gone), effects);
             }
         }
@@ -39,7 +39,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
 
             var position = set.PositionOf(replica)!.Value;
             _reported.Add(replica, position);
-            publication.PublishContext(replica, position.Context, effects);
+            publication.PublishProgress(replica, position.Context, effects);
             NotifyGossip(new GossipInput.ReplicaAdded(replica, position), effects);
         }
     }
@@ -53,7 +53,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         if (_reported.TryGetValue(replica, out var reported) && set.PositionOf(replica) is { } position && position != reported)
         {
             _reported[replica] = position;
-            publication.PublishContext(replica, position.Context, effects);
+            publication.PublishProgress(replica, position.Context, effects);
             NotifyGossip(new GossipInput.ContextMoved(replica, position), effects);
         }
     }

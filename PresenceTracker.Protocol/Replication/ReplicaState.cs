@@ -27,7 +27,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// The presences of this replica's node that were in their leave grace when that node became reachable again. If one is still in its
     /// grace after the replica has caught up and is visible to readers, it left while the node was unreachable.
     /// </summary>
-    public ImmutableArray<Presence> HeldAtReturn { get; set; } = [];
+    public ImmutableArray<Presence> InLeaveGraceAtReturn { get; set; } = [];
 
     /// <summary>
     /// Presences that have left but stay listed until readers see all of this replica's entries, which may include the same user's new
@@ -38,7 +38,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// <summary>
     /// The highest version of the replica that any message has named. The replica is caught up once its context reaches this version.
     /// </summary>
-    public ulong Horizon { get; set; }
+    public ulong LatestVersion { get; set; }
 
     /// <summary>
     /// Every entry that was live at this version is stored. So a dot up to here that is not stored was removed, even if an old message has
@@ -48,14 +48,14 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 
     public ulong Context => Known.Context;
 
-    public bool IsCaughtUp => Context >= Horizon;
+    public bool IsCaughtUp => Context >= LatestVersion;
 
     /// <summary>
     /// Whether every entry that was live at the horizon is stored. Until then a presence may be missing although the context is past the
     /// operation that tracked it. That is because a partial transfer (a chunk or a split delta) lacks the entries that were updated later,
     /// and those updates arrive in another message.
     /// </summary>
-    public bool IsSettled => Known.ContiguousTo >= Horizon;
+    public bool IsSettled => Known.ContiguousTo >= LatestVersion;
 
     /// <summary>
     /// Whether every entry that was live at that version is stored, or its later update or removal was applied. False if the version is

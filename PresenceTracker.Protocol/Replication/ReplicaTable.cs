@@ -20,7 +20,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     // The nodes that are up or suspect.
     private readonly SortedSet<NodeId> _liveNodes = [self.Id.Node];
 
-    private readonly SortedSet<ReplicaId> _walking = [];
+    private readonly SortedSet<ReplicaId> _changingVisibility = [];
 
     // Replicas that were added or removed since the last report, or whose node came or went. Without this set, each join would cost a scan
     // of all replicas.
@@ -31,7 +31,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>The replicas of nodes that are up or suspect.</summary>
     public IEnumerable<ReplicaId> LiveIds => _replicas.Keys.Where(replica => _liveNodes.Contains(replica.Node));
 
-    public bool HasWalks => _walking.Count > 0;
+    public bool HasVisibilityChanges => _changingVisibility.Count > 0;
 
     public bool IsLive(ReplicaId id) => _liveNodes.Contains(id.Node) && _replicas.ContainsKey(id);
 
@@ -63,7 +63,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         return highest;
     }
 
-    public IEnumerable<Presence> HeldAt(string address, IEnumerable<PresenceId> ids)
+    public IEnumerable<Presence> PresencesAt(string address, IEnumerable<PresenceId> ids)
     {
         var replicas = AtAddress(address);
         return ids.SelectMany(id => replicas.Select(replica => replica.Get(id)).OfType<Presence>());
@@ -144,10 +144,10 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         {
             // If nothing of the old replica ever arrived, there is nothing to keep visible, so replace it now. This covers a process that
             // raised its incarnation before its shards started: it never announces when the new replica is complete.
-            var isDue = replica.HasAllSince(visibility.CompleteAt) || old.Horizon == 0;
+            var isDue = replica.HasAllSince(visibility.CompleteAt) || old.LatestVersion == 0;
             if (isDue && _liveNodes.Contains(replica.Id.Node))
             {
-                VisibilityWalk.Replace(old, replica, listing);
+                VisibilityChanges.Replace(old, replica, listing);
                 Drop(old);
 
                 // Without an announced target, the replica counts as complete once its first operation arrives.
@@ -160,15 +160,15 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    public void RunWalks(int entriesMax, MonotonicTime now)
+    public void AdvanceVisibilityChanges(int entriesMax, MonotonicTime now)
     {
         var left = entriesMax;
-        while (left > 0 && _walking.Count > 0)
+        while (left > 0 && _changingVisibility.Count > 0)
         {
-            var replica = _replicas[_walking.Min!];
-            left -= VisibilityWalk.RunSlice(replica, listing, left, now);
-            UpdateWalking(replica);
-            if (replica.Visibility.Walk == WalkDirection.None && replica.Visibility.IsPurge)
+            var replica = _replicas[_changingVisibility.Min!];
+            left -= VisibilityChanges.RunSlice(replica, listing, left, now);
+            TrackVisibilityChange(replica);
+            if (replica.Visibility.Direction == VisibilityDirection.None && replica.Visibility.IsPurge)
             {
                 Drop(replica);
             }
@@ -218,32 +218,32 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             _byAddress.Remove(replica.Id.Node.Address);
         }
 
-        _walking.Remove(replica.Id);
+        _changingVisibility.Remove(replica.Id);
         _changed.Add(replica.Id);
     }
 
     private void Hide(ReplicaState replica, LeaveReason reason, bool isPurge, MonotonicTime now)
     {
         replica.Visibility.StartHiding(reason, isPurge, replica.HighestDot);
-        VisibilityWalk.HideDepartures(replica, listing, now);
-        UpdateWalking(replica);
+        VisibilityChanges.HideDepartures(replica, listing, now);
+        TrackVisibilityChange(replica);
     }
 
     private void Show(ReplicaState replica)
     {
         replica.Visibility.StartShowing();
-        UpdateWalking(replica);
+        TrackVisibilityChange(replica);
     }
 
-    private void UpdateWalking(ReplicaState replica)
+    private void TrackVisibilityChange(ReplicaState replica)
     {
-        if (replica.Visibility.Walk == WalkDirection.None)
+        if (replica.Visibility.Direction == VisibilityDirection.None)
         {
-            _walking.Remove(replica.Id);
+            _changingVisibility.Remove(replica.Id);
         }
         else
         {
-            _walking.Add(replica.Id);
+            _changingVisibility.Add(replica.Id);
         }
     }
 
@@ -260,13 +260,13 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             is not { } latest
         )
         {
-            var added = new ReplicaState(id, budget, isShown: true) { HeldAtReturn = listing.HeldOf(node.Node) };
+            var added = new ReplicaState(id, budget, isShown: true) { InLeaveGraceAtReturn = listing.HeldOf(node.Node) };
             added.Visibility.CompleteAt = node.EpochOf(id.Shard).CompleteAt;
             Add(added);
             return null;
         }
 
-        latest.HeldAtReturn = listing.HeldOf(node.Node);
+        latest.InLeaveGraceAtReturn = listing.HeldOf(node.Node);
         StopHiding(latest);
         if (PredecessorOf(latest) is { } old)
         {
@@ -281,7 +281,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     private void StopHiding(ReplicaState replica)
     {
         replica.Visibility.StopHiding();
-        UpdateWalking(replica);
+        TrackVisibilityChange(replica);
     }
 
     /// <summary>Returns the older replica that is still shown in place of this replica; null if there is none.</summary>
@@ -299,7 +299,11 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             return;
         }
 
-        var replica = new ReplicaState(id, budget, isShown: false) { HeldAtReturn = latest.HeldAtReturn, Leaving = latest.Leaving };
+        var replica = new ReplicaState(id, budget, isShown: false)
+        {
+            InLeaveGraceAtReturn = latest.InLeaveGraceAtReturn,
+            Leaving = latest.Leaving,
+        };
 
         // If only the incarnation changed, the shard's next epoch follows and announces when it is complete.
         replica.Visibility.CompleteAt = id.Epoch > latest.Id.Epoch ? node.EpochOf(id.Shard).CompleteAt : null;

@@ -27,10 +27,10 @@ public sealed class ReplicationCore
     private readonly OwnLeases _leases;
     private readonly InvisibleRepublisher _republisher;
     private readonly SilentOwners _silentOwners = new();
-    private ulong? _walkTimer;
+    private ulong? _visibilityTimer;
     private ulong? _queuedWritesTimer;
     private ulong? _rebuildTimer;
-    private (MonotonicTime Due, ulong Token)? _holdTimer;
+    private (MonotonicTime Due, ulong Token)? _delayedLeaveTimer;
 
     /// <param name="self">The replica that this epoch writes.</param>
     /// <param name="before">The state of the previous epoch that readers see; empty for epoch 0.</param>
@@ -87,7 +87,7 @@ public sealed class ReplicationCore
             case ReplicationInput.Replayed replayed when replayed.Epoch == Self.Epoch:
                 Replay(replayed, now, effects);
                 break;
-            case ReplicationInput.Introduced:
+            case ReplicationInput.LiveNodesSent:
                 _rebuild.KnowsLiveNodes = true;
                 break;
             case ReplicationInput.FromGossip(var effect):
@@ -121,7 +121,7 @@ public sealed class ReplicationCore
         {
             _rebuild.Start(_before);
             _publication.HoldBack();
-            effects.Add(new ReplicationEffect.RequestIntroduction());
+            effects.Add(new ReplicationEffect.RequestLiveNodes());
             effects.Add(new ReplicationEffect.RequestReplay(Self.Epoch));
         }
 
@@ -229,7 +229,7 @@ public sealed class ReplicationCore
         {
             if (_set.Disconnect(presence.Id, now).Status != TrackStatus.Tracked)
             {
-                effects.Add(new ReplicationEffect.OwnEnded(presence.Id));
+                effects.Add(new ReplicationEffect.EndedAutomatically(presence.Id));
             }
         }
 
@@ -270,14 +270,14 @@ public sealed class ReplicationCore
     {
         switch (effect)
         {
-            case GossipEffect.DeliverDots delivery:
+            case GossipEffect.DeliverChanges delivery:
                 Apply(delivery, now, effects);
                 break;
             case GossipEffect.ServePull(var to, var token, var replica, var position):
                 var parts = _set.Serve(replica, position, _options.PullPartsMax);
                 effects.Add(new ReplicationEffect.TellGossip(new GossipInput.PullServed(to, token, replica, parts)));
                 break;
-            case GossipEffect.ShowTarget target:
+            case GossipEffect.ShowWhenCaughtUp target:
                 foreach (var (replica, context) in target.Contexts.Where(entry => entry.Replica.Shard == Self.Shard))
                 {
                     _set.ShowWhenCaughtUp(replica, context);
@@ -290,29 +290,29 @@ public sealed class ReplicationCore
         }
     }
 
-    private void Apply(GossipEffect.DeliverDots delivery, MonotonicTime now, List<ReplicationEffect> effects)
+    private void Apply(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        var verdict = _set.Apply(delivery.Dots, now);
+        var verdict = _set.Apply(delivery.Changes, now);
         CompleteBatch(now, effects);
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
         {
-            _reports.Report(delivery.Dots.Replica, effects);
+            _reports.Report(delivery.Changes.Replica, effects);
         }
 
-        effects.Add(new ReplicationEffect.ReportDots(verdict, delivery.Dots.Entries.Length));
+        effects.Add(new ReplicationEffect.ReportApplyVerdict(verdict, delivery.Changes.Entries.Length));
         if (delivery.PushNumber == 0 && !delivery.IsBroadcast)
         {
             return;
         }
 
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
-            _flush.PeerFlushed(delivery.Dots, delivery.IsBroadcast, now);
+            _flush.PeerFlushed(delivery.Changes, delivery.IsBroadcast, now);
 
         // Report a gap only if operations before this push are missing. Later operations come with the next push, or gossip finds them when
         // it compares digests.
-        if (verdict == ApplyVerdict.Incomplete && _set.PositionOf(delivery.Dots.Replica)?.Context < delivery.Dots.To)
+        if (verdict == ApplyVerdict.Incomplete && _set.PositionOf(delivery.Changes.Replica)?.Context < delivery.Changes.To)
         {
-            effects.Add(new ReplicationEffect.TellGossip(new GossipInput.GapFound(delivery.Dots.Replica, delivery.From)));
+            effects.Add(new ReplicationEffect.TellGossip(new GossipInput.GapFound(delivery.Changes.Replica, delivery.From)));
         }
 
         if (delivery.PushNumber > 0)
@@ -337,7 +337,7 @@ public sealed class ReplicationCore
                 _showTimers[node.Node] = _tokens.Next();
                 effects.Add(
                     new ReplicationEffect.ScheduleTimer(
-                        new ReplicationTimer.ShowDue(node.Node, _showTimers[node.Node]),
+                        new ReplicationTimer.ShowReturnedDue(node.Node, _showTimers[node.Node]),
                         _options.ShowReturnedAfter
                     )
                 );
@@ -362,20 +362,20 @@ public sealed class ReplicationCore
             case ReplicationTimer.FlushDue flush:
                 _flush.TimerFired(flush.Token, now, effects);
                 break;
-            case ReplicationTimer.WalkDue walk when walk.Token == _walkTimer:
-                _walkTimer = null;
-                _set.RunWalks(now);
+            case ReplicationTimer.VisibilityChangeDue due when due.Token == _visibilityTimer:
+                _visibilityTimer = null;
+                _set.AdvanceVisibilityChanges(now);
                 CompleteBatch(now, effects);
                 break;
             case ReplicationTimer.QueuedWritesDue due when due.Token == _queuedWritesTimer:
                 ExecuteQueuedWrites(now, effects);
                 break;
-            case ReplicationTimer.HoldDue hold when hold.Token == _holdTimer?.Token:
-                _holdTimer = null;
-                _set.ExpireHolds(now);
+            case ReplicationTimer.DelayedLeaveDue due when due.Token == _delayedLeaveTimer?.Token:
+                _delayedLeaveTimer = null;
+                _set.CompleteDelayedLeaves(now);
                 CompleteBatch(now, effects);
                 break;
-            case ReplicationTimer.ShowDue show when _showTimers.TryGetValue(show.Node, out var token) && token == show.Token:
+            case ReplicationTimer.ShowReturnedDue show when _showTimers.TryGetValue(show.Node, out var token) && token == show.Token:
                 _showTimers.Remove(show.Node);
                 _set.ShowReturned(show.Node);
                 CompleteBatch(now, effects);
@@ -401,19 +401,21 @@ public sealed class ReplicationCore
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);
         _republisher.ScheduleIfNeeded(effects);
-        if (_set.HasWalks && _walkTimer is null)
+        if (_set.HasVisibilityChanges && _visibilityTimer is null)
         {
-            _walkTimer = _tokens.Next();
-            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.WalkDue(_walkTimer.Value), TimeSpan.Zero));
+            _visibilityTimer = _tokens.Next();
+            effects.Add(
+                new ReplicationEffect.ScheduleTimer(new ReplicationTimer.VisibilityChangeDue(_visibilityTimer.Value), TimeSpan.Zero)
+            );
         }
 
-        if (_set.NextHoldDeadline is { } deadline && (_holdTimer is null || deadline < _holdTimer.Value.Due))
+        if (_set.NextDelayedLeave is { } deadline && (_delayedLeaveTimer is null || deadline < _delayedLeaveTimer.Value.Due))
         {
-            _holdTimer = (deadline, _tokens.Next());
+            _delayedLeaveTimer = (deadline, _tokens.Next());
             var after = deadline - now;
             effects.Add(
                 new ReplicationEffect.ScheduleTimer(
-                    new ReplicationTimer.HoldDue(_holdTimer.Value.Token),
+                    new ReplicationTimer.DelayedLeaveDue(_delayedLeaveTimer.Value.Token),
                     after > TimeSpan.Zero ? after : TimeSpan.Zero
                 )
             );
@@ -423,13 +425,13 @@ public sealed class ReplicationCore
 
         // These effects follow the responses, because this batch may also have tracked the presences. A presence that was tracked again
         // has not ended.
-        foreach (var id in batch.OwnEnded)
+        foreach (var id in batch.EndedAutomatically)
         {
             if (_set.GetLocal(id) is not null)
                 continue;
 
             _leases.Forget(id);
-            effects.Add(new ReplicationEffect.OwnEnded(id));
+            effects.Add(new ReplicationEffect.EndedAutomatically(id));
         }
     }
 }

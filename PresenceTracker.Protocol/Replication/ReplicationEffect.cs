@@ -17,10 +17,10 @@ public abstract record ReplicationEffect
     public sealed record Publish(ChangeBatch Batch) : ReplicationEffect;
 
     /// <summary>Readers see this replica up to that context (the sequence number up to which all its operations are applied).</summary>
-    public sealed record PublishContext(ReplicaId Replica, ulong Context) : ReplicationEffect;
+    public sealed record PublishProgress(ReplicaId Replica, ulong Context) : ReplicationEffect;
 
     /// <summary>Readers see nothing of this replica any more.</summary>
-    public sealed record ForgetContext(ReplicaId Replica) : ReplicationEffect;
+    public sealed record ForgetProgress(ReplicaId Replica) : ReplicationEffect;
 
     /// <summary>Passes an input to the gossip core of this node.</summary>
     public sealed record TellGossip(GossipInput Input) : ReplicationEffect;
@@ -35,18 +35,18 @@ public abstract record ReplicationEffect
     /// <summary>
     /// A local presence ended without a caller's request, because its leave grace ended or its lease moved to another node.
     /// </summary>
-    public sealed record OwnEnded(PresenceId Id) : ReplicationEffect;
+    public sealed record EndedAutomatically(PresenceId Id) : ReplicationEffect;
 
     /// <summary>
     /// Have the lease core ask that node to end these leases. They were ended while it was unreachable, and it may still hold them.
     /// </summary>
-    public sealed record RepeatEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
+    public sealed record ResendLeaseEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends) : ReplicationEffect;
 
     /// <summary>Count this many lease ends as forgotten early, because more arrived than the shard can remember.</summary>
-    public sealed record ReportEndsForgotten(int Count) : ReplicationEffect;
+    public sealed record ReportLeaseEndsDropped(int Count) : ReplicationEffect;
 
     /// <summary>Count the outcome of a replication message that the gossip delivered.</summary>
-    public sealed record ReportDots(ApplyVerdict Verdict, int EntryCount) : ReplicationEffect;
+    public sealed record ReportApplyVerdict(ApplyVerdict Verdict, int EntryCount) : ReplicationEffect;
 
     /// <summary>
     /// Schedules a <see cref="ReplicationInput.TimerFired"/>. The core never cancels a timer: it ignores a stale token.
@@ -57,8 +57,8 @@ public abstract record ReplicationEffect
     /// <summary>Send the local presences of the previous epoch as <see cref="ReplicationInput.Replayed"/>.</summary>
     public sealed record RequestReplay(int Epoch) : ReplicationEffect;
 
-    /// <summary>Notify this shard of every node that is up, and then send <see cref="ReplicationInput.Introduced"/>.</summary>
-    public sealed record RequestIntroduction : ReplicationEffect;
+    /// <summary>Notify this shard of every node that is up, and then send <see cref="ReplicationInput.LiveNodesSent"/>.</summary>
+    public sealed record RequestLiveNodes : ReplicationEffect;
 
     /// <summary>
     /// Notify the membership core that a restarted shard has restored its own presences, so that it may announce the epoch to peers.
@@ -74,13 +74,13 @@ public abstract record ReplicationTimer(ulong Token)
     public sealed record FlushDue(ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The next batch of a node's presences must be listed or unlisted, because the node came back or is gone.</summary>
-    public sealed record WalkDue(ulong Token) : ReplicationTimer(Token);
+    public sealed record VisibilityChangeDue(ulong Token) : ReplicationTimer(Token);
 
     /// <summary>A presence's leave grace, or its wait for a replacement, is over.</summary>
-    public sealed record HoldDue(ulong Token) : ReplicationTimer(Token);
+    public sealed record DelayedLeaveDue(ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The time for catching up with a node that is reachable again is over, so its presences are listed.</summary>
-    public sealed record ShowDue(NodeId Node, ulong Token) : ReplicationTimer(Token);
+    public sealed record ShowReturnedDue(NodeId Node, ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The next slice of the writes that waited for the shard to recover is due.</summary>
     public sealed record QueuedWritesDue(ulong Token) : ReplicationTimer(Token);

@@ -45,9 +45,9 @@ public abstract record ReplicationInput
     public sealed record Replayed(int Epoch, ImmutableArray<ReplayedPresence> Presences, bool IsLast) : ReplicationInput;
 
     /// <summary>
-    /// The shard has been notified of every node that is up, in response to <see cref="ReplicationEffect.RequestIntroduction"/>.
+    /// The shard has been notified of every node that is up, in response to <see cref="ReplicationEffect.RequestLiveNodes"/>.
     /// </summary>
-    public sealed record Introduced : ReplicationInput;
+    public sealed record LiveNodesSent : ReplicationInput;
 
     /// <summary>
     /// An effect of the gossip core for the shard: received changes, a peer's request for changes, or how far to catch up with a node that

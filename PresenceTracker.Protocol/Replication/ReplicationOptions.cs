@@ -83,5 +83,5 @@ public sealed record PresenceSetOptions
     /// <summary>
     /// How many entries are shown or hidden per batch when a node fails or returns. Default 1,000: about a millisecond of work.
     /// </summary>
-    public int WalkEntriesMax { get; init; } = 1_000;
+    public int VisibilityChangesPerBatch { get; init; } = 1_000;
 }

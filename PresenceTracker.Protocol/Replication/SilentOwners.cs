@@ -30,7 +30,7 @@ internal sealed class SilentOwners
     /// <summary>Returns the batch with <see cref="ChangeBatch.TimedOut"/> set.</summary>
     public ChangeBatch Annotate(ChangeBatch batch, MonotonicTime now)
     {
-        foreach (var id in batch.OwnEnded)
+        foreach (var id in batch.EndedAutomatically)
             OnEnded(id);
         if (_ended.Count == 0)
             return batch;

@@ -20,7 +20,7 @@ internal sealed class Visibility(bool isShown)
     /// </summary>
     public ulong ShownThrough { get; set; } = isShown ? ulong.MaxValue : 0;
 
-    public WalkDirection Walk { get; private set; } = WalkDirection.None;
+    public VisibilityDirection Direction { get; private set; } = VisibilityDirection.None;
 
     /// <summary>
     /// The leave reason of the hidden entries. It can change, because a node that was declared down may still announce that it left.
@@ -65,9 +65,9 @@ internal sealed class Visibility(bool isShown)
     {
         _isAway = false;
         IsPurge = false;
-        if (Walk == WalkDirection.Hiding)
+        if (Direction == VisibilityDirection.Hiding)
         {
-            Walk = WalkDirection.None;
+            Direction = VisibilityDirection.None;
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class Visibility(bool isShown)
     {
         ShowAt = null;
         IsPurge = false;
-        Walk = IsAllShown ? WalkDirection.None : WalkDirection.Showing;
+        Direction = IsAllShown ? VisibilityDirection.None : VisibilityDirection.Showing;
     }
 
     public void StartHiding(LeaveReason reason, bool isPurge, ulong highestDot)
@@ -85,21 +85,21 @@ internal sealed class Visibility(bool isShown)
         Reason = reason;
         IsPurge |= isPurge;
         ShownThrough = Math.Min(ShownThrough, highestDot);
-        Walk = WalkDirection.Hiding;
+        Direction = VisibilityDirection.Hiding;
     }
 
     public void ShowAll()
     {
         ShownThrough = ulong.MaxValue;
         _shownAbove.Clear();
-        Walk = WalkDirection.None;
+        Direction = VisibilityDirection.None;
         ShowAt = null;
     }
 
     public void FinishHiding()
     {
         ShownThrough = 0;
-        Walk = WalkDirection.None;
+        Direction = VisibilityDirection.None;
     }
 
     public ulong? TakeHighestShownAbove()

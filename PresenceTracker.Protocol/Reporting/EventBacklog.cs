@@ -4,9 +4,9 @@ namespace PresenceTracker.Protocol.Reporting;
 /// The undelivered events of one shard, in order. An entry is one event, or the net change between two views of a topic. Views share their
 /// memory with the live state, so a net change costs the same however many events it replaces.
 /// </summary>
-/// <param name="withFreshId">Gives an id to each event of a net change.</param>
+/// <param name="withUniqueId">Gives an id to each event of a net change.</param>
 /// <param name="unstable">Records the latest reports, whose changes may not have replicated to the other nodes yet.</param>
-internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withFreshId, UnstableReports unstable)
+internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, UnstableReports unstable)
 {
     private const int NetChangeBytes = 200;
 
@@ -87,7 +87,7 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withFreshId, Unstabl
                 if (change.Remaining.TryDequeue(out var next))
                 {
                     unstable.Add(next);
-                    batch.Add(withFreshId(next));
+                    batch.Add(withUniqueId(next));
                 }
 
                 if (change.Remaining.Count > 0)

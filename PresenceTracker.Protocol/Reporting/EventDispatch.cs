@@ -21,7 +21,7 @@ internal sealed class EventDispatch
 
         // The process id stays the same when a failed reporter restarts, so each run needs its own range of ids.
         _lastId = (long)options.Restarts << 40;
-        _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(WithFreshId, unstable)))];
+        _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(WithUniqueId, unstable)))];
     }
 
     public long Bytes => _lanes.Sum(lane => lane.Backlog.Bytes);
@@ -48,11 +48,11 @@ internal sealed class EventDispatch
     public EventBacklog BacklogOf(string topic) => _lanes[StableHash.ShardOf(topic, _lanes.Length)].Backlog;
 
     /// <summary>Gives the event an id that no node has used, so that the receiver does not skip it as a duplicate.</summary>
-    public KeyEvent WithFreshId(KeyEvent report) =>
+    public KeyEvent WithUniqueId(KeyEvent report) =>
         report with
         {
             Change = report.Change with { Id = $"{(report.Change with { Id = null! }).Id}-{_process:x}-{++_lastId:x}" },
-            HasFreshId = true,
+            HasUniqueId = true,
         };
 
     /// <summary>Makes all undelivered events count as waiting since this time or longer, before older events are appended.</summary>

@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// The receiver (a webhook or handler) skips known event ids. All nodes derive the same <em>shared</em> id for a change, whereas a
 /// <em>fresh</em> id is unique. A key is <em>disputed</em> once another node may have reported it too. The two may see its next changes in
 /// different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those changes therefore get
-/// fresh ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current state.
+/// unique ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current state.
 /// </remarks>
 /// <param name="evicted">
 /// Called when a key is forgotten early for lack of memory, with its topic, whether it needed a correction, and whether it was disputed.
@@ -43,9 +43,9 @@ internal sealed class FollowedKeys(
 
     public bool IsDisputed(Presence presence) => Find(presence) is { IsDisputed: true };
 
-    public bool IsConfirmed(Presence presence) => Find(presence) is { IsConfirmed: true };
+    public bool WasReportedWithUniqueId(Presence presence) => Find(presence) is { WasReportedWithUniqueId: true };
 
-    public bool WasInferredGone(Presence presence) => Find(presence) is { Last.IsInferred: true };
+    public bool WasInferredGone(Presence presence) => Find(presence) is { Last.IsInferredLeave: true };
 
     /// <summary>Whether the event is a key change that agrees with the current list.</summary>
     public bool IsCurrent(KeyEvent report) => report.ChangesKey && report.IsLeave != IsListed(report.Presence);
@@ -53,27 +53,27 @@ internal sealed class FollowedKeys(
     public bool IsListed(Presence presence) => topics.GetValueOrDefault(presence.Topic)?.Contains(presence.Key) == true;
 
     /// <summary>Records a key change that this node reports as it sees it.</summary>
-    /// <param name="isContested">Whether another node may report it too.</param>
-    public void Report(KeyEvent report, bool isFresh, bool isContested)
+    /// <param name="mayOthersReport">Whether another node may report it too.</param>
+    public void Report(KeyEvent report, bool usesUniqueId, bool mayOthersReport)
     {
         var isKnown = Contains(report.Presence);
         var key = Touch(report);
-        (key.IsConfirmed, key.MayBeSkipped) = (isFresh, isKnown && !isFresh);
-        key.IsDisputed |= isFresh || isContested;
-        key.NeedsCorrection &= !isFresh;
+        (key.WasReportedWithUniqueId, key.MayBeSkipped) = (usesUniqueId, isKnown && !usesUniqueId);
+        key.IsDisputed |= usesUniqueId || mayOthersReport;
+        key.NeedsCorrection &= !usesUniqueId;
     }
 
     /// <summary>Records a join or leave that is not a key change here, but may be one in another node's view.</summary>
-    public void RecordPossibleKeyChange(KeyEvent seen, bool isContested)
+    public void RecordPossibleKeyChange(KeyEvent seen, bool mayOthersReport)
     {
         var known = Find(seen.Presence);
-        if (known is null && !isContested)
+        if (known is null && !mayOthersReport)
             return;
 
-        var isAmbiguous = known is { IsDisputed: true, IsConfirmed: false } && (seen.IsLeave || known.HasLeave);
-        Touch(seen).IsDisputed |= isContested;
+        var isAmbiguous = known is { IsDisputed: true, WasReportedWithUniqueId: false } && (seen.IsLeave || known.HasLeave);
+        Touch(seen).IsDisputed |= mayOthersReport;
         if (isAmbiguous)
-            MarkUncertain(seen);
+            PlanCorrection(seen);
     }
 
     /// <summary>Records the repetition of an event that a vanished reporter may have sent.</summary>
@@ -81,35 +81,35 @@ internal sealed class FollowedKeys(
     public void Inherit(KeyEvent copy, bool isHandedOver)
     {
         // A presence joins before it leaves on every node. Any other sequence with a leave may have looked different to that reporter.
-        // A join with a fresh id is also ambiguous: the receiver accepts it, but may skip the following leave as a duplicate.
+        // A join with a unique id is also ambiguous: the receiver accepts it, but may skip the following leave as a duplicate.
         var known = Find(copy.Presence);
         var isOrdered =
             isHandedOver
             && copy.ChangesKey
-            && known is { HasLeave: false, Last: { ChangesKey: true, HasFreshId: false } }
+            && known is { HasLeave: false, Last: { ChangesKey: true, HasUniqueId: false } }
             && known.Last.Presence.HasSameId(copy.Presence);
         var isAmbiguous = known is not null && (copy.IsLeave || known.HasLeave) && !isOrdered;
         var key = Touch(copy);
-        (key.IsDisputed, key.IsConfirmed) = (true, false);
+        (key.IsDisputed, key.WasReportedWithUniqueId) = (true, false);
         if (isAmbiguous)
-            MarkUncertain(copy);
+            PlanCorrection(copy);
     }
 
     /// <summary>Plans a correction if the last report of the key contradicts the list.</summary>
-    public void Verify(Presence presence)
+    public void PlanCorrectionIfWrong(Presence presence)
     {
         if (Find(presence) is { Last.ChangesKey: true } key && !IsCurrent(key.Last))
-            MarkUncertain(key);
+            PlanCorrection(key);
     }
 
     /// <summary>Plans a correction of the event's key.</summary>
-    public void MarkUncertain(KeyEvent seen) => MarkUncertain(Find(seen.Presence) ?? Touch(seen));
+    public void PlanCorrection(KeyEvent seen) => PlanCorrection(Find(seen.Presence) ?? Touch(seen));
 
     /// <summary>Plans a correction of every followed key.</summary>
-    public void MarkAllUncertain()
+    public void PlanCorrectionOfAll()
     {
         foreach (var key in _byAge)
-            MarkUncertain(key);
+            PlanCorrection(key);
     }
 
     /// <summary>Marks the keys that were reported since this time, in Unix milliseconds, as disputed.</summary>
@@ -119,15 +119,15 @@ internal sealed class FollowedKeys(
         {
             key.IsDisputed = true;
             if (key.MayBeSkipped)
-                MarkUncertain(key);
+                PlanCorrection(key);
         }
     }
 
     /// <summary>Plans a correction of the keys that were reported since this time, in Unix milliseconds, and then forgotten.</summary>
-    public void MarkForgottenUncertain(long since)
+    public void PlanCorrectionOfForgotten(long since)
     {
         foreach (var (last, _) in _forgotten.Where(forgotten => forgotten.Last.At >= since).ToList())
-            MarkUncertain(last);
+            PlanCorrection(last);
     }
 
     /// <summary>Queues the current state of the keys that the receiver may have wrong.</summary>
@@ -152,7 +152,7 @@ internal sealed class FollowedKeys(
         }
     }
 
-    /// <summary>Returns events with fresh ids and the current time that state whether the key of an earlier event is present.</summary>
+    /// <summary>Returns events with unique ids and the current time that state whether the key of an earlier event is present.</summary>
     public List<KeyEvent> StateOf(KeyEvent earlier)
     {
         var presences = PresencesOf(earlier);
@@ -169,10 +169,10 @@ internal sealed class FollowedKeys(
             bytes += report.Bytes;
             if (bytes > bytesMax && !report.ChangesKey)
                 break;
-            reports.Add(dispatch.WithFreshId(report));
+            reports.Add(dispatch.WithUniqueId(report));
         }
 
-        Report(reports[0], isFresh: true, isContested: true);
+        Report(reports[0], usesUniqueId: true, mayOthersReport: true);
         return reports;
     }
 
@@ -181,7 +181,7 @@ internal sealed class FollowedKeys(
         // The leave grace of an ended node's presence runs out at a different time on each node, so the topic's reporter may have reported
         // that leave already. Keep following a disputed key while it has such a presence.
         var stable = _byAge
-            .TakeWhile(key => stability.Covers(key.ChangedAt))
+            .TakeWhile(key => stability.IsStableThrough(key.ChangedAt))
             .Where(key =>
                 !key.NeedsCorrection
                 && !reporters.IsOwnerCoalescing(key.Last.Presence.Topic)
@@ -204,7 +204,7 @@ internal sealed class FollowedKeys(
 
     private Key? Find(Presence presence) => _byKey.TryGet((presence.Topic, presence.Key), out var node) ? node.Value : null;
 
-    private void MarkUncertain(Key key)
+    private void PlanCorrection(Key key)
     {
         if (!key.NeedsCorrection)
             _toCorrect.Add(key);
@@ -252,8 +252,8 @@ internal sealed class FollowedKeys(
 
         public bool IsDisputed { get; set; }
 
-        /// <summary>Whether the last report has a fresh id, so that the receiver cannot skip it.</summary>
-        public bool IsConfirmed { get; set; }
+        /// <summary>Whether the last report has a unique id, so that the receiver cannot skip it.</summary>
+        public bool WasReportedWithUniqueId { get; set; }
 
         /// <summary>Whether the receiver could skip the last report as a duplicate, and so keep the opposite state.</summary>
         public bool MayBeSkipped { get; set; }

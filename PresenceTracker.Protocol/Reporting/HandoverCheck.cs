@@ -60,7 +60,7 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
         foreach (var (report, otherEvent) in _unseen.Values)
         {
             if (otherEvent is { } seen)
-                keys.MarkUncertain(seen);
+                keys.PlanCorrection(seen);
             else if (report.IsOnline)
                 areAllKnown = false;
         }

@@ -10,7 +10,7 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
     private const int OverheadBytes = 300;
 
     /// <summary>Whether the event has an id that no other node uses, so that a webhook or handler cannot skip it as a duplicate.</summary>
-    internal bool HasFreshId { get; init; }
+    internal bool HasUniqueId { get; init; }
 
     internal Presence Presence => Change.Presence;
 
@@ -20,7 +20,7 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
     internal int Bytes => OverheadBytes + Presence.EncodedBytesMax + (Change.Previous?.EncodedBytesMax ?? 0);
 
     /// <summary>Whether this node concluded that the presence left, without a message from its owner. It may return.</summary>
-    internal bool IsInferred => Change.LeaveReason is LeaveReason.NodeDown or LeaveReason.Unobserved;
+    internal bool IsInferredLeave => Change.LeaveReason is LeaveReason.NodeDown or LeaveReason.Unobserved;
 
     /// <summary>
     /// Whether another node may see this event as the key's first join or last leave. The leave of a replaced presence is never the last,

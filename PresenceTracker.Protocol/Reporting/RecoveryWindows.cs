@@ -7,40 +7,40 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </remarks>
 internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock clock, Stability stability, FollowedKeys keys)
 {
-    private MonotonicTime _unsettledUntil;
+    private MonotonicTime _viewsMayDifferUntil;
     private MonotonicTime? _followsAllKeysUntil;
 
     /// <summary>The earliest time at which the latest repair can end; null if there has been none.</summary>
     public MonotonicTime? RepairEndsAt { get; private set; }
 
     /// <summary>Whether another reporter may be reporting the same topics while it sees different presences.</summary>
-    public bool IsUnsettled => clock.Now < _unsettledUntil;
+    public bool MayViewsDiffer => clock.Now < _viewsMayDifferUntil;
 
     /// <summary>Whether this node may have sent events while another reporter was unreachable, and may not have caught up since.</summary>
-    public bool IsRepairing => RepairEndsAt is { } end && (clock.Now < end || !stability.Covers(end + -options.SettleTime));
+    public bool IsRepairing => RepairEndsAt is { } end && (clock.Now < end || !stability.IsStableThrough(end + -options.SettleTime));
 
     /// <summary>Whether this node reports first joins and last leaves in all topics, because it has recently reported every key.</summary>
-    public bool FollowsAllKeys => _followsAllKeysUntil is { } until && !stability.Covers(until);
+    public bool FollowsAllKeys => _followsAllKeysUntil is { } until && !stability.IsStableThrough(until);
 
     public void BeginRepair()
     {
         RepairEndsAt = clock.Now + options.SettleTime;
-        MarkUnsettled(options.SettleTime);
+        AssumeViewsDiffer(options.SettleTime);
     }
 
-    public void MarkUnsettled(TimeSpan duration)
+    public void AssumeViewsDiffer(TimeSpan duration)
     {
-        if (!IsUnsettled)
+        if (!MayViewsDiffer)
             keys.Dispute(since: 0);
-        if (clock.Now + duration > _unsettledUntil)
-            _unsettledUntil = clock.Now + duration;
-        stability.KeepBarriersRunning(clock.Now);
+        if (clock.Now + duration > _viewsMayDifferUntil)
+            _viewsMayDifferUntil = clock.Now + duration;
+        stability.KeepAdvancing(clock.Now);
     }
 
     public void FollowAllKeys(TimeSpan duration)
     {
         if (!(_followsAllKeysUntil > clock.Now + duration))
             _followsAllKeysUntil = clock.Now + duration;
-        stability.KeepBarriersRunning(clock.Now);
+        stability.KeepAdvancing(clock.Now);
     }
 }

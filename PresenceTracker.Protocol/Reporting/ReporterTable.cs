@@ -154,17 +154,17 @@ internal sealed class ReporterTable(
 
     /// <summary>Returns the reporter of an event in a topic of this owner; null for this node.</summary>
     public Reporter? ReporterOf(KeyEvent seen, Reporter? owner, MonotonicTime now) =>
-        owner is null || IsWitness(owner, seen, now) ? owner : WitnessOf(seen, now);
+        owner is null || IsSureToSee(owner, seen, now) ? owner : FirstReporterSureToSee(seen, now);
 
     /// <summary>Returns the highest-ranked reporter that is sure to see the event; null for this node.</summary>
-    public Reporter? WitnessOf(KeyEvent seen, MonotonicTime seenAt) =>
-        Choose(seen.Presence.Topic, reporter => IsWitness(reporter, seen, seenAt));
+    public Reporter? FirstReporterSureToSee(KeyEvent seen, MonotonicTime seenAt) =>
+        Choose(seen.Presence.Topic, reporter => IsSureToSee(reporter, seen, seenAt));
 
     /// <summary>
     /// A new reporter does not report what its first snapshot already reflects, and this node may see such a change later. So until this
     /// node has caught up, both report the changes of presences that are older than the new reporter, under the same ids.
     /// </summary>
-    private bool IsWitness(Reporter reporter, KeyEvent seen, MonotonicTime seenAt)
+    private bool IsSureToSee(Reporter reporter, KeyEvent seen, MonotonicTime seenAt)
     {
         var isNewPresence = seen.Presence.SinceUnixSeconds >= reporter.StartedAt / 1000;
         var since =
@@ -185,7 +185,7 @@ internal sealed class ReporterTable(
 
     /// <summary>Whether another node may report the event too, given that this node does.</summary>
     /// <param name="before">The topic before the event.</param>
-    public bool IsContested(KeyEvent seen, TopicView before, Reporter? owner)
+    public bool MayOthersReport(KeyEvent seen, TopicView before, Reporter? owner)
     {
         if (owner is not null || !stability.IsAgreed)
             return true;
@@ -202,7 +202,7 @@ internal sealed class ReporterTable(
         }
 
         // The older reporters still report the presences that are older than this node.
-        return !stability.Covers(_startedAt + options.LagMax)
+        return !stability.IsStableThrough(_startedAt + options.ReplicationLagMax)
             && Listed.Any()
             && before.GetByKey(seen.Presence.Key).Append(seen.Presence).Any(presence => presence.SinceUnixSeconds < _startedAtUnix / 1000);
     }
@@ -270,7 +270,7 @@ internal sealed class ReporterTable(
         listed.ForEach(reporter => members.Registered(reporter.Node, reporter.Status, now));
         if (stability.IsAgreed)
             members.Agreed(now);
-        _vanished.RemoveAll(vanished => stability.Covers(vanished.At));
+        _vanished.RemoveAll(vanished => stability.IsStableThrough(vanished.At));
         foreach (var reporter in listed.Where(reporter => reporter.ActiveSince <= stability.Time))
             reporter.CaughtUpSince ??= now;
     }
@@ -289,7 +289,7 @@ internal sealed class ReporterTable(
     {
         var suspectedSince = reporter.SuspectedSince ??= now;
         var isHandedOver = isGraceful && reporter.Status is { IsStopping: true, BehindSeconds: 0 };
-        var hasAllCopies = changes.TakeOver(reporter, reporter.BacklogSince ?? suspectedSince + -options.LagMax, isHandedOver);
+        var hasAllCopies = changes.TakeOver(reporter, reporter.BacklogSince ?? suspectedSince + -options.ReplicationLagMax, isHandedOver);
         _vanished.Add((reporter, now));
         if (!isGraceful)
             return;

@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <remarks>
 /// <para>Each topic has one reporting node, its <em>reporter</em> or owner, which sends each change under a <em>shared</em> id that all
 /// nodes derive. The other nodes keep standby copies, and the next in line sends them if that reporter disappears. An event that the
-/// receiver must not skip gets a unique, <em>fresh</em> id.</para>
+/// receiver must not skip gets a <em>unique</em> id.</para>
 /// <para>Views can differ, so a node that has reported a key <em>follows</em> it: the node keeps reporting the key until its last change is
 /// <em>stable</em>, that is, seen by every reporter. The last report of every node is then true, whichever of them is the latest. If the
 /// affected keys are unknown, one node sends a <em>reset</em>, which voids earlier reports, and then a join for every presence.</para>
@@ -66,10 +66,10 @@ public sealed class ReportingCore : IReporterChanges
     public bool IsDrained => _reset.InFlight is null && _dispatch.OldestSince is null;
 
     /// <summary>Whether the node has an event, a correction or a reset to deliver.</summary>
-    internal bool OwesReports => !IsDrained || _reset.OwedSince is not null || _keys.HasCorrections || _dispatch.HasDroppedKeys;
+    internal bool OwesReports => !IsDrained || _reset.PendingSince is not null || _keys.HasCorrections || _dispatch.HasDroppedKeys;
 
     /// <summary>Whether the node has nothing left to deliver, correct or wait for.</summary>
-    internal bool IsSettled => !OwesReports && !_recovery.IsUnsettled && _status is { BehindSeconds: 0, IsRepairing: false };
+    internal bool IsSettled => !OwesReports && !_recovery.MayViewsDiffer && _status is { BehindSeconds: 0, IsRepairing: false };
 
     /// <summary>Whether the node has nothing left to do and no longer publishes status updates to the other reporters.</summary>
     internal bool IsIdle => IsSettled && _stability.IsIdle;
@@ -130,7 +130,7 @@ public sealed class ReportingCore : IReporterChanges
         if (_reset.InFlight is null)
             _dispatch.Send(Now, _isViewFrozen ? null : _keys.StateOf, effects);
         if (input is ReportingInput.TopicChanged || _keys.LastChangedAt == Now)
-            _stability.KeepBarriersRunning(Now);
+            _stability.KeepAdvancing(Now);
         if (input is not ReportingInput.TopicChanged || _reporters.IsStopping)
             Register(effects);
     }
@@ -140,13 +140,13 @@ public sealed class ReportingCore : IReporterChanges
         _hasMetReporter = true;
         _keys.Dispute(reporter.StartedAt);
         if (previous is null)
-            _keys.MarkForgottenUncertain(reporter.StartedAt);
+            _keys.PlanCorrectionOfForgotten(reporter.StartedAt);
         var partitionedSince = reporter.SuspectedSince + -_options.SettleTime;
 
         // The start time of a new reporter with a slow clock looks older than it is.
         var isNew =
             reporter.Status is { Clock: not null, BehindSeconds: null }
-            && _members.HasConnectedSince(reporter.Node, Now + -_options.LagMax);
+            && _members.HasConnectedSince(reporter.Node, Now + -_options.ReplicationLagMax);
         if (previous is not null || (!isNew && _clock.Age(reporter.StartedAt) > _options.SettleTime))
             _recovery.BeginRepair();
 
@@ -160,19 +160,19 @@ public sealed class ReportingCore : IReporterChanges
 
         // A reset just before the partition can only have missed keys that arrive now.
         if (_clock.Age(_reset.Latest) < Now - partitionedSince)
-            FollowAllKeys(_options.StableWindow);
+            FollowAllKeys(_options.StabilityWait);
     }
 
     bool IReporterChanges.TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
     {
-        _handover.Begin(reporter, deadline: Now + _options.LagMax);
+        _handover.Begin(reporter, deadline: Now + _options.ReplicationLagMax);
         return _takeover.TakeOver(reporter, undeliveredSince, isHandedOver);
     }
 
     void IReporterChanges.ClockObserved(Reporter reporter, long jump)
     {
         if (jump > HarmlessJumpMilliseconds)
-            _keys.MarkAllUncertain();
+            _keys.PlanCorrectionOfAll();
 
         // A new node that catches up with the cluster's clock needs no reset. Otherwise, the last reset had too early a time.
         if (jump > ReportingClock.ToleranceMilliseconds && (reporter.JoinedAt is not null || _reset.WasEverPlanned))
@@ -202,7 +202,7 @@ public sealed class ReportingCore : IReporterChanges
                 {
                     backlog.Add(joined, Now);
                     if (joined.ChangesKey)
-                        _keys.Report(joined, isFresh: false, isContested: true);
+                        _keys.Report(joined, usesUniqueId: false, mayOthersReport: true);
                 }
             }
         }
@@ -214,7 +214,7 @@ public sealed class ReportingCore : IReporterChanges
 
         // A reporter that has ended may already have used the shared ids of these presences' leaves.
         if (started.Topics.SelectMany(topic => topic).Any(presence => presence.Node.Address != _directory.Self.Address))
-            FollowAllKeys(_options.StableWindow);
+            FollowAllKeys(_options.StabilityWait);
 
         var before = UnixNow - 1;
         _reset.Plan(ResetCause.FirstReporter, Now, before);
@@ -231,7 +231,7 @@ public sealed class ReportingCore : IReporterChanges
 
         foreach (var left in _reporters.LeavesThatOnlyThisNodeKnows(_topics.Values, UnixNow))
         {
-            _dispatch.BacklogOf(left.Presence.Topic).Add(_dispatch.WithFreshId(left), Now);
+            _dispatch.BacklogOf(left.Presence.Topic).Add(_dispatch.WithUniqueId(left), Now);
         }
     }
 
@@ -249,11 +249,11 @@ public sealed class ReportingCore : IReporterChanges
         var backlog = _dispatch.BacklogOf(diff.Topic);
         if (backlog.IsCoalescing(diff.Topic) || !_dispatch.Accepts(reports))
         {
-            // The diff is merged with the topic's later diffs. Every key that differs in the end is reported under a fresh id.
+            // The diff is merged with the topic's later diffs. Every key that differs in the end is reported under a unique id.
             backlog.Coalesce(diff, UnixNow, Now);
             Array.ForEach(events, _unstable.Add);
             foreach (var seen in events.Where(seen => seen.ChangesKey))
-                _keys.Report(seen, isFresh: true, isContested: true);
+                _keys.Report(seen, usesUniqueId: true, mayOthersReport: true);
             if (reports.Count > 0)
                 effects.Add(new ReportingEffect.Coalesced(reports.Count));
             return;
@@ -268,23 +268,24 @@ public sealed class ReportingCore : IReporterChanges
     {
         var followsAll = _recovery.FollowsAllKeys;
         var isFollowed = seen.ChangesKey && (followsAll || _keys.Contains(seen.Presence));
-        var isFresh =
+        var usesUniqueId =
             _returning.MayRepeat(seen)
-            || _recovery.IsUnsettled
+            || _recovery.MayViewsDiffer
             || MayHaveBeenReset(seen)
             || _members.IsAtUnannouncedStop(seen)
             || (isFollowed && (followsAll || _keys.IsDisputed(seen.Presence)));
-        var report = isFresh ? _dispatch.WithFreshId(seen) : seen;
+        var report = usesUniqueId ? _dispatch.WithUniqueId(seen) : seen;
         if (!seen.ChangesKey && seen.MayChangeKey)
         {
-            var isContested =
-                _reporters.ReporterOf(seen with { ChangesKey = true }, owner, Now) is null && _reporters.IsContested(seen, before, owner);
-            _keys.RecordPossibleKeyChange(seen, isContested);
+            var mayOthersReport =
+                _reporters.ReporterOf(seen with { ChangesKey = true }, owner, Now) is null
+                && _reporters.MayOthersReport(seen, before, owner);
+            _keys.RecordPossibleKeyChange(seen, mayOthersReport);
 
             // The topic's new reporter may have had this presence in its first snapshot. It has then reported no later join as the key's
             // first join, so the key needs a correction.
-            if (isContested && owner is not null && !seen.IsLeave)
-                _keys.MarkUncertain(seen);
+            if (mayOthersReport && owner is not null && !seen.IsLeave)
+                _keys.PlanCorrection(seen);
         }
 
         if ((_reporters.SuccessorFor(seen) ?? (isFollowed ? null : _reporters.ReporterOf(seen, owner, Now))) is { } reporter)
@@ -300,7 +301,7 @@ public sealed class ReportingCore : IReporterChanges
         if (_recovery.IsRepairing && ReturningPresences.IsLateJoin(seen) && _keys.WasInferredGone(seen.Presence))
             _recovery.BeginRepair();
 
-        _keys.Report(report, isFresh, _reporters.IsContested(seen, before, owner));
+        _keys.Report(report, usesUniqueId, _reporters.MayOthersReport(seen, before, owner));
         return report;
     }
 
@@ -331,9 +332,9 @@ public sealed class ReportingCore : IReporterChanges
         _reporters.Review(Now, effects);
         ObserveReporters();
         if (_recovery.FollowsAllKeys && _reporters.IsAnyCoalescing)
-            _recovery.FollowAllKeys(_options.StableWindow);
+            _recovery.FollowAllKeys(_options.StabilityWait);
         _standby.Expire(_stability, Now);
-        if (!_recovery.IsUnsettled)
+        if (!_recovery.MayViewsDiffer)
             _keys.ForgetStable(_stability, _members, _reporters);
 
         // The joins that follow must be later than the reset, also in milliseconds.
@@ -351,7 +352,7 @@ public sealed class ReportingCore : IReporterChanges
 
             // That reporter may have taken over from this one, which need not have noticed.
             if (reporter.Status.IsRepairing)
-                _recovery.MarkUnsettled(_options.LagMax);
+                _recovery.AssumeViewsDiffer(_options.ReplicationLagMax);
         }
     }
 
@@ -370,8 +371,8 @@ public sealed class ReportingCore : IReporterChanges
         var reopened = _dispatch
             .InFlightOf(shard)
             .Where(sent => sent.At < _reset.Latest && sent is { ChangesKey: true, IsLeave: false } && !_keys.IsListed(sent.Presence));
-        foreach (var came in reopened.Where(came => !_keys.IsConfirmed(came.Presence)))
-            _keys.MarkUncertain(came);
+        foreach (var came in reopened.Where(came => !_keys.WasReportedWithUniqueId(came.Presence)))
+            _keys.PlanCorrection(came);
         if (!_dispatch.Complete(shard, isDelivered, Now, effects))
             PlanReset(ResetCause.TooManyKeys);
     }
@@ -395,13 +396,13 @@ public sealed class ReportingCore : IReporterChanges
             _dispatch.BacklogOf(topic.Topic).AddJoinsOfAll(topic, UnixNow, Now);
 
         // This node has now reported every key, so it follows every key.
-        FollowAllKeys(isFirst ? TimeSpan.Zero : _options.StableWindow);
+        FollowAllKeys(isFirst ? TimeSpan.Zero : _options.StabilityWait);
     }
 
     private void Register(List<ReportingEffect> effects)
     {
         var oldest = _dispatch.OldestSince;
-        _reset.Settle(oldest);
+        _reset.ClearIfDelivered(oldest);
 
         // Rounded up to a power of two, so that the status rarely changes. A stopping node has no later chance to announce a backlog.
         var age = (ulong)(Now - oldest ?? TimeSpan.Zero).TotalSeconds;
@@ -414,7 +415,7 @@ public sealed class ReportingCore : IReporterChanges
         var status = new ReporterStatus(
             isNew && behind == 0 && !_reporters.IsStopping ? null : behind,
             _startedAt,
-            _reset.OwedSince,
+            _reset.PendingSince,
             _recovery.IsRepairing || hasCorrections || _keys.HasCorrections || _dispatch.HasDroppedKeys
         )
         {

@@ -38,13 +38,13 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     internal TimeSpan SettleTime => 10 * Period;
 
     /// <summary>The time in which a change reaches every node of a healthy cluster, with a wide margin.</summary>
-    internal TimeSpan LagMax => 3 * Period;
+    internal TimeSpan ReplicationLagMax => 3 * Period;
 
     /// <summary>
     /// The longest wait that ends only once all reporters have confirmed every change made during it. Confirmation lags behind the clock,
     /// so the wait really lasts about as long as <c>SettleTime</c>.
     /// </summary>
-    internal TimeSpan StableWindow => SettleTime - LagMax;
+    internal TimeSpan StabilityWait => SettleTime - ReplicationLagMax;
 
     /// <summary>
     /// The delay before a reset, which makes the webhook or handler rebuild its state. It lets a stopping node send its last event, and

@@ -8,7 +8,7 @@ internal sealed class ResetPlan
     private MonotonicTime? _joinsQueuedAt;
 
     /// <summary>Since when a reset is pending, in Unix milliseconds; null if none is.</summary>
-    public long? OwedSince { get; private set; }
+    public long? PendingSince { get; private set; }
 
     public ReportingEffect.SendReset? InFlight { get; private set; }
 
@@ -20,7 +20,7 @@ internal sealed class ResetPlan
 
     /// <param name="isRetry">A retry keeps its time, so that a node that cannot deliver does not cancel the resets of the others.</param>
     public void Plan(ResetCause cause, MonotonicTime due, long unixNow, bool isRetry = false) =>
-        (_planned, OwedSince, WasEverPlanned) = ((due, cause, isRetry), (isRetry ? OwedSince : null) ?? unixNow, true);
+        (_planned, PendingSince, WasEverPlanned) = ((due, cause, isRetry), (isRetry ? PendingSince : null) ?? unixNow, true);
 
     /// <summary>
     /// Cancels the planned reset if another node plans a later one. If that node ends first, its status makes this node plan again.
@@ -32,7 +32,7 @@ internal sealed class ResetPlan
 
         if (Latest is null || theirs > Latest)
             Latest = theirs;
-        if (theirs > OwedSince || (theirs == OwedSince && other.Node.CompareTo(self) > 0))
+        if (theirs > PendingSince || (theirs == PendingSince && other.Node.CompareTo(self) > 0))
             _planned = null;
     }
 
@@ -49,9 +49,9 @@ internal sealed class ResetPlan
     public void Complete(MonotonicTime now) => (InFlight, _joinsQueuedAt) = (null, now);
 
     /// <param name="oldestUndelivered">When the oldest undelivered event happened.</param>
-    public void Settle(MonotonicTime? oldestUndelivered)
+    public void ClearIfDelivered(MonotonicTime? oldestUndelivered)
     {
         if (_planned is null && InFlight is null && !(oldestUndelivered <= _joinsQueuedAt))
-            (OwedSince, _joinsQueuedAt) = (null, null);
+            (PendingSince, _joinsQueuedAt) = (null, null);
     }
 }

@@ -36,7 +36,7 @@ internal sealed class ReturningPresences
         // A lease that moves to another node is replaced by an update.
         if (ended is not null)
         {
-            var hasEnded = seen.IsInferred || change.LeaveReason == LeaveReason.Replaced || ended.Node != presence.Node;
+            var hasEnded = seen.IsInferredLeave || change.LeaveReason == LeaveReason.Replaced || ended.Node != presence.Node;
             if (hasEnded)
                 _ended.Add(ended.Ref, hadSharedLeave || change.LeaveReason == LeaveReason.Replaced);
             else
@@ -44,7 +44,7 @@ internal sealed class ReturningPresences
         }
 
         if (seen.IsLeave)
-            return hadSharedLeave || seen.IsInferred;
+            return hadSharedLeave || seen.IsInferredLeave;
         if ((_ended.Find(presence.Ref) ?? _outdated.Find(presence.Ref)) is not { } isLeaveIdUsed)
             return IsLateJoin(seen);
 

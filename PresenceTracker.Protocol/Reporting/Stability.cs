@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// synchronizer (Awerbuch, 1985): a reporter enters the next round only when all have reached its own. Three rounds make a
 /// <em>barrier</em>, after which every reporter has received what the others had written when it began. Deviation: those presences
 /// replicate in one shard, and nodes that do not report take no part, so a barrier takes effect only after
-/// <see cref="ReportingOptions.LagMax"/>.
+/// <see cref="ReportingOptions.ReplicationLagMax"/>.
 /// </remarks>
 internal sealed class Stability(ReportingOptions options)
 {
@@ -39,7 +39,7 @@ internal sealed class Stability(ReportingOptions options)
     public MonotonicTime? Time { get; private set; }
 
     /// <summary>Whether this node needs no further round.</summary>
-    public bool IsIdle => Covers(_neededUntil) && Round % RoundsPerBarrier == 0;
+    public bool IsIdle => IsStableThrough(_neededUntil) && Round % RoundsPerBarrier == 0;
 
     /// <summary>Whether all reporters have received a status that this node wrote after <see cref="RequestAcknowledgement"/>.</summary>
     public bool IsAcknowledged { get; private set; }
@@ -47,24 +47,24 @@ internal sealed class Stability(ReportingOptions options)
     /// <summary>Starts rounds at once. A reporter that is two rounds further has received this node's next round.</summary>
     public void RequestAcknowledgement() => _acknowledgingRound = Round + 2;
 
-    public bool Covers(MonotonicTime time) => time <= Time;
+    public bool IsStableThrough(MonotonicTime time) => time <= Time;
 
     /// <summary>
     /// Keeps barriers running until every wait for stable time that begins now has ended. An idle cluster runs no barriers.
     /// </summary>
-    public void KeepBarriersRunning(MonotonicTime now) => _neededUntil = now + options.StableWindow;
+    public void KeepAdvancing(MonotonicTime now) => _neededUntil = now + options.StabilityWait;
 
     public void Advance(ulong view, IReadOnlyList<ReporterStatus> listed, MonotonicTime now)
     {
         if (view != View)
         {
             (View, _barrier, _nextAt) = (view, null, now);
-            KeepBarriersRunning(now);
+            KeepAdvancing(now);
         }
 
         // Nodes of release 0.2.0 count no rounds, so a longer margin replaces their part in the barrier.
         var peers = listed.Where(other => other.Round is not null).ToList();
-        var margin = peers.Count < listed.Count ? options.SettleTime : options.LagMax;
+        var margin = peers.Count < listed.Count ? options.SettleTime : options.ReplicationLagMax;
         var (lowest, highest) = (peers.Min(other => other.Round) ?? long.MaxValue, peers.Max(other => other.Round) ?? 0);
         if (highest > Round + 1)
             (Round, _barrier) = (highest, null);
@@ -86,7 +86,7 @@ internal sealed class Stability(ReportingOptions options)
                     break;
 
                 _barrier = (now, Round + RoundsPerBarrier);
-                _nextAt = now + (options.LagMax * Math.Max(1, (peers.Count + 1) / ReportersPerInterval));
+                _nextAt = now + (options.ReplicationLagMax * Math.Max(1, (peers.Count + 1) / ReportersPerInterval));
             }
 
             Round++;

@@ -38,7 +38,7 @@ internal sealed class StandbyLog(ReportingOptions options)
             var lastTrusted = copies.Reporter.SuspectedSince ?? now;
             while (
                 copies.Queue.TryPeek(out var oldest)
-                && stability.Covers(oldest.AssignedAt + options.StableWindow)
+                && stability.IsStableThrough(oldest.AssignedAt + options.StabilityWait)
                 && lastTrusted - oldest.AssignedAt > options.SettleTime + behind
             )
             {

@@ -26,7 +26,7 @@ internal sealed class Takeover(
         var isBackdated = false;
         foreach (var (copy, seenAt, _) in copies)
         {
-            if (reporters.WitnessOf(copy, seenAt) is { } next)
+            if (reporters.FirstReporterSureToSee(copy, seenAt) is { } next)
             {
                 standby.Add(next, copy, seenAt, clock.Now);
                 continue;
@@ -40,12 +40,12 @@ internal sealed class Takeover(
             dispatch.BacklogOf(copy.Presence.Topic).Add(Inherit(copy, reporter, isHandedOver), since);
         }
 
-        copies.ForEach(copy => keys.Verify(copy.Event.Presence));
+        copies.ForEach(copy => keys.PlanCorrectionIfWrong(copy.Event.Presence));
         return discardedUpTo is not { } discarded
             || (
                 discarded < undeliveredSince
-                && !(discarded + options.LagMax >= reporter.Stopping?.Since)
-                && (isHandedOver || stability.Covers(discarded))
+                && !(discarded + options.ReplicationLagMax >= reporter.Stopping?.Since)
+                && (isHandedOver || stability.IsStableThrough(discarded))
             );
     }
 
@@ -57,9 +57,9 @@ internal sealed class Takeover(
             if (!copy.ChangesKey)
                 return copy;
 
-            var isFresh = copy.IsInferred || keys.Contains(copy.Presence);
-            keys.Report(copy, isFresh, isContested: false);
-            return isFresh ? dispatch.WithFreshId(copy) : copy;
+            var usesUniqueId = copy.IsInferredLeave || keys.Contains(copy.Presence);
+            keys.Report(copy, usesUniqueId, mayOthersReport: false);
+            return usesUniqueId ? dispatch.WithUniqueId(copy) : copy;
         }
 
         // The reporter had no backlog, so if the receiver lacks this event, the event is only moments old. Give it the current time, so

@@ -26,7 +26,7 @@ internal sealed class UnstableReports(ReportingClock clock)
     public string Encode(Stability stability)
     {
         SortedDictionary<ulong, ReportFingerprint> last = [];
-        foreach (var (report, _, _) in _reports.Where(entry => !stability.Covers(entry.AddedAt)).OrderBy(entry => entry.At))
+        foreach (var (report, _, _) in _reports.Where(entry => !stability.IsStableThrough(entry.AddedAt)).OrderBy(entry => entry.At))
             last[report.Key] = report;
         return ReportFingerprint.Encode([.. last.Values]);
     }

@@ -111,7 +111,7 @@ public sealed class TopologyCore
                 RemoveMember(old, now, effects);
                 _members.Add(record.Node);
                 break;
-            case MembershipEffect.RootDiffers(var node) when _isRunning && _members.Contains(node):
+            case MembershipEffect.StateHashDiffers(var node) when _isRunning && _members.Contains(node):
                 // Both nodes are idle, yet their states differ. The overlay may have no path between them.
                 Dispatch(new OverlayInput.JoinVia(node), now, effects);
                 break;

@@ -48,11 +48,11 @@ internal sealed class ContextChecker : Checker
         }
     }
 
-    private void RecordVersion(SimulatedNode node, IEnumerable<Dots> written)
+    private void RecordVersion(SimulatedNode node, IEnumerable<ReplicaChanges> written)
     {
-        foreach (var dots in written.Where(dots => dots.Replica.Node.Incarnation.ProcessId == node.ProcessId))
+        foreach (var changes in written.Where(changes => changes.Replica.Node.Incarnation.ProcessId == node.ProcessId))
         {
-            RecordVersion(dots.Replica, dots.AsOf);
+            RecordVersion(changes.Replica, changes.AsOf);
         }
     }
 

@@ -41,15 +41,15 @@ internal sealed class MessageChecker : Checker
 
     public override void GossipSent(SimulatedNode node, NodeId to, GossipMessage message)
     {
-        var limit = DotsBytesMax(node);
+        var limit = ChangesBytesMax(node);
         switch (message)
         {
             case GossipMessage.Push push:
-                Require(DotsSize.Of(push.Dots), limit, push);
+                Require(ChangesSize.Of(push.Changes), limit, push);
                 Push(node, to, push);
                 break;
-            case GossipMessage.PullReply { Dots: { } dots } reply:
-                Require(DotsSize.Of(dots), limit, reply);
+            case GossipMessage.PullReply { Changes: { } changes } reply:
+                Require(ChangesSize.Of(changes), limit, reply);
                 break;
             default:
                 RequireShort(node, MessageSize.Of(node.StartedAs, message), message);
@@ -90,7 +90,7 @@ internal sealed class MessageChecker : Checker
             switch (node.Cluster.Payloads.Get(gossip.Payload))
             {
                 case GossipEnvelope { Message: GossipMessage.Push push }:
-                    Require(DotsSize.Of(push.Dots), DotsBytesMax(node), push);
+                    Require(ChangesSize.Of(push.Changes), ChangesBytesMax(node), push);
                     break;
                 case MembershipEnvelope envelope:
                     RequireShort(node, MessageSize.Of(envelope.From.Address, envelope.Message), envelope.Message);
@@ -99,7 +99,7 @@ internal sealed class MessageChecker : Checker
         }
     }
 
-    private static int DotsBytesMax(SimulatedNode node) => node.Options.Replication.Set.MessageBytesMax + EnvelopeBytesMax;
+    private static int ChangesBytesMax(SimulatedNode node) => node.Options.Replication.Set.MessageBytesMax + EnvelopeBytesMax;
 
     private void Push(SimulatedNode node, NodeId to, GossipMessage.Push push)
     {
@@ -109,7 +109,7 @@ internal sealed class MessageChecker : Checker
         }
 
         // A single push may exceed a small window, but only if no other push is unacknowledged.
-        sent.Enqueue((push.Number, DotsSize.Of(push.Dots)));
+        sent.Enqueue((push.Number, ChangesSize.Of(push.Changes)));
         var bytes = sent.Sum(unacknowledged => unacknowledged.Bytes);
         if (sent.Count > 1 && bytes > node.Options.Gossip.PushBytesMax)
         {

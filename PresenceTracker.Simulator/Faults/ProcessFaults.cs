@@ -194,7 +194,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
             if (!node.IsAlive || !rival.IsAlive)
                 return;
 
-            node.Tell(Part.Monitor, new MembershipInput.Supplanted());
+            node.Tell(Part.Monitor, new MembershipInput.AddressTakenOver());
             ReportQuarantine(node, rival);
         });
 

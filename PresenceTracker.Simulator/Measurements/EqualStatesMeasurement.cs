@@ -61,7 +61,7 @@ internal sealed class EqualStatesMeasurement()
         cluster.Sent.Clear();
         foreach (var (slot, node) in cluster.Nodes.Index())
         {
-            node.Tell(Part.Coordinator, new MembershipEffect.RootDiffers(cluster.Nodes[(slot + 1) % nodes].StartedAs));
+            node.Tell(Part.Coordinator, new MembershipEffect.StateHashDiffers(cluster.Nodes[(slot + 1) % nodes].StartedAs));
         }
 
         cluster.Advance(Duration);

@@ -87,7 +87,7 @@ internal sealed class GossipMeshNode : VirtualPart
             case GossipEffect.SendMessage(var to, var message):
                 _mesh.Send(this, to, message);
                 break;
-            case ReplicationEffect.PublishContext(var replica, _):
+            case ReplicationEffect.PublishProgress(var replica, _):
                 _mesh.ContextShown(replica);
                 break;
         }

@@ -118,8 +118,8 @@ internal sealed class MeasuredGossip : Checker
     public override void GossipReceiving(SimulatedNode node, GossipInput input) =>
         DotsReceived += input switch
         {
-            GossipInput.MessageReceived(_, GossipMessage.Push push) => push.Dots.Entries.Length,
-            GossipInput.MessageReceived(_, GossipMessage.PullReply { Dots: { } dots }) => dots.Entries.Length,
+            GossipInput.MessageReceived(_, GossipMessage.Push push) => push.Changes.Entries.Length,
+            GossipInput.MessageReceived(_, GossipMessage.PullReply { Changes: { } changes }) => changes.Entries.Length,
             _ => 0,
         };
 
@@ -130,7 +130,7 @@ internal sealed class MeasuredGossip : Checker
             && _cluster.Payloads.Get(gossip.Payload) is GossipEnvelope { Message: GossipMessage.Push push }
         )
         {
-            DotsReceived += push.Dots.Entries.Length;
+            DotsReceived += push.Changes.Entries.Length;
         }
     }
 

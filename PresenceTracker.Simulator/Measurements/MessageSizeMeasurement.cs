@@ -37,7 +37,7 @@ internal sealed class MessageSizeMeasurement()
 
         progress("a million presences are tracked");
         var pulled = Pulled(set);
-        var pushed = set.OwnOperationsAfter(0).Select(dots => SizeOf(new GossipMessage.Push(ulong.MaxValue, dots))).ToList();
+        var pushed = set.OwnOperationsAfter(0).Select(changes => SizeOf(new GossipMessage.Push(ulong.MaxValue, changes))).ToList();
         progress("all of them are pulled and pushed");
         var digests = Digests();
         return new MeasurementReport([
@@ -53,7 +53,7 @@ internal sealed class MessageSizeMeasurement()
     private static List<int> Pulled(PresenceSet set)
     {
         var sizes = new List<int>();
-        for (var position = new PullPosition(0, 0, 0); position.CoveredTo < set.Context; )
+        for (var position = new PullPosition(0, 0, 0); position.SnapshotReceivedTo < set.Context; )
         {
             // With a context of 0, the requester is further behind than the log covers, so it receives chunks.
             var part = set.Serve(set.Self, position, partsMax: 1)[0];

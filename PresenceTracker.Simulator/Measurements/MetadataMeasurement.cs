@@ -107,7 +107,7 @@ internal sealed class MetadataMeasurement()
             cluster
                 .Nodes.Select(node => node.Shards[0].Core)
                 .Select(core =>
-                    $"{core.Replicas.Count()} / {core.Replicas.Count(replica => core.PositionOf(replica)!.Value.CoveredTo != 0)}"
+                    $"{core.Replicas.Count()} / {core.Replicas.Count(replica => core.PositionOf(replica)!.Value.SnapshotReceivedTo != 0)}"
                 )
         );
 }

@@ -26,7 +26,7 @@ internal static class MessageSize
         NodeBytes(sender)
         + message switch
         {
-            GossipMessage.Push push => NumberBytes + DotsSize.Of(push.Dots),
+            GossipMessage.Push push => NumberBytes + ChangesSize.Of(push.Changes),
             GossipMessage.PushAck => NumberBytes,
             GossipMessage.DigestRoot => HashBytes + 1 + NumberBytes + (2 * FlagBytes),
             GossipMessage.DigestEqual equal => (3 * FlagBytes) + (equal.Root == 0 ? 0 : HashBytes + 1),
@@ -38,7 +38,7 @@ internal static class MessageSize
             GossipMessage.Pull pull => (4 * NumberBytes) + ReplicaBytes(pull.Replica),
             GossipMessage.PullReply reply => NumberBytes
                 + FlagBytes
-                + (reply.Dots is { } dots ? DotsSize.Of(dots) : ReplicaBytes(reply.Replica)),
+                + (reply.Changes is { } changes ? ChangesSize.Of(changes) : ReplicaBytes(reply.Replica)),
             _ => throw new InvalidOperationException($"No size is defined for the message {message.GetType().Name}."),
         };
 

@@ -25,12 +25,12 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
     public override Envelope Copy() =>
         Message switch
         {
-            GossipMessage.Push push => this with { Message = push with { Dots = Copy(push.Dots) } },
-            GossipMessage.PullReply { Dots: { } dots } reply => this with { Message = reply with { Dots = Copy(dots) } },
+            GossipMessage.Push push => this with { Message = push with { Changes = Copy(push.Changes) } },
+            GossipMessage.PullReply { Changes: { } changes } reply => this with { Message = reply with { Changes = Copy(changes) } },
             _ => this,
         };
 
-    private static Dots Copy(Dots dots) => dots with { Entries = [.. dots.Entries.Select(Copy)] };
+    private static ReplicaChanges Copy(ReplicaChanges changes) => changes with { Entries = [.. changes.Entries.Select(Copy)] };
 
     private static Presence Copy(Presence entry) =>
         new(entry.Replica, entry.Dot, entry.Id, entry.Ref, entry.Meta, entry.LeaveGrace, entry.Term)

@@ -31,9 +31,9 @@ internal sealed class PublishedView
         _version = batch.Version;
     }
 
-    public void PublishContext(ReplicaId replica, ulong context) => _contexts[replica] = context;
+    public void PublishProgress(ReplicaId replica, ulong context) => _contexts[replica] = context;
 
-    public void ForgetContext(ReplicaId replica) => _contexts.Remove(replica);
+    public void ForgetProgress(ReplicaId replica) => _contexts.Remove(replica);
 
     private static void Apply(ImmutableArray<TopicDiff> diffs, SortedDictionary<string, TopicView> topics)
     {

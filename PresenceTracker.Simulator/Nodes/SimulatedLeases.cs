@@ -18,16 +18,16 @@ internal sealed class SimulatedLeases(SimulatedNode node) : SimulatedPart(node, 
             case OwnersDisconnected(var call):
                 Node.Cluster.Check(checker => checker.OwnersDisconnected(Node, call.Ids));
                 break;
-            case LeaseEffect.Settle(_, var outcome, _):
+            case LeaseEffect.RequestCompleted(_, var outcome, _):
                 Node.Cluster.Coverage.Add($"lease request: {outcome}");
                 break;
-            case LeaseEffect.ReportEndsForgotten:
+            case LeaseEffect.ReportLeaseEndsDropped:
                 Node.Cluster.Coverage.Add("ends of leases forgotten");
                 break;
             case LeaseEffect.ReportViolation(var violation, _):
                 Node.Cluster.Coverage.Add($"violation {violation}");
                 break;
-            case CallsUnserved:
+            case HolderRequestFailed:
                 Node.Cluster.Coverage.Add("lease request lost in a crash");
                 break;
             default:

@@ -65,8 +65,8 @@ internal sealed class SimulatedOverlay : SimulatedPart
 
     private ImmutableArray<byte> Encode(object message)
     {
-        Envelope envelope = message is Dots dots
-            ? new GossipEnvelope(Node, Self, new GossipMessage.Push(0, dots))
+        Envelope envelope = message is ReplicaChanges changes
+            ? new GossipEnvelope(Node, Self, new GossipMessage.Push(0, changes))
             : new MembershipEnvelope(Node, (MembershipMessage.Announcement)message);
         Node.Cluster.Coverage.Add($"broadcast to {envelope.To}");
         return Node.Cluster.Payloads.Put(envelope);
@@ -76,6 +76,6 @@ internal sealed class SimulatedOverlay : SimulatedPart
     {
         var payload = Node.Cluster.Payloads.Get(deliver.Payload);
         Node.Cluster.Check(checker => checker.BroadcastDelivered(Node, payload));
-        return payload is GossipEnvelope { Message: GossipMessage.Push push } ? push.Dots : payload;
+        return payload is GossipEnvelope { Message: GossipMessage.Push push } ? push.Changes : payload;
     }
 }

@@ -61,7 +61,7 @@ internal sealed class SimulatedShard : SimulatedPart
     {
         if (message is GossipInput input)
             Node.Cluster.Check(checker => checker.ShardReported(Node, _shard, input));
-        if (message is LeaseInput.RepeatEnds)
+        if (message is LeaseInput.ResendLeaseEnds)
             Node.Cluster.Coverage.Add("ends of leases repeated");
         base.Tell(part, message);
     }
@@ -73,16 +73,16 @@ internal sealed class SimulatedShard : SimulatedPart
             case ReplicationEffect.Publish(var batch):
                 Publish(batch);
                 break;
-            case ReplicationEffect.PublishContext(var replica, var context):
-                View.PublishContext(replica, context);
+            case ReplicationEffect.PublishProgress(var replica, var context):
+                View.PublishProgress(replica, context);
                 break;
-            case ReplicationEffect.ForgetContext(var replica):
-                View.ForgetContext(replica);
+            case ReplicationEffect.ForgetProgress(var replica):
+                View.ForgetProgress(replica);
                 break;
-            case ReplicationEffect.ReportEndsForgotten:
+            case ReplicationEffect.ReportLeaseEndsDropped:
                 Node.Cluster.Coverage.Add("ends of leases forgotten");
                 break;
-            case ReplicationEffect.ReportDots(var verdict, _):
+            case ReplicationEffect.ReportApplyVerdict(var verdict, _):
                 Node.Cluster.Coverage.Add($"dots {verdict}");
                 break;
             case SubscribeRequest { Subscriber: var subscriber }:
@@ -137,11 +137,11 @@ internal sealed class SimulatedShard : SimulatedPart
         var coverage = Node.Cluster.Coverage;
         switch (message)
         {
-            case GossipEffect.DeliverDots { Dots: var dots }:
-                coverage.Add(dots.IsDelta ? "delta delivered" : "chunk delivered");
-                if (!dots.IsDelta && Node.Options.Faults.Contains(FaultKind.SmallLog))
+            case GossipEffect.DeliverChanges { Changes: var changes }:
+                coverage.Add(changes.IsDelta ? "delta delivered" : "chunk delivered");
+                if (!changes.IsDelta && Node.Options.Faults.Contains(FaultKind.SmallLog))
                     coverage.Add(FaultKind.SmallLog);
-                if (dots.To < dots.Horizon && Node.Options.Faults.Contains(FaultKind.SmallMessages))
+                if (changes.To < changes.LatestVersion && Node.Options.Faults.Contains(FaultKind.SmallMessages))
                     coverage.Add(FaultKind.SmallMessages);
                 break;
             case GossipEffect:
@@ -196,7 +196,7 @@ internal sealed class SimulatedShard : SimulatedPart
         {
             switch (effect)
             {
-                case ReplicationEffect.OwnEnded(var id):
+                case ReplicationEffect.EndedAutomatically(var id):
                     Node.Cluster.Check(checker => checker.Yielded(Node, id));
                     Node.Cluster.Truth.Ended(Node, id);
                     break;

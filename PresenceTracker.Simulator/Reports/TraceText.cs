@@ -50,9 +50,9 @@ internal static class TraceText
     private static string Of(GossipMessage message) =>
         message switch
         {
-            GossipMessage.Push push => $"Push {push.Number} {push.Dots}",
+            GossipMessage.Push push => $"Push {push.Number} {push.Changes}",
             GossipMessage.PullReply reply =>
-                $"PullReply {reply.Token} {(reply.Dots is { } dots ? dots.ToString() : $"nothing of {reply.Replica}")}{(reply.Last ? ", last" : "")}",
+                $"PullReply {reply.Token} {(reply.Changes is { } changes ? changes.ToString() : $"nothing of {reply.Replica}")}{(reply.Last ? ", last" : "")}",
             GossipMessage.DigestContexts contexts =>
                 $"DigestContexts {string.Join(", ", contexts.Contexts.Select(context => $"{context.Replica}:{context.Context}"))}, "
                     + $"reply {contexts.Reply} {contexts.Question}, answer to {contexts.AnswerTo}, synced {contexts.Synced}",

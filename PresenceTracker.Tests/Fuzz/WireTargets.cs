@@ -119,7 +119,7 @@ internal sealed class WireTargets : IDisposable
         while (payloads.Count < MessagesPerKind)
         {
             if (WireGen.Gossip.Generate(random, null, out _).Message is GossipMessage.Push push)
-                payloads.Add([.. PayloadCodec.Encode(push.Dots, Origin)]);
+                payloads.Add([.. PayloadCodec.Encode(push.Changes, Origin)]);
 
             if (WireGen.Membership.Generate(random, null, out _).Message is MembershipMessage.Announcement announcement)
                 payloads.Add([.. PayloadCodec.Encode(announcement, Origin)]);

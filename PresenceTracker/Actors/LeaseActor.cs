@@ -57,16 +57,16 @@ internal sealed class LeaseActor : PartActor
                 // Use the thread pool, because the handlers that close the connections may be slow.
                 ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, call, preferLocal: false);
                 break;
-            case LeaseEffect.Settle settle:
+            case LeaseEffect.RequestCompleted settle:
                 Runtime.Metrics.LeaseForwarded(settle.Outcome);
                 break;
-            case LeaseEffect.ReportEndsForgotten(var count):
+            case LeaseEffect.ReportLeaseEndsDropped(var count):
                 Runtime.Metrics.LeaseEndsForgotten(count);
                 break;
             case LeaseEffect.ReportViolation(var violation, var from):
                 Runtime.Metrics.LeaseViolated(violation, from);
                 break;
-            case CallsUnserved(var from, var count, var fault):
+            case HolderRequestFailed(var from, var count, var fault):
                 _log.PeerRequestFailed(from, count, fault.ToException()?.Message);
                 break;
             default:

@@ -77,8 +77,8 @@ internal sealed class OverlayActor : PartActor
     }
 
     private ImmutableArray<byte> Encode(object payload) =>
-        payload is Dots dots
-            ? PayloadCodec.Encode(dots, _part.Core.Self)
+        payload is ReplicaChanges changes
+            ? PayloadCodec.Encode(changes, _part.Core.Self)
             : PayloadCodec.Encode((MembershipMessage.Announcement)payload, _part.Core.Self);
 
     private object? Decode(TopologyEffect.Deliver deliver)

@@ -132,7 +132,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 OnDisassociated(((AssociationEvent)message).RemoteAddress);
                 break;
             case ThisActorSystemQuarantinedEvent:
-                Handle(new MembershipInput.Supplanted());
+                Handle(new MembershipInput.AddressTakenOver());
                 break;
             case Discovered found:
                 _discovered = found with { Addresses = _seeds.SetDiscovered(found.Addresses) };

@@ -67,17 +67,17 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
                 var keys = Runtime.ViewPairs[shard].Publish(batch);
                 Tell(Part.Publisher, new PublisherMessages.ShardBatch(shard, batch, keys));
                 break;
-            case ReplicationEffect.PublishContext(var replica, var context):
-                _view.PublishContext(replica, context);
+            case ReplicationEffect.PublishProgress(var replica, var context):
+                _view.PublishProgress(replica, context);
                 break;
-            case ReplicationEffect.ForgetContext(var replica):
-                _view.ForgetContext(replica);
+            case ReplicationEffect.ForgetProgress(var replica):
+                _view.ForgetProgress(replica);
                 break;
-            case ReplicationEffect.ReportEndsForgotten(var count):
+            case ReplicationEffect.ReportLeaseEndsDropped(var count):
                 Runtime.Metrics.LeaseEndsForgotten(count);
                 break;
-            case ReplicationEffect.ReportDots(var verdict, var entryCount):
-                Runtime.Metrics.DotsDelivered(verdict, entryCount);
+            case ReplicationEffect.ReportApplyVerdict(var verdict, var entryCount):
+                Runtime.Metrics.ChangesDelivered(verdict, entryCount);
                 break;
             case SubscribeCall(var subscription):
                 Tell(Part.Publisher, new PublisherMessages.Subscribed(subscription, _view.Topic(subscription.Topic)));

@@ -155,7 +155,7 @@ internal sealed class PresenceMetrics : IDisposable
 
     public void OverlayViolated(string violation, NodeId from) => _violations.Add(1, _node, Tag("kind", violation), Peer(from));
 
-    public void DotsDelivered(ApplyVerdict verdict, int entryCount)
+    public void ChangesDelivered(ApplyVerdict verdict, int entryCount)
     {
         _dots.Add(1, _node, Tag("verdict", verdict.ToString()));
         _entries.Add(entryCount, _node);

@@ -93,7 +93,7 @@ internal sealed class MessageExchange
     public async Task DrainAsync()
     {
         // The core has its own deadline, but the actor system's clock may be one that a test has stopped.
-        var timeout = Options.DrainWaitMax + (2 * Options.Beat);
+        var timeout = Options.DrainWaitMax + (2 * Options.TickInterval);
         Task drained = TellAsync(answer => new DeliveryCommand.Drain(answer)).WaitAsync(timeout);
         await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

@@ -84,9 +84,9 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     /// <summary>How many presences of the node at that address are listed.</summary>
     public int PresencesOf(string address) => _presencesOfNode.GetValueOrDefault(address);
 
-    public void PublishContext(ReplicaId replica, ulong context) => _contexts[replica] = context;
+    public void PublishProgress(ReplicaId replica, ulong context) => _contexts[replica] = context;
 
-    public void ForgetContext(ReplicaId replica) => _contexts.TryRemove(replica, out _);
+    public void ForgetProgress(ReplicaId replica) => _contexts.TryRemove(replica, out _);
 
     private void Publish(TopicDiff diff)
     {

@@ -16,8 +16,8 @@ internal static class GossipCodec
             {
                 From = from,
                 Number = push.Number,
-                Replica = NamesCodec.Encode(push.Dots.Replica, envelope.From),
-                Dots = DotsCodec.Encode(push.Dots, envelope.TakesBrief),
+                Replica = NamesCodec.Encode(push.Changes.Replica, envelope.From),
+                Dots = ChangesCodec.Encode(push.Changes, envelope.TakesBrief),
             },
             PushAck ack => new Schema.PushAck { From = from, Number = ack.Number },
             DigestRoot root => new Schema.DigestRoot
@@ -44,8 +44,8 @@ internal static class GossipCodec
                 Token = pull.Token,
                 Replica = NamesCodec.Encode(pull.Replica, envelope.From),
                 Context = pull.Position.Context,
-                CoveredTo = pull.Position.CoveredTo,
-                CoveredAsOf = pull.Position.CoveredAsOf,
+                CoveredTo = pull.Position.SnapshotReceivedTo,
+                CoveredAsOf = pull.Position.SnapshotVersion,
             },
             PullReply reply => Encode(reply, from, envelope),
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
@@ -61,7 +61,7 @@ internal static class GossipCodec
         }
 
         var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.Push.ReplicaFieldNumber, "a push", "replica"), from);
-        return new GossipEnvelope(from, new Push(number, DotsCodec.Decode(fields.Bytes(Schema.Push.DotsFieldNumber), replica)));
+        return new GossipEnvelope(from, new Push(number, ChangesCodec.Decode(fields.Bytes(Schema.Push.DotsFieldNumber), replica)));
     }
 
     public static GossipEnvelope DecodePushAck(in FieldIndex fields, NodeId from) =>
@@ -104,12 +104,12 @@ internal static class GossipCodec
     public static GossipEnvelope DecodePullReply(in FieldIndex fields, NodeId from)
     {
         var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.PullReply.ReplicaFieldNumber, "the answer to a pull", "replica"), from);
-        var dots = fields.Has(Schema.PullReply.DotsFieldNumber)
-            ? DotsCodec.Decode(fields.Bytes(Schema.PullReply.DotsFieldNumber), replica)
+        var changes = fields.Has(Schema.PullReply.DotsFieldNumber)
+            ? ChangesCodec.Decode(fields.Bytes(Schema.PullReply.DotsFieldNumber), replica)
             : null;
         return new GossipEnvelope(
             from,
-            new PullReply(fields.Number(Schema.PullReply.TokenFieldNumber), replica, dots, fields.Flag(Schema.PullReply.LastFieldNumber))
+            new PullReply(fields.Number(Schema.PullReply.TokenFieldNumber), replica, changes, fields.Flag(Schema.PullReply.LastFieldNumber))
         );
     }
 
@@ -133,9 +133,9 @@ internal static class GossipCodec
             Replica = NamesCodec.Encode(reply.Replica, envelope.From),
             Last = reply.Last,
         };
-        if (reply.Dots is { } dots)
+        if (reply.Changes is { } changes)
         {
-            encoded.Dots = DotsCodec.Encode(dots, envelope.TakesBrief);
+            encoded.Dots = ChangesCodec.Encode(changes, envelope.TakesBrief);
         }
 
         return encoded;

@@ -101,7 +101,7 @@ internal static class LeaseCodec
             "the duration of a lease in ms"
         );
         var meta = fields.Has(Schema.LeaseCall.MetaFieldNumber)
-            ? DotsCodec.DecodeMeta(fields.Bytes(Schema.LeaseCall.MetaFieldNumber))
+            ? ChangesCodec.DecodeMeta(fields.Bytes(Schema.LeaseCall.MetaFieldNumber))
             : null;
         var isUpdate = fields.Flag(Schema.LeaseCall.UpdateOnlyFieldNumber);
 

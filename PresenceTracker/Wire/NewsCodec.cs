@@ -79,7 +79,7 @@ internal static class NewsCodec
     {
         var replica = NamesCodec.Encode(presence.Replica, previousNode);
         previousNode = presence.Node;
-        return new Schema.Listed { Replica = replica, Entry = DotsCodec.Encode(presence, presence.Dot) };
+        return new Schema.Listed { Replica = replica, Entry = ChangesCodec.Encode(presence, presence.Dot) };
     }
 
     private static ImmutableArray<PresenceEvent> DecodeEvents(in FieldIndex fields, int field)
@@ -114,6 +114,6 @@ internal static class NewsCodec
         var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.Listed.ReplicaFieldNumber, "a presence", "replica"), previousNode);
         previousNode = replica.Node;
         var (dot, since) = (0UL, (uint?)null);
-        return DotsCodec.DecodeEntry(fields.Bytes(Schema.Listed.EntryFieldNumber), replica, ulong.MaxValue, ref dot, ref since);
+        return ChangesCodec.DecodeEntry(fields.Bytes(Schema.Listed.EntryFieldNumber), replica, ulong.MaxValue, ref dot, ref since);
     }
 }

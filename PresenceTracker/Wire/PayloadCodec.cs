@@ -8,16 +8,20 @@ namespace PresenceTracker.Wire;
 internal static class PayloadCodec
 {
     /// <param name="origin">The node that starts the broadcast.</param>
-    public static ImmutableArray<byte> Encode(Dots dots, NodeId origin) =>
+    public static ImmutableArray<byte> Encode(ReplicaChanges changes, NodeId origin) =>
         Encode(
-            new Schema.BroadcastPayload { Replica = NamesCodec.Encode(dots.Replica, origin), Dots = DotsCodec.Encode(dots, isBrief: false) }
+            new Schema.BroadcastPayload
+            {
+                Replica = NamesCodec.Encode(changes.Replica, origin),
+                Dots = ChangesCodec.Encode(changes, isBrief: false),
+            }
         );
 
     /// <param name="origin">The node that starts the broadcast, which is also the announcement's sender.</param>
     public static ImmutableArray<byte> Encode(MembershipMessage.Announcement announcement, NodeId origin) =>
         Encode(new Schema.BroadcastPayload { Announcement = ProbeCodec.Encode(announcement, origin.Address).ToByteString() });
 
-    /// <returns>A <see cref="Dots"/>, or a <see cref="MembershipEnvelope"/> of the origin.</returns>
+    /// <returns>A <see cref="ReplicaChanges"/>, or a <see cref="MembershipEnvelope"/> of the origin.</returns>
     /// <exception cref="WireFormatException">The payload is malformed.</exception>
     public static object Decode(ImmutableArray<byte> payload, NodeId origin)
     {
@@ -28,7 +32,7 @@ internal static class PayloadCodec
                 fields.Bytes(Schema.BroadcastPayload.ReplicaFieldNumber, "a broadcast of dots", "replica"),
                 origin
             );
-            return DotsCodec.Decode(fields.Bytes(Schema.BroadcastPayload.DotsFieldNumber), replica);
+            return ChangesCodec.Decode(fields.Bytes(Schema.BroadcastPayload.DotsFieldNumber), replica);
         }
 
         if (!fields.Has(Schema.BroadcastPayload.AnnouncementFieldNumber))

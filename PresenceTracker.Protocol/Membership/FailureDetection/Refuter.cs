@@ -9,8 +9,8 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// </remarks>
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, PeerContacts contacts)
 {
-    private MonotonicTime? _supplantedAt;
-    private MonotonicTime _lastSupplantedAt;
+    private MonotonicTime? _firstTakeoverReportAt;
+    private MonotonicTime _lastTakeoverReportAt;
     private MonotonicTime _lastMessageAt;
 
     /// <summary>
@@ -74,27 +74,28 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     /// Records that a peer's transport has replaced this node with another process at the same address. Raising the counter would not
     /// help, because our messages no longer reach that peer.
     /// </summary>
-    public void OnSupplanted(MembershipStep step) => (_supplantedAt, _lastSupplantedAt) = (_supplantedAt ?? step.Now, step.Now);
+    public void OnAddressTakenOver(MembershipStep step) =>
+        (_firstTakeoverReportAt, _lastTakeoverReportAt) = (_firstTakeoverReportAt ?? step.Now, step.Now);
 
     /// <summary>
     /// Runs with every contact attempt. Stops this node if the transport has reported another process at its address, and all members have
     /// since been silent for the given time. The report alone proves nothing, because any process can claim our address.
     /// </summary>
-    public void StopIfSupplanted(TimeSpan silenceMax, MembershipStep step)
+    public void StopIfAddressTakenOver(TimeSpan silenceMax, MembershipStep step)
     {
-        if (_supplantedAt is not { } supplantedAt || state.Members.Count == 0)
+        if (_firstTakeoverReportAt is not { } firstReportAt || state.Members.Count == 0)
             return;
 
         // A running peer repeats the report at each attempt to reach it. If the reports have ceased, the members are silent because they
         // have failed, and this node may be the last one left.
-        var silentSince = _lastMessageAt > supplantedAt ? _lastMessageAt : supplantedAt;
-        if (step.Now - silentSince >= silenceMax && _lastSupplantedAt - silentSince >= silenceMax / 2)
+        var silentSince = _lastMessageAt > firstReportAt ? _lastMessageAt : firstReportAt;
+        if (step.Now - silentSince >= silenceMax && _lastTakeoverReportAt - silentSince >= silenceMax / 2)
         {
             StopForAddressConflict(step);
         }
-        else if (_lastMessageAt - supplantedAt >= silenceMax)
+        else if (_lastMessageAt - firstReportAt >= silenceMax)
         {
-            _supplantedAt = null;
+            _firstTakeoverReportAt = null;
         }
     }
 

@@ -58,7 +58,7 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     /// <summary>
     /// Extends the suspicion by a pause of this node, and long enough for this node to handle the messages that arrived meanwhile.
     /// </summary>
-    public void Shift(TimeSpan pause, MonotonicTime notBefore)
+    public void DiscountPause(TimeSpan pause, MonotonicTime notBefore)
     {
         _since += pause;
         _notBefore = notBefore;

@@ -24,9 +24,9 @@ public sealed class ForeignTopicTests() : VirtualTimeTest($"presence.shards = {S
         Assert.Equal([Room], Tracker.TopicsOf("alice"));
     }
 
-    private static GossipEffect.DeliverDots Presence(ReplicaId replica) =>
+    private static GossipEffect.DeliverChanges Presence(ReplicaId replica) =>
         new(
-            new Dots(
+            new ReplicaChanges(
                 replica,
                 0,
                 1,

@@ -58,7 +58,7 @@ public sealed class ShardActorTests : VirtualClockTest
     [Fact]
     public async Task A_push_that_crashed_the_shard_counts_as_handled()
     {
-        _shard.Tell(new GossipEffect.DeliverDots(null!, Peer, PushNumber: 7));
+        _shard.Tell(new GossipEffect.DeliverChanges(null!, Peer, PushNumber: 7));
         await IntroduceAsync();
 
         Assert.Contains(new GossipInput.PushHandled(Peer, 7), _heartbeat.Take<GossipInput>());
@@ -193,7 +193,7 @@ public sealed class ShardActorTests : VirtualClockTest
     {
         var replica = new ReplicaId(Peer, 0, 0);
         var bob = new Presence(replica, 1, new PresenceId(Room, "bob", "connection:c2"), "bob's ref", Meta.Empty, TimeSpan.Zero);
-        _shard.Tell(new GossipEffect.DeliverDots(new Dots(replica, 0, 1, 1, 1, [bob], []), Peer, PushNumber: 1));
+        _shard.Tell(new GossipEffect.DeliverChanges(new ReplicaChanges(replica, 0, 1, 1, 1, [bob], []), Peer, PushNumber: 1));
     }
 
     private void Replay(int epoch = 1) =>
@@ -218,7 +218,7 @@ public sealed class ShardActorTests : VirtualClockTest
             _shard.Tell(new MembershipEffect.NodeUp(node));
         }
 
-        _shard.Tell(new ReplicationInput.Introduced());
+        _shard.Tell(new ReplicationInput.LiveNodesSent());
         await SettleAsync();
     }
 

@@ -227,8 +227,8 @@ public sealed class ShardCrashTests : VirtualTimeTest
         var shard = Sys.ActorOf(ShardActor.PropsOf(runtime, identity));
         var queued = Crash.NewCompletion();
 
-        shard.Tell(new GossipEffect.DeliverDots(null!, from, 7));
-        shard.Tell(new GossipEffect.DeliverDots(null!, from, 0));
+        shard.Tell(new GossipEffect.DeliverChanges(null!, from, 7));
+        shard.Tell(new GossipEffect.DeliverChanges(null!, from, 0));
         shard.Tell(Crash.Command(queued));
 
         await Assert.ThrowsAsync<ShardUnavailableException>(() => queued.Task.InTime());

@@ -76,7 +76,7 @@ public sealed class SlowReaderTests
             now += TimeSpan.FromSeconds(0.25);
             Receive(10);
             core.Handle(new DeliveryInput.Handled(10), now, effects);
-            core.Handle(new DeliveryInput.Beat(), now, effects);
+            core.Handle(new DeliveryInput.Tick(), now, effects);
         }
 
         Assert.Equal(TimeSpan.FromSeconds(2), now - default(MonotonicTime));

@@ -46,10 +46,10 @@ public sealed class PresenceSerializerTests : IDisposable
             .ForAll(
                 envelope =>
                     Assert.Equal(
-                        DeepText.Of(((GossipMessage.Push)envelope.Message).Dots),
+                        DeepText.Of(((GossipMessage.Push)envelope.Message).Changes),
                         DeepText.Of(
                             PayloadCodec.Decode(
-                                PayloadCodec.Encode(((GossipMessage.Push)envelope.Message).Dots, envelope.From),
+                                PayloadCodec.Encode(((GossipMessage.Push)envelope.Message).Changes, envelope.From),
                                 envelope.From
                             )
                         )
@@ -144,7 +144,7 @@ public sealed class PresenceSerializerTests : IDisposable
         var presence = new Presence(new ReplicaId(Alpha, 3, 0), 1_000_001, id, new RefSource(0xA1).Next(), meta, TimeSpan.FromSeconds(3));
         var push = new GossipEnvelope(
             Alpha,
-            new GossipMessage.Push(1_000, new Dots(presence.Replica, 1_000_000, 1_000_001, 1_000_001, 1_000_001, [presence], []))
+            new GossipMessage.Push(1_000, new ReplicaChanges(presence.Replica, 1_000_000, 1_000_001, 1_000_001, 1_000_001, [presence], []))
         );
 
         var texts = 8 + 11 + 27 + meta.Utf8.Length;
@@ -189,9 +189,9 @@ public sealed class PresenceSerializerTests : IDisposable
     [Fact]
     public void A_change_is_encoded_once_for_all_peers()
     {
-        var dots = new Dots(new ReplicaId(Alpha, 3, 0), 1, 2, 2, 2, [], []);
-        var first = (PresenceTracker.Wire.Schema.Push)GossipCodec.Encode(new GossipEnvelope(Alpha, new GossipMessage.Push(1, dots)));
-        var second = (PresenceTracker.Wire.Schema.Push)GossipCodec.Encode(new GossipEnvelope(Alpha, new GossipMessage.Push(9, dots)));
+        var changes = new ReplicaChanges(new ReplicaId(Alpha, 3, 0), 1, 2, 2, 2, [], []);
+        var first = (PresenceTracker.Wire.Schema.Push)GossipCodec.Encode(new GossipEnvelope(Alpha, new GossipMessage.Push(1, changes)));
+        var second = (PresenceTracker.Wire.Schema.Push)GossipCodec.Encode(new GossipEnvelope(Alpha, new GossipMessage.Push(9, changes)));
 
         Assert.Same(first.Dots, second.Dots);
         Assert.NotEqual(first.ToByteString(), second.ToByteString());

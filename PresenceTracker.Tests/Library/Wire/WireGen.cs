@@ -383,8 +383,8 @@ internal static class WireGen
     {
         var replica = Gen.OneOf(AnyReplica, AnyReplica.Select(other => other with { Node = sender }));
         return Gen.OneOf(
-            Gen.Select(Number.Where(number => number > 0), replica.SelectMany(DotsOf))
-                .Select((number, dots) => (GossipMessage)new GossipMessage.Push(number, dots)),
+            Gen.Select(Number.Where(number => number > 0), replica.SelectMany(ChangesOf))
+                .Select((number, changes) => (GossipMessage)new GossipMessage.Push(number, changes)),
             Number.Select(number => (GossipMessage)new GossipMessage.PushAck(number)),
             Gen.Select(Number, Number, Gen.Bool)
                 .Select((root, last, synced) => (GossipMessage)new GossipMessage.DigestRoot(root, last, synced)),
@@ -394,13 +394,14 @@ internal static class WireGen
             ContextsOf(replica),
             Gen.Select(Number, replica, Number, Number, Number)
                 .Select(
-                    (token, subject, context, coveredTo, coveredAsOf) =>
-                        (GossipMessage)new GossipMessage.Pull(token, subject, new PullPosition(context, coveredTo, coveredAsOf))
+                    (token, subject, context, snapshotReceivedTo, snapshotVersion) =>
+                        (GossipMessage)
+                            new GossipMessage.Pull(token, subject, new PullPosition(context, snapshotReceivedTo, snapshotVersion))
                 ),
-            Gen.Select(Number, replica.SelectMany(DotsOf), Gen.Bool, Gen.Bool)
+            Gen.Select(Number, replica.SelectMany(ChangesOf), Gen.Bool, Gen.Bool)
                 .Select(
-                    (token, dots, hasValue, last) =>
-                        (GossipMessage)new GossipMessage.PullReply(token, dots.Replica, hasValue ? dots : null, last)
+                    (token, changes, hasValue, last) =>
+                        (GossipMessage)new GossipMessage.PullReply(token, changes.Replica, hasValue ? changes : null, last)
                 )
         );
     }
@@ -430,7 +431,7 @@ internal static class WireGen
                 tokens.Item2
             );
 
-    private static Gen<Dots> DotsOf(ReplicaId replica) =>
+    private static Gen<ReplicaChanges> ChangesOf(ReplicaId replica) =>
         from start in Gen.OneOf(Gen.ULong[0, 5], Gen.ULong[0, ulong.MaxValue / 2])
         from width in Gen.ULong[0, 60]
         from steps in Gen.ULong[0, 3]
@@ -450,12 +451,12 @@ internal static class WireGen
             Gen.Enum<RemovalCause>(),
             Text(WireLimits.RemovalTextBytesMax)
         ).Array[0, 6]
-        select DotsFrom(replica, (start, start + width), (isDelta ? 0 : steps, steps), entries, isDelta ? removals : null);
+        select ChangesFrom(replica, (start, start + width), (isDelta ? 0 : steps, steps), entries, isDelta ? removals : null);
 
-    private static Dots DotsFrom(
+    private static ReplicaChanges ChangesFrom(
         ReplicaId replica,
         (ulong From, ulong To) range,
-        (ulong AsOf, ulong Horizon) steps,
+        (ulong AsOf, ulong LatestVersion) steps,
         (ulong Step, string Topic, string Key, string Owner, string Ref, Meta Meta, (int Grace, int Term) Lease)[] entries,
         (ulong Step, ulong Distance, RemovalCause Cause, string Text)[]? removals
     )
@@ -485,12 +486,12 @@ internal static class WireGen
             }
         }
 
-        return new Dots(
+        return new ReplicaChanges(
             replica,
             range.From,
             range.To,
             range.To + steps.AsOf,
-            range.To + steps.AsOf + steps.Horizon,
+            range.To + steps.AsOf + steps.LatestVersion,
             live.DrainToImmutable(),
             removals is null ? default : removed.DrainToImmutable()
         );

@@ -39,7 +39,7 @@ public sealed class BansPartTests : IPartContext
     }
 
     void IPartContext.Tell(Part part, object message) =>
-        _ends.AddRange((message as LeaseInput.RepeatEnds)?.Ends.Select(end => end.At) ?? []);
+        _ends.AddRange((message as LeaseInput.ResendLeaseEnds)?.Ends.Select(end => end.At) ?? []);
 
     void IPartContext.Schedule(object message, TimeSpan after) => _timers.Add((message, Now + after));
 

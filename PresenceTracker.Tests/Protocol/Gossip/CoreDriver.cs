@@ -44,13 +44,13 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
 
     public static ReplicaId Replica(NodeId node, int shard = 0) => new(node, shard, Epoch: 0);
 
-    public static PullPosition At(ulong context, ulong coveredTo = 0) => new(context, coveredTo, CoveredAsOf: 0);
+    public static PullPosition At(ulong context, ulong snapshotReceivedTo = 0) => new(context, snapshotReceivedTo, SnapshotVersion: 0);
 
-    public static Dots Delta(ReplicaId replica, ulong from, ulong to, ulong? horizon = null, int bytes = 0) =>
-        new(replica, from, to, AsOf: to, horizon ?? to, bytes == 0 ? [] : [Presence(replica, to, bytes)], Removals: []);
+    public static ReplicaChanges Delta(ReplicaId replica, ulong from, ulong to, ulong? latestVersion = null, int bytes = 0) =>
+        new(replica, from, to, AsOf: to, latestVersion ?? to, bytes == 0 ? [] : [Presence(replica, to, bytes)], Removals: []);
 
-    public static Dots Chunk(ReplicaId replica, ulong from, ulong to, ulong asOf) =>
-        new(replica, from, to, asOf, Horizon: asOf, Entries: [], Removals: default);
+    public static ReplicaChanges Chunk(ReplicaId replica, ulong from, ulong to, ulong asOf) =>
+        new(replica, from, to, asOf, LatestVersion: asOf, Entries: [], Removals: default);
 
     /// <summary>Builds a digest with the contexts of one bucket, which requests no reply.</summary>
     public static GossipMessage.DigestContexts Contexts(int bucket, params ReplicaContext[] contexts) =>
@@ -90,7 +90,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
         return times;
     }
 
-    public List<GossipEffect> Push(params Dots[] deltas) => Feed(new GossipInput.LocalChange([.. deltas]));
+    public List<GossipEffect> Push(params ReplicaChanges[] deltas) => Feed(new GossipInput.LocalChange([.. deltas]));
 
     public long Rounds => _core.Rounds;
 

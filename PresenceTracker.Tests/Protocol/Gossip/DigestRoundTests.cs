@@ -105,12 +105,14 @@ public sealed class DigestRoundTests
     {
         var core = WithReplica(Replica(B), 0, B, C, D);
         core.Feed(new GossipInput.ContextMoved(Replica(B), At(1)));
-        var root = Assert.Single(core.Advance(2.3 * Second).OfType<GossipEffect.IdleRootChanged>()).Root;
+        var root = Assert.Single(core.Advance(2.3 * Second).OfType<GossipEffect.IdleStateHashChanged>()).Root;
 
         Assert.NotNull(root);
         Assert.Empty(core.Advance(30 * Second).OfType<GossipEffect.SendMessage>());
-        Assert.Null(Assert.Single(core.Feed(new GossipInput.ContextMoved(Replica(B), At(2))).OfType<GossipEffect.IdleRootChanged>()).Root);
-        Assert.NotEqual(root, Assert.Single(core.Advance(2.5 * Second).OfType<GossipEffect.IdleRootChanged>()).Root);
+        Assert.Null(
+            Assert.Single(core.Feed(new GossipInput.ContextMoved(Replica(B), At(2))).OfType<GossipEffect.IdleStateHashChanged>()).Root
+        );
+        Assert.NotEqual(root, Assert.Single(core.Advance(2.5 * Second).OfType<GossipEffect.IdleStateHashChanged>()).Root);
     }
 
     [Fact]
@@ -118,9 +120,9 @@ public sealed class DigestRoundTests
     {
         var core = Idle();
 
-        Assert.Equal([B], core.Feed(new GossipInput.RootDiffers(B)).Receivers<GossipMessage.DigestRoot>());
+        Assert.Equal([B], core.Feed(new GossipInput.StateHashDiffers(B)).Receivers<GossipMessage.DigestRoot>());
         Assert.InRange(core.Advance(Second).Sent<GossipMessage.DigestRoot>().Count, 8, 14);
-        Assert.Empty(core.Feed(new GossipInput.RootDiffers(D)));
+        Assert.Empty(core.Feed(new GossipInput.StateHashDiffers(D)));
     }
 
     [Fact]
@@ -214,7 +216,7 @@ public sealed class DigestRoundTests
         GossipTimer[] timers =
         [
             new GossipTimer.Round(ulong.MaxValue),
-            new GossipTimer.Beat(ulong.MaxValue),
+            new GossipTimer.StalledPeersDue(ulong.MaxValue),
             new GossipTimer.AckDue(B, ulong.MaxValue),
             new GossipTimer.AckDue(D, 1),
             new GossipTimer.PullOverdue(Replica(B), ulong.MaxValue),

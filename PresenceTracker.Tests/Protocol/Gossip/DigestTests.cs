@@ -292,16 +292,16 @@ public sealed class DigestTests
         other.AddReplica(Replica(B, shard: 2), 6);
         core.AddReplica(Replica(B, shard: 2), 6);
 
-        Assert.Empty(core.Receive(B, BucketsOf(other, from: D)).OfType<GossipEffect.ShowTarget>());
-        Assert.Empty(Read(0, new(Replica(B, shard: 0), 9), new(Replica(C), 4)).OfType<GossipEffect.ShowTarget>());
-        var target = Assert.Single(Read(1, new ReplicaContext(Replica(B, shard: 1), 3)).OfType<GossipEffect.ShowTarget>());
+        Assert.Empty(core.Receive(B, BucketsOf(other, from: D)).OfType<GossipEffect.ShowWhenCaughtUp>());
+        Assert.Empty(Read(0, new(Replica(B, shard: 0), 9), new(Replica(C), 4)).OfType<GossipEffect.ShowWhenCaughtUp>());
+        var target = Assert.Single(Read(1, new ReplicaContext(Replica(B, shard: 1), 3)).OfType<GossipEffect.ShowWhenCaughtUp>());
 
         Assert.Equal(B, target.Node);
         Assert.Equal<ReplicaContext>(
             [new(Replica(B, shard: 0), 9), new(Replica(B, shard: 1), 3), new(Replica(B, shard: 2), 6)],
             target.Contexts
         );
-        Assert.Empty(Read(1, new ReplicaContext(Replica(B, shard: 1), 4)).OfType<GossipEffect.ShowTarget>());
+        Assert.Empty(Read(1, new ReplicaContext(Replica(B, shard: 1), 4)).OfType<GossipEffect.ShowWhenCaughtUp>());
 
         List<GossipEffect> Read(int bucket, params ReplicaContext[] contexts) => core.Receive(B, Contexts(bucket, contexts));
     }
@@ -317,7 +317,10 @@ public sealed class DigestTests
 
         var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core, D), 0, Synced: true));
 
-        Assert.Equal<ReplicaContext>([new(Replica(B, shard: 0), 5)], Assert.Single(effects.OfType<GossipEffect.ShowTarget>()).Contexts);
+        Assert.Equal<ReplicaContext>(
+            [new(Replica(B, shard: 0), 5)],
+            Assert.Single(effects.OfType<GossipEffect.ShowWhenCaughtUp>()).Contexts
+        );
     }
 
     private static NodeId[] ManyNodes(int count) =>

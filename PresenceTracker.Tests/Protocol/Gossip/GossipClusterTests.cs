@@ -267,7 +267,7 @@ public sealed class GossipClusterTests
         }
 
         cluster.RunUntilConverged(atMost: TimeSpan.FromSeconds(1));
-        Assert.InRange(cluster.Log.Count(sent => sent.Message is GossipMessage.PullReply { Dots.IsDelta: false }), 20, 200);
+        Assert.InRange(cluster.Log.Count(sent => sent.Message is GossipMessage.PullReply { Changes.IsDelta: false }), 20, 200);
     }
 
     private static int PullsRepeatedBy(SimulatedNode node, GossipCluster cluster) =>

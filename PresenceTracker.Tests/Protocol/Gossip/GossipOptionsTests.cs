@@ -11,8 +11,8 @@ public sealed class GossipOptionsTests
         Assert.Equal(nameof(GossipOptions.FanOut), InvalidOptionOf(new GossipOptions { FanOut = 0 }));
         Assert.Equal(nameof(GossipOptions.RoundInterval), InvalidOptionOf(new GossipOptions { RoundInterval = TimeSpan.Zero }));
         Assert.Equal(nameof(GossipOptions.IdleAfter), InvalidOptionOf(new GossipOptions { IdleAfter = TimeSpan.Zero }));
-        Assert.Equal(nameof(GossipOptions.AgreementWait), InvalidOptionOf(new GossipOptions { AgreementWait = Negative }));
-        Assert.Equal(nameof(GossipOptions.AloneWait), InvalidOptionOf(new GossipOptions { AloneWait = Negative }));
+        Assert.Equal(nameof(GossipOptions.ShortSyncTimeout), InvalidOptionOf(new GossipOptions { ShortSyncTimeout = Negative }));
+        Assert.Equal(nameof(GossipOptions.LongSyncTimeout), InvalidOptionOf(new GossipOptions { LongSyncTimeout = Negative }));
     }
 
     private static string? InvalidOptionOf(GossipOptions options) =>

@@ -63,7 +63,7 @@ public sealed class OverlayGossipTests
         var change = Delta(Replica(D), 4, 5);
 
         Assert.Equal(
-            [new GossipEffect.DeliverDots(change, B, PushNumber: 0, IsBroadcast: true)],
+            [new GossipEffect.DeliverChanges(change, B, PushNumber: 0, IsBroadcast: true)],
             core.Feed(new GossipInput.BroadcastReceived(B, change))
         );
 

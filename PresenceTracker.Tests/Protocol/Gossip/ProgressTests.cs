@@ -21,7 +21,7 @@ public sealed class ProgressTests
         core.Receive(C, Digest(new(Replica(B, shard: 1), 4), new(Replica(B), 6), new(Replica(C), 3)));
         Assert.Equal((6, 0), (LagOf(core, B), LagOf(core, C)));
 
-        core.Receive(B, new GossipMessage.PullReply(99, Replica(C), Delta(Replica(C), 3, 4, horizon: 10), Last: true));
+        core.Receive(B, new GossipMessage.PullReply(99, Replica(C), Delta(Replica(C), 3, 4, latestVersion: 10), Last: true));
         Assert.Equal((6, 7), (LagOf(core, B), LagOf(core, C)));
 
         core.Feed(new GossipInput.ContextMoved(Replica(B), At(6)));

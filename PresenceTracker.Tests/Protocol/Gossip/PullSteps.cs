@@ -21,8 +21,8 @@ internal static class PullSteps
 
     public static ulong PullToken(IEnumerable<GossipEffect> effects) => effects.Sent<GossipMessage.Pull>().Single().Token;
 
-    public static List<GossipEffect> Reply(CoreDriver core, NodeId from, ulong token, Dots? dots, bool isLast = false) =>
-        core.Receive(from, new GossipMessage.PullReply(token, Wanted, dots, isLast));
+    public static List<GossipEffect> Reply(CoreDriver core, NodeId from, ulong token, ReplicaChanges? changes, bool isLast = false) =>
+        core.Receive(from, new GossipMessage.PullReply(token, Wanted, changes, isLast));
 
     public static List<GossipEffect> Move(CoreDriver core, ulong context) => core.Feed(new GossipInput.ContextMoved(Wanted, At(context)));
 }

@@ -16,11 +16,11 @@ public sealed class PullTests
     public void Higher_context_is_pulled_from_the_current_position()
     {
         var core = Synced(null, B);
-        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, snapshotReceivedTo: 8)));
 
         var pull = Assert.Single(Offer(core, B, 9).Sent<GossipMessage.Pull>(B));
 
-        Assert.Equal((Wanted, At(5, coveredTo: 8)), (pull.Replica, pull.Position));
+        Assert.Equal((Wanted, At(5, snapshotReceivedTo: 8)), (pull.Replica, pull.Position));
     }
 
     [Fact]
@@ -66,8 +66,8 @@ public sealed class PullTests
         var token = PullToken(Offer(core, B, 9));
 
         Assert.Equal(
-            [new GossipEffect.DeliverDots(Delta(Wanted, 5, 7, horizon: 9), B, 0)],
-            Reply(core, B, token, Delta(Wanted, 5, 7, horizon: 9))
+            [new GossipEffect.DeliverChanges(Delta(Wanted, 5, 7, latestVersion: 9), B, 0)],
+            Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9))
         );
         Reply(core, B, token, Delta(Wanted, 7, 9), isLast: true);
         Assert.Empty(Move(core, 7).Sent<GossipMessage.Pull>());
@@ -83,9 +83,9 @@ public sealed class PullTests
         Offer(core, C, 30);
         Assert.Empty(Reply(core, B, token, Chunk(Wanted, 0, 4, asOf: 20), isLast: true).Sent<GossipMessage.Pull>());
 
-        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(5, coveredTo: 5)));
+        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(5, snapshotReceivedTo: 5)));
 
-        Assert.Equal(At(5, coveredTo: 5), Assert.Single(effects.Sent<GossipMessage.Pull>(B)).Position);
+        Assert.Equal(At(5, snapshotReceivedTo: 5), Assert.Single(effects.Sent<GossipMessage.Pull>(B)).Position);
     }
 
     [Fact]
@@ -93,21 +93,21 @@ public sealed class PullTests
     {
         var core = Puller(B);
         var token = PullToken(Offer(core, B, 9));
-        Reply(core, B, token, Delta(Wanted, 5, 7, horizon: 9));
+        Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9));
 
         Assert.Empty(Move(core, 7).Sent<GossipMessage.Pull>());
-        Assert.Single(Reply(core, B, token, dots: Delta(Wanted, 5, 7, horizon: 9), isLast: true).Sent<GossipMessage.Pull>());
+        Assert.Single(Reply(core, B, token, changes: Delta(Wanted, 5, 7, latestVersion: 9), isLast: true).Sent<GossipMessage.Pull>());
     }
 
     [Fact]
     public void Next_pull_waits_until_the_context_reaches_the_end_of_the_delta()
     {
         var core = Synced(null, B);
-        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 100)));
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, snapshotReceivedTo: 100)));
         var token = PullToken(Offer(core, B, 9));
-        Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 9, horizon: 20), isLast: true).Sent<GossipMessage.Pull>());
+        Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 9, latestVersion: 20), isLast: true).Sent<GossipMessage.Pull>());
 
-        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(9, coveredTo: 100)));
+        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(9, snapshotReceivedTo: 100)));
         Assert.Single(effects.Sent<GossipMessage.Pull>(B));
     }
 
@@ -119,12 +119,12 @@ public sealed class PullTests
         Offer(core, C, FarAhead);
         var current = PullToken(core.Advance(Second));
 
-        var effects = Reply(core, B, stale, Delta(Wanted, 5, 6, horizon: 9), isLast: true);
-        Assert.Equal([new GossipEffect.DeliverDots(Delta(Wanted, 5, 6, horizon: 9), B, 0)], effects);
+        var effects = Reply(core, B, stale, Delta(Wanted, 5, 6, latestVersion: 9), isLast: true);
+        Assert.Equal([new GossipEffect.DeliverChanges(Delta(Wanted, 5, 6, latestVersion: 9), B, 0)], effects);
         Assert.Empty(Move(core, 6).Sent<GossipMessage.Pull>());
 
         // Another peer cannot end it either, even if it guesses the token.
-        Assert.Empty(Reply(core, B, current, dots: null, isLast: true));
+        Assert.Empty(Reply(core, B, current, changes: null, isLast: true));
         Assert.Empty(core.Advance(0.99 * Second).Sent<GossipMessage.Pull>());
     }
 
@@ -137,7 +137,7 @@ public sealed class PullTests
         Offer(core, B, FarAhead);
         Offer(core, C, FarAhead);
 
-        Assert.Empty(Reply(core, B, stale, dots: null, isLast: true));
+        Assert.Empty(Reply(core, B, stale, changes: null, isLast: true));
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed class PullTests
         var token = PullToken(Offer(core, B, FarAhead + 1));
         Offer(core, C, FarAhead);
 
-        Assert.Equal([C], Reply(core, B, token, dots: null, isLast: true).Receivers<GossipMessage.Pull>());
+        Assert.Equal([C], Reply(core, B, token, changes: null, isLast: true).Receivers<GossipMessage.Pull>());
         Assert.Empty(core.Advance(5 * Second).Receivers<GossipMessage.Pull>());
     }
 
@@ -173,7 +173,7 @@ public sealed class PullTests
         var core = Puller(B);
         var token = PullToken(Offer(core, B, 9));
 
-        Assert.Empty(Reply(core, B, token, Delta(Wanted, 0, 5, horizon: 9), isLast: true).Sent<GossipMessage.Pull>());
+        Assert.Empty(Reply(core, B, token, Delta(Wanted, 0, 5, latestVersion: 9), isLast: true).Sent<GossipMessage.Pull>());
     }
 
     [Fact]
@@ -195,7 +195,7 @@ public sealed class PullTests
         Offer(core, C, 9);
         core.Feed(new GossipInput.ReplicaRemoved(Wanted));
 
-        Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 7, horizon: 9), isLast: true));
+        Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9), isLast: true));
         Assert.Empty(core.Advance(5 * Second).Sent<GossipMessage.Pull>());
     }
 
@@ -228,10 +228,10 @@ public sealed class PullTests
     {
         var core = Puller(B);
 
-        var effects = core.Receive(B, new GossipMessage.Pull(77, Wanted, At(2, coveredTo: 3)));
-        Assert.Equal([new GossipEffect.ServePull(B, 77, Wanted, At(2, coveredTo: 3))], effects);
+        var effects = core.Receive(B, new GossipMessage.Pull(77, Wanted, At(2, snapshotReceivedTo: 3)));
+        Assert.Equal([new GossipEffect.ServePull(B, 77, Wanted, At(2, snapshotReceivedTo: 3))], effects);
 
-        var (first, second) = (Delta(Wanted, 2, 4, horizon: 5), Delta(Wanted, 4, 5));
+        var (first, second) = (Delta(Wanted, 2, 4, latestVersion: 5), Delta(Wanted, 4, 5));
         Assert.Equal(
             [new GossipMessage.PullReply(77, Wanted, first, Last: false), new GossipMessage.PullReply(77, Wanted, second, Last: true)],
             core.Feed(new GossipInput.PullServed(B, 77, Wanted, [first, second])).Sent<GossipMessage.PullReply>(B)

@@ -42,7 +42,7 @@ public sealed class PullWaitTests
         var token = PullToken(Offer(core, B, FarAhead));
         Offer(core, C, FarAhead);
         core.Advance(0.9 * Second);
-        Reply(core, B, token, Delta(Wanted, 5, 7, horizon: 9));
+        Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9));
 
         Assert.Empty(core.Advance(0.9 * Second).Sent<GossipMessage.Pull>());
         Assert.Equal([C], core.Advance(0.11 * Second).Receivers<GossipMessage.Pull>());
@@ -122,7 +122,7 @@ public sealed class PullWaitTests
 
         // The response to the retry is still delivered, and is not a violation.
         Assert.Equal(
-            [new GossipEffect.DeliverDots(Delta(Wanted, 5, 9), C, 0)],
+            [new GossipEffect.DeliverChanges(Delta(Wanted, 5, 9), C, 0)],
             Reply(core, C, replacement, Delta(Wanted, 5, 9), isLast: true)
         );
     }
@@ -133,7 +133,7 @@ public sealed class PullWaitTests
         var core = Puller(B, C);
         var token = PullToken(Offer(core, B, 9));
         Offer(core, C, 9);
-        Reply(core, B, token, Delta(Wanted, 5, 7, horizon: 9));
+        Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9));
         Assert.Empty(core.Advance(0.9 * Second).Sent<GossipMessage.Pull>());
 
         Reply(core, B, token, Delta(Wanted, 7, 9), isLast: true);
@@ -144,7 +144,7 @@ public sealed class PullWaitTests
     public void Pull_uses_the_long_timeout_during_a_catch_up_from_chunks()
     {
         var core = Synced(null, B, C);
-        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, coveredTo: 8)));
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, snapshotReceivedTo: 8)));
         Offer(core, B, 9);
         Offer(core, C, 9);
 

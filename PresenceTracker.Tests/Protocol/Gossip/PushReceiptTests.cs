@@ -15,9 +15,9 @@ public sealed class PushReceiptTests
     public void A_push_goes_to_its_shard_and_is_acknowledged_250_ms_after_the_shard_is_done()
     {
         var core = Receiver();
-        var dots = Delta(Replica(B), 0, 1);
+        var changes = Delta(Replica(B), 0, 1);
 
-        Assert.Equal([new GossipEffect.DeliverDots(dots, B, 1)], core.Receive(B, new GossipMessage.Push(1, dots)));
+        Assert.Equal([new GossipEffect.DeliverChanges(changes, B, 1)], core.Receive(B, new GossipMessage.Push(1, changes)));
         Assert.Empty(core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
         core.Feed(new GossipInput.PushHandled(B, 1));
@@ -156,7 +156,7 @@ public sealed class PushReceiptTests
 
         var effects = core.Receive(B, new GossipMessage.Push(1, Delta(Replica(D), 0, 1)));
 
-        Assert.Empty(effects.OfType<GossipEffect.DeliverDots>());
+        Assert.Empty(effects.OfType<GossipEffect.DeliverChanges>());
         Assert.Empty(effects.Violations());
         Assert.Equal([new GossipMessage.PushAck(1)], core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
     }
@@ -169,7 +169,7 @@ public sealed class PushReceiptTests
 
         var effects = core.Receive(B, new GossipMessage.Push(1, Delta(Replica(Self), 5, 6)));
 
-        Assert.Empty(effects.OfType<GossipEffect.DeliverDots>());
+        Assert.Empty(effects.OfType<GossipEffect.DeliverChanges>());
         Assert.Equal([GossipViolation.OwnReplica], effects.Violations());
     }
 
@@ -194,7 +194,7 @@ public sealed class PushReceiptTests
         Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.MalformedPush, B)], effects);
 
         core.Feed(new GossipInput.PushHandled(B, 1));
-        Assert.Single(core.Receive(B, new GossipMessage.Push(8_194, Delta(Replica(B), 0, 1))).OfType<GossipEffect.DeliverDots>());
+        Assert.Single(core.Receive(B, new GossipMessage.Push(8_194, Delta(Replica(B), 0, 1))).OfType<GossipEffect.DeliverChanges>());
     }
 
     [Fact]

@@ -139,13 +139,16 @@ public sealed partial class SyncedTests
     [InlineData(0, 11)]
     [InlineData(9, 11)]
     [InlineData(10, 10)]
-    public void Sync_target_rises_to_the_horizon_of_a_message_that_starts_below_the_target(ulong from, ulong target)
+    public void Sync_target_rises_to_the_latest_version_of_a_message_that_starts_below_the_target(ulong from, ulong target)
     {
         var core = Joiner(seeds: 1, B);
         core.AddReplica(Replica(B), 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
 
-        core.Receive(B, new GossipMessage.PullReply(1, Replica(B), Delta(Replica(B), from, Math.Max(10, from + 1), horizon: 11), false));
+        core.Receive(
+            B,
+            new GossipMessage.PullReply(1, Replica(B), Delta(Replica(B), from, Math.Max(10, from + 1), latestVersion: 11), false)
+        );
 
         Assert.Empty(MoveContext(core, Replica(B), target - 1).SyncedEffects());
         Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), target).SyncedEffects());

@@ -50,7 +50,7 @@ public sealed class LeaseCoreTests
             IsSameEffect
         );
 
-        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
+        Assert.Equal([new LeaseEffect.RequestCompleted(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
         Assert.Equal(0, _core.OutstandingCount);
     }
 
@@ -88,7 +88,7 @@ public sealed class LeaseCoreTests
         var request = Request(effects);
         Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = clock + TimeSpan.FromSeconds(1.05) }, Calls[1]], request.Calls);
         Assert.Contains(new LeaseEffect.ScheduleTimer(request.Token, TimeSpan.FromSeconds(0.75)), effects);
-        Assert.Equal([new LeaseEffect.Settle(9, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, request.Token)));
+        Assert.Equal([new LeaseEffect.RequestCompleted(9, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, request.Token)));
     }
 
     [Fact]
@@ -98,7 +98,10 @@ public sealed class LeaseCoreTests
         Feed(new LeaseInput.PeerUp(B));
         var clockRequest = RequestSentTo(B, Calls);
 
-        Assert.Equal([new LeaseEffect.Settle(9, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.AnswerOverdue(clockRequest.Token)));
+        Assert.Equal(
+            [new LeaseEffect.RequestCompleted(9, LeaseOutcome.Unanswered, default)],
+            Feed(new LeaseInput.AnswerOverdue(clockRequest.Token))
+        );
         Assert.Empty(AnswerWithClock(B, clockRequest, Now));
     }
 
@@ -116,7 +119,10 @@ public sealed class LeaseCoreTests
     {
         Feed(new LeaseInput.Asked(1, B, Calls));
 
-        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.AnswerOverdue(FirstToken)));
+        Assert.Equal(
+            [new LeaseEffect.RequestCompleted(1, LeaseOutcome.Unanswered, default)],
+            Feed(new LeaseInput.AnswerOverdue(FirstToken))
+        );
         Assert.Empty(Feed(AnswerFrom(B, FirstToken)));
     }
 
@@ -135,13 +141,16 @@ public sealed class LeaseCoreTests
     [Fact]
     public void Request_to_a_holder_that_is_not_up_is_unanswered()
     {
-        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.Asked(1, Node("d", 1), Calls)));
+        Assert.Equal(
+            [new LeaseEffect.RequestCompleted(1, LeaseOutcome.Unanswered, default)],
+            Feed(new LeaseInput.Asked(1, Node("d", 1), Calls))
+        );
     }
 
     [Fact]
     public void Request_to_a_replaced_process_is_unanswered() =>
         Assert.Equal(
-            [new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)],
+            [new LeaseEffect.RequestCompleted(1, LeaseOutcome.Unanswered, default)],
             Feed(new LeaseInput.Asked(1, B with { Incarnation = new Incarnation(1, 7) }, Calls))
         );
 
@@ -151,9 +160,9 @@ public sealed class LeaseCoreTests
         Feed(new LeaseInput.Asked(1, B, Calls));
         Feed(new LeaseInput.Asked(2, C, Calls));
 
-        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.PeerGone(B)));
+        Assert.Equal([new LeaseEffect.RequestCompleted(1, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.PeerGone(B)));
         Assert.Equal(1, _core.OutstandingCount);
-        Assert.Equal([new LeaseEffect.Settle(3, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.Asked(3, B, Calls)));
+        Assert.Equal([new LeaseEffect.RequestCompleted(3, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.Asked(3, B, Calls)));
     }
 
     [Fact]
@@ -166,7 +175,7 @@ public sealed class LeaseCoreTests
         Assert.Equal(later, Feed(new LeaseInput.Asked(1, B, Calls)).OfType<LeaseEffect.SendMessage>().Single().To);
 
         // A node whose clock was set back starts with a lower incarnation than before, and raises it after the handshake.
-        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
+        Assert.Equal([new LeaseEffect.RequestCompleted(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
     }
 
     [Fact]
@@ -186,7 +195,7 @@ public sealed class LeaseCoreTests
         Feed(new LeaseInput.Asked(1, B, Calls));
         Feed(new LeaseInput.Asked(2, C, Calls));
 
-        Assert.Equal([new LeaseEffect.Settle(3, LeaseOutcome.Refused, default)], Feed(new LeaseInput.Asked(3, B, Calls)));
+        Assert.Equal([new LeaseEffect.RequestCompleted(3, LeaseOutcome.Refused, default)], Feed(new LeaseInput.Asked(3, B, Calls)));
 
         Feed(AnswerFrom(C, FirstToken + 1));
         Assert.Contains(Feed(new LeaseInput.Asked(4, B, Calls)), effect => effect is LeaseEffect.SendMessage);
@@ -240,7 +249,9 @@ public sealed class LeaseCoreTests
             [new LeaseEffect.ReportViolation(LeaseViolation.MalformedAnswer, B)],
             Feed(new LeaseInput.MessageReceived(B, new LeaseMessage.LeaseAnswer(FirstToken, Results[..1], Now)))
         );
-        Assert.Contains(Feed(AnswerFrom(B, FirstToken)), effect => effect is LeaseEffect.Settle { Outcome: LeaseOutcome.Answered });
+        Assert.Contains(Feed(AnswerFrom(B, FirstToken)), effect =>
+            effect is LeaseEffect.RequestCompleted { Outcome: LeaseOutcome.Answered }
+        );
     }
 
     [Fact]
@@ -279,12 +290,15 @@ public sealed class LeaseCoreTests
             ],
             Feed(new LeaseInput.HolderAsked(1, B, call))
         );
-        Assert.Equal([new LeaseEffect.Settle(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
+        Assert.Equal([new LeaseEffect.RequestCompleted(1, LeaseOutcome.Answered, Results)], Feed(AnswerFrom(B, FirstToken)));
 
         Feed(new LeaseInput.HolderAsked(2, B, call));
-        Assert.Equal([new LeaseEffect.Settle(2, LeaseOutcome.Unanswered, default)], Feed(new LeaseInput.AnswerOverdue(FirstToken + 1)));
         Assert.Equal(
-            [new LeaseEffect.Settle(3, LeaseOutcome.Unanswered, default)],
+            [new LeaseEffect.RequestCompleted(2, LeaseOutcome.Unanswered, default)],
+            Feed(new LeaseInput.AnswerOverdue(FirstToken + 1))
+        );
+        Assert.Equal(
+            [new LeaseEffect.RequestCompleted(3, LeaseOutcome.Unanswered, default)],
             Feed(new LeaseInput.HolderAsked(3, Node("d", 1), call))
         );
 
@@ -328,7 +342,7 @@ public sealed class LeaseCoreTests
                 new LeaseEffect.SendMessage(B, new LeaseMessage.LeaseRequest(FirstToken, [LeaseCall.EndAgain(Id("alice"), default)])),
                 new LeaseEffect.ScheduleTimer(FirstToken, TimeSpan.FromSeconds(1)),
             ],
-            Feed(new LeaseInput.RepeatEnds(B, [ended])),
+            Feed(new LeaseInput.ResendLeaseEnds(B, [ended])),
             IsSameEffect
         );
 
@@ -354,7 +368,7 @@ public sealed class LeaseCoreTests
     [InlineData(TrackStatus.AlreadyTracked, 1)]
     public void End_is_resent_only_for_held_leases_and_never_with_a_negative_time(TrackStatus status, int clockSeconds)
     {
-        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), default)]));
+        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), default)]));
 
         var effects = Feed(AnswerToResentEnd(FirstToken, status, new MonotonicTime(TimeSpan.FromSeconds(clockSeconds).Ticks)));
 
@@ -367,31 +381,31 @@ public sealed class LeaseCoreTests
     [Fact]
     public void End_is_resent_until_the_holder_answers_or_goes_down()
     {
-        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), Now)]));
+        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now)]));
         Assert.Single(Feed(new LeaseInput.AnswerOverdue(FirstToken)).OfType<LeaseEffect.SendMessage>());
         Assert.Empty(Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, Now)));
 
         Assert.Empty(Feed(new LeaseInput.PeerGone(B)));
         Assert.Empty(Feed(new LeaseInput.AnswerOverdue(FirstToken + 1)));
-        Assert.Empty(Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), Now)])));
+        Assert.Empty(Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now)])));
         Assert.Equal(0, _core.OutstandingCount);
     }
 
     [Fact]
     public void Ends_over_the_resend_limit_are_counted_and_dropped()
     {
-        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("carol"), Now)]));
+        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("carol"), Now)]));
 
         Assert.Equal(
-            [new LeaseEffect.ReportEndsForgotten(2)],
-            Feed(new LeaseInput.RepeatEnds(C, [new LeaseEnd(Id("alice"), Now), new LeaseEnd(Id("bob"), Now)]))
+            [new LeaseEffect.ReportLeaseEndsDropped(2)],
+            Feed(new LeaseInput.ResendLeaseEnds(C, [new LeaseEnd(Id("alice"), Now), new LeaseEnd(Id("bob"), Now)]))
         );
     }
 
     [Fact]
     public void Resent_ends_and_caller_requests_have_separate_limits()
     {
-        Feed(new LeaseInput.RepeatEnds(B, [new LeaseEnd(Id("alice"), Now)]));
+        Feed(new LeaseInput.ResendLeaseEnds(B, [new LeaseEnd(Id("alice"), Now)]));
 
         Assert.Contains(Feed(new LeaseInput.Asked(1, C, Calls)), effect => effect is LeaseEffect.SendMessage);
         Assert.Contains(Feed(new LeaseInput.Asked(2, C, Calls)), effect => effect is LeaseEffect.SendMessage);

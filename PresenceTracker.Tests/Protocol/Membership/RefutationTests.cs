@@ -83,7 +83,7 @@ public sealed class RefutationTests
         var effects = new List<MembershipEffect>();
         for (var second = 0; second < 10; second++)
         {
-            effects.AddRange(driver.Feed(new MembershipInput.Supplanted()));
+            effects.AddRange(driver.Feed(new MembershipInput.AddressTakenOver()));
             effects.AddRange(driver.Advance(Second));
         }
 
@@ -95,7 +95,7 @@ public sealed class RefutationTests
     {
         var driver = WithMembers(B);
 
-        driver.Feed(new MembershipInput.Supplanted());
+        driver.Feed(new MembershipInput.AddressTakenOver());
 
         Assert.Null(driver.Advance(TimeSpan.FromSeconds(30)).CauseOfStop());
     }
@@ -105,7 +105,7 @@ public sealed class RefutationTests
     {
         var driver = WithMembers(B);
 
-        Assert.Null(driver.Feed(new MembershipInput.Supplanted()).CauseOfStop());
+        Assert.Null(driver.Feed(new MembershipInput.AddressTakenOver()).CauseOfStop());
         Assert.Null(driver.AdvanceRefuting(TimeSpan.FromSeconds(30), B).CauseOfStop());
         Assert.Null(driver.Advance(TimeSpan.FromSeconds(30)).CauseOfStop());
         Assert.Equal(MemberState.Down, driver.StateOf(B.Address));

@@ -23,15 +23,15 @@ public sealed class UpdateReceiverTests
         var driver = WithMembers(B);
         Assert.Null(driver.Ping(B, root: 7).Root);
 
-        driver.Feed(new MembershipInput.IdleRootChanged(7));
+        driver.Feed(new MembershipInput.IdleStateHashChanged(7));
         Assert.Equal(7UL, driver.Ping(B, root: 7).Root);
         Assert.Equal(7UL, driver.Ping(B).Root);
 
         Assert.Equal(
-            [new MembershipEffect.RootDiffers(B)],
+            [new MembershipEffect.StateHashDiffers(B)],
             driver.Receive(new MembershipMessage.Ping(4, Record(B), [], Root: 8)).Decisions()
         );
-        Assert.Equal([new MembershipEffect.RootDiffers(B)], driver.Receive(new MembershipMessage.Ack(5, Record(B), [], Root: 9)));
+        Assert.Equal([new MembershipEffect.StateHashDiffers(B)], driver.Receive(new MembershipMessage.Ack(5, Record(B), [], Root: 9)));
         Assert.Equal(7UL, driver.Advance(Second).Sent<MembershipMessage.Ping>()[0].Message.Root);
     }
 

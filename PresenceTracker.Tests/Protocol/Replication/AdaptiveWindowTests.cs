@@ -106,7 +106,7 @@ public sealed class AdaptiveWindowTests
         {
             // Without entries, because the topic belongs to another shard.
             var push = PushOfNewPeer(core, writer, changes: 1_000);
-            core.Feed(push with { Dots = push.Dots with { Entries = [] } });
+            core.Feed(push with { Changes = push.Changes with { Entries = [] } });
         }
 
         Assert.Equal(5, WindowMsOf(core));
@@ -122,7 +122,7 @@ public sealed class AdaptiveWindowTests
         {
             var push = PushOfNewPeer(core, writer, changes: 60);
             var removals = Enumerable.Range(1, 30).Select(dot => new Removal(30 + (ulong)dot, (ulong)dot, RemovalCause.Untracked));
-            core.Feed(push with { Dots = push.Dots with { Entries = [], Removals = [.. removals] } });
+            core.Feed(push with { Changes = push.Changes with { Entries = [], Removals = [.. removals] } });
         }
 
         var (sent, _) = WriteUntilOneWaits(core);
@@ -137,11 +137,11 @@ public sealed class AdaptiveWindowTests
         Assert.Equal(((ulong)sent, (ulong)sent + 1 + (2 * Leaves), (int)Leaves), (delta.From, delta.To, delta.Removals.Length));
     }
 
-    private static GossipEffect.DeliverDots PushOfNewPeer(CoreDriver core, int number, int changes)
+    private static GossipEffect.DeliverChanges PushOfNewPeer(CoreDriver core, int number, int changes)
     {
         var node = new NodeId($"peer{number}:1", new Incarnation(1, 100 + (ulong)number));
         core.Feed(new MembershipEffect.NodeUp(new NodeRecord(node, 0, [])));
-        return PeerDots(0, (ulong)changes, new ReplicaId(node, 0, 0));
+        return PeerChanges(0, (ulong)changes, new ReplicaId(node, 0, 0));
     }
 
     private static void PeersWrite(CoreDriver core, int writers, int changesEach, bool isPulled = false)

@@ -49,7 +49,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
     public static PresenceId Id(string key) => new(Room, key, "connection:c1");
 
     /// <summary>Builds a push from the peer with one new presence for each sequence number in (from, to].</summary>
-    public static GossipEffect.DeliverDots PeerDots(ulong from, ulong to, ReplicaId? replica = null, ulong? horizon = null)
+    public static GossipEffect.DeliverChanges PeerChanges(ulong from, ulong to, ReplicaId? replica = null, ulong? latestVersion = null)
     {
         replica ??= PeerReplica;
         var entries = new List<Presence>();
@@ -58,7 +58,11 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
             entries.Add(new Presence(replica, dot, Id($"peer's {dot}"), $"r{dot}", Meta.Empty, TimeSpan.Zero));
         }
 
-        return new GossipEffect.DeliverDots(new Dots(replica, from, to, to, horizon ?? to, [.. entries], []), replica.Node, PushNumber: to);
+        return new GossipEffect.DeliverChanges(
+            new ReplicaChanges(replica, from, to, to, latestVersion ?? to, [.. entries], []),
+            replica.Node,
+            PushNumber: to
+        );
     }
 
     protected override void Handle(ReplicationInput input, List<ReplicationEffect> effects) => _core.Handle(input, Now, effects);

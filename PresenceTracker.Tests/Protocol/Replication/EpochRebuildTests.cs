@@ -71,7 +71,7 @@ public sealed class EpochRebuildTests
 
     private static List<ReplicationEffect> Complete(CoreDriver core)
     {
-        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.LiveNodesSent());
         return core.Feed(new ReplicationInput.Replayed(Epoch: 1, [], IsLast: true));
     }
 

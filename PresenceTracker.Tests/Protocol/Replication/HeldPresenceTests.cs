@@ -39,7 +39,11 @@ public sealed class HeldPresenceTests
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
 
         var left = AdvanceUntilShown(
-            Diffs(_core.Feed(new GossipEffect.DeliverDots(new Dots(PeerReplica, 0, 3, 3, 3, [Bob], default), Other, PushNumber: 2)))
+            Diffs(
+                _core.Feed(
+                    new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, 0, 3, 3, 3, [Bob], default), Other, PushNumber: 2)
+                )
+            )
         );
 
         Assert.Equal([(Ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
@@ -83,7 +87,9 @@ public sealed class HeldPresenceTests
         Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMinutes(1))));
         _core.Feed(new MembershipEffect.NodeUp(PeerRecord));
 
-        var left = Diffs(_core.Feed(new GossipEffect.DeliverDots(new Dots(PeerReplica, 0, 3, 3, 3, [Bob], default), Other, PushNumber: 2)));
+        var left = Diffs(
+            _core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, 0, 3, 3, 3, [Bob], default), Other, PushNumber: 2))
+        );
 
         Assert.Equal([(Ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
@@ -117,7 +123,11 @@ public sealed class HeldPresenceTests
             isSnapshot
                 ? Diffs(
                     _core.Feed(
-                        new GossipEffect.DeliverDots(new Dots(PeerReplica, 0, 4, 4, 4, [Bob, reconnected], default), Other, PushNumber: 2)
+                        new GossipEffect.DeliverChanges(
+                            new ReplicaChanges(PeerReplica, 0, 4, 4, 4, [Bob, reconnected], default),
+                            Other,
+                            PushNumber: 2
+                        )
                     )
                 )
                 : Deliver(2, 4, [reconnected], [new Removal(4, Ann.Dot, RemovalCause.Replaced)])
@@ -156,7 +166,13 @@ public sealed class HeldPresenceTests
 
         var left = AdvanceUntilShown(
             Diffs(
-                _core.Feed(new GossipEffect.DeliverDots(new Dots(PeerReplica, 0, 10, 10, 10, [Bob, carol], default), Other, PushNumber: 10))
+                _core.Feed(
+                    new GossipEffect.DeliverChanges(
+                        new ReplicaChanges(PeerReplica, 0, 10, 10, 10, [Bob, carol], default),
+                        Other,
+                        PushNumber: 10
+                    )
+                )
             )
         );
 
@@ -187,12 +203,12 @@ public sealed class HeldPresenceTests
         var ann = new Presence(replica, 1, CoreDriver.Id("ann"), "r1", Meta.Empty, Grace);
         var core = WithPeer();
         core.Feed(new MembershipEffect.NodeRenamed(Other, node));
-        core.Feed(new GossipEffect.DeliverDots(new Dots(replica, 0, 1, 1, 1, [ann], []), node.Node, PushNumber: 1));
+        core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(replica, 0, 1, 1, 1, [ann], []), node.Node, PushNumber: 1));
         core.Feed(new MembershipEffect.NodeDown(node.Node));
         core.Advance(TimeSpan.FromMinutes(1));
         core.Feed(new MembershipEffect.NodeReturned(node));
 
-        core.Feed(new GossipEffect.DeliverDots(new Dots(replica, 0, 2, 2, 2, [], default), node.Node, PushNumber: 2));
+        core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(replica, 0, 2, 2, 2, [], default), node.Node, PushNumber: 2));
         var left = Diffs(core.Advance(TimeSpan.FromSeconds(2)));
 
         Assert.Equal([(ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
@@ -205,7 +221,7 @@ public sealed class HeldPresenceTests
         var lease = new Presence(PeerReplica, 3, new PresenceId(Room, "ann", "lease:bot"), "r3", Meta.Empty, Grace, term: 1);
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         Deliver(2, 3, [lease], []);
-        _core.Feed(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 3)]));
+        _core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 3)]));
         _core.Advance(TimeSpan.Zero);
         _core.Feed(new MembershipEffect.NodeDown(Other));
         _core.Advance(TimeSpan.Zero);
@@ -231,7 +247,7 @@ public sealed class HeldPresenceTests
         );
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         Deliver(2, 3, [first], []);
-        _core.Feed(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 3)]));
+        _core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 3)]));
         _core.Advance(TimeSpan.Zero);
         _core.Write(track);
         if (hasEnded)
@@ -251,7 +267,7 @@ public sealed class HeldPresenceTests
         List<TopicDiff> PushLease(NodeId node, ulong dot, int term)
         {
             var presence = new Presence(new ReplicaId(node, 0, 0), dot, id, $"r{term}", Meta.Empty, Grace, term);
-            var dots = new Dots(
+            var changes = new ReplicaChanges(
                 presence.Replica,
                 dot - 1,
                 dot,
@@ -260,7 +276,7 @@ public sealed class HeldPresenceTests
                 [presence],
                 dot == 1 ? [] : [new Removal(dot, dot - 1, RemovalCause.Updated)]
             );
-            return Diffs(core.Feed(new GossipEffect.DeliverDots(dots, node, PushNumber: dot)));
+            return Diffs(core.Feed(new GossipEffect.DeliverChanges(changes, node, PushNumber: dot)));
         }
 
         PushLease(third, dot: 1, term: 1);
@@ -285,7 +301,9 @@ public sealed class HeldPresenceTests
         List<ReplicationEffect> PushLease(NodeId node, int term)
         {
             var presence = new Presence(new ReplicaId(node, 0, 0), 1, id, $"r{term}", Meta.Empty, Grace, term);
-            return core.Feed(new GossipEffect.DeliverDots(new Dots(presence.Replica, 0, 1, 1, 1, [presence], []), node, PushNumber: 1));
+            return core.Feed(
+                new GossipEffect.DeliverChanges(new ReplicaChanges(presence.Replica, 0, 1, 1, 1, [presence], []), node, PushNumber: 1)
+            );
         }
 
         PushLease(Other, term: 1);
@@ -293,17 +311,25 @@ public sealed class HeldPresenceTests
         core.Advance(TimeSpan.FromMinutes(1));
         core.Write(new WriteOperation.EndLease(id));
 
-        Assert.Equal([third], PushLease(third, term: 2).OfType<ReplicationEffect.RepeatEnds>().Select(repeat => repeat.Holder));
+        Assert.Equal([third], PushLease(third, term: 2).OfType<ReplicationEffect.ResendLeaseEnds>().Select(repeat => repeat.Holder));
     }
 
     /// <summary>Advances time until the returned node is shown, which takes at most a second, and appends the resulting diffs.</summary>
     private List<TopicDiff> AdvanceUntilShown(List<TopicDiff> before) => [.. before, .. Diffs(_core.Advance(TimeSpan.FromSeconds(2)))];
 
     private List<TopicDiff> Chunk(ulong from, ulong to, Presence entry) =>
-        Diffs(_core.Feed(new GossipEffect.DeliverDots(new Dots(PeerReplica, from, to, 10, 10, [entry], default), Other, PushNumber: to)));
+        Diffs(
+            _core.Feed(
+                new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, from, to, 10, 10, [entry], default), Other, PushNumber: to)
+            )
+        );
 
     private static Presence Held(string key, ulong dot, string @ref) => new(PeerReplica, dot, CoreDriver.Id(key), @ref, Meta.Empty, Grace);
 
     private List<TopicDiff> Deliver(ulong from, ulong to, ImmutableArray<Presence> entries, ImmutableArray<Removal> removals) =>
-        Diffs(_core.Feed(new GossipEffect.DeliverDots(new Dots(PeerReplica, from, to, to, to, entries, removals), Other, PushNumber: to)));
+        Diffs(
+            _core.Feed(
+                new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, from, to, to, to, entries, removals), Other, PushNumber: to)
+            )
+        );
 }

@@ -30,7 +30,7 @@ public sealed class InvisiblePresenceTests
 
         var effects = core.Advance(Grace / 2);
 
-        Assert.Contains(new ReplicationEffect.OwnEnded(Id("ann")), effects);
+        Assert.Contains(new ReplicationEffect.EndedAutomatically(Id("ann")), effects);
         Assert.Empty(Diffs(effects));
     }
 
@@ -88,6 +88,6 @@ public sealed class InvisiblePresenceTests
     private static WriteOperation.Track TrackInvisible(PresenceId id) =>
         new(id, $"invisible {id.Key}", Meta.Empty, Grace, OrUpdate: false) { IsInvisible = true };
 
-    private static IEnumerable<Dots> DeltasOf(List<ReplicationEffect> effects) =>
+    private static IEnumerable<ReplicaChanges> DeltasOf(List<ReplicationEffect> effects) =>
         effects.SelectMany(effect => effect is ReplicationEffect.TellGossip(GossipInput.LocalChange(var deltas)) ? deltas : []);
 }

@@ -41,7 +41,7 @@ public sealed class LeaseEndTests
         var renewed = Written(before.Write(Track));
 
         var core = new CoreDriver(epoch: 1);
-        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.LiveNodesSent());
         core.Feed(
             new ReplicationInput.Replayed(
                 1,
@@ -61,8 +61,16 @@ public sealed class LeaseEndTests
         core.Write(new WriteOperation.EndLease(Lease));
 
         var listed = core.Feed(
-            new GossipEffect.DeliverDots(
-                new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, TimeSpan.Zero, term: 1)], []),
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(
+                    PeerReplica,
+                    0,
+                    1,
+                    1,
+                    1,
+                    [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, TimeSpan.Zero, term: 1)],
+                    []
+                ),
                 Other,
                 PushNumber: 1
             )
@@ -86,8 +94,8 @@ public sealed class LeaseEndTests
     {
         var core = WithPeer();
         core.Feed(
-            new GossipEffect.DeliverDots(
-                new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, Second, term: 1)], []),
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, Second, term: 1)], []),
                 Other,
                 PushNumber: 1
             )
@@ -111,8 +119,8 @@ public sealed class LeaseEndTests
         core.Write(new WriteOperation.Track(Lease, "r", Meta.Empty, TimeSpan.Zero, OrUpdate: true, Second));
 
         var listed = core.Feed(
-            new GossipEffect.DeliverDots(
-                new Dots(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)], []),
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)], []),
                 Other,
                 PushNumber: 1
             )
@@ -139,5 +147,5 @@ public sealed class LeaseEndTests
         effects.OfType<ReplicationEffect.Written>().Single().Results.Single();
 
     private static IEnumerable<PresenceId> ResentEnds(IEnumerable<ReplicationEffect> effects) =>
-        effects.OfType<ReplicationEffect.RepeatEnds>().SelectMany(repeat => repeat.Ends).Select(end => end.Id);
+        effects.OfType<ReplicationEffect.ResendLeaseEnds>().SelectMany(repeat => repeat.Ends).Select(end => end.Id);
 }

@@ -84,11 +84,11 @@ public sealed class ReplacedPresenceTests
         return diffs;
     }
 
-    private List<TopicDiff> Join(Presence presence) => Deliver(new Dots(presence.Replica, 0, 1, 1, 1, [presence], []));
+    private List<TopicDiff> Join(Presence presence) => Deliver(new ReplicaChanges(presence.Replica, 0, 1, 1, 1, [presence], []));
 
     private List<TopicDiff> End(Presence presence, RemovalCause cause) =>
-        Deliver(new Dots(presence.Replica, 1, 2, 2, 2, [], [new Removal(2, presence.Dot, cause)]));
+        Deliver(new ReplicaChanges(presence.Replica, 1, 2, 2, 2, [], [new Removal(2, presence.Dot, cause)]));
 
-    private List<TopicDiff> Deliver(Dots dots) =>
-        Diffs(_core.Feed(new GossipEffect.DeliverDots(dots, dots.Replica.Node, PushNumber: dots.To)));
+    private List<TopicDiff> Deliver(ReplicaChanges changes) =>
+        Diffs(_core.Feed(new GossipEffect.DeliverChanges(changes, changes.Replica.Node, PushNumber: changes.To)));
 }

@@ -25,7 +25,7 @@ public sealed class ReplicationCoreTests
         Assert.Equal(
             [
                 typeof(ReplicationEffect.Publish),
-                typeof(ReplicationEffect.PublishContext),
+                typeof(ReplicationEffect.PublishProgress),
                 typeof(ReplicationEffect.TellGossip),
                 typeof(ReplicationEffect.TellGossip),
                 typeof(ReplicationEffect.Written),
@@ -71,7 +71,7 @@ public sealed class ReplicationCoreTests
 
         var up = GossipInputs(core.Feed(new MembershipEffect.NodeUp(PeerRecord)));
         var down = GossipInputs(core.Feed(new MembershipEffect.NodeDown(Other)));
-        var late = GossipInputs(core.Feed(PeerDots(0, 1)));
+        var late = GossipInputs(core.Feed(PeerChanges(0, 1)));
 
         Assert.Equal(PeerReplica, Assert.IsType<GossipInput.ReplicaAdded>(Assert.Single(up)).Replica);
         Assert.Equal(PeerReplica, Assert.IsType<GossipInput.ReplicaRemoved>(Assert.Single(down)).Replica);
@@ -83,7 +83,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var gossipInputs = GossipInputs(core.Feed(PeerDots(4, 5)));
+        var gossipInputs = GossipInputs(core.Feed(PeerChanges(4, 5)));
 
         Assert.Equal(
             [new GossipInput.GapFound(PeerReplica, Other), new GossipInput.PushHandled(Other, 5)],
@@ -96,7 +96,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var gossipInputs = GossipInputs(core.Feed(PeerDots(0, 1, horizon: 2)));
+        var gossipInputs = GossipInputs(core.Feed(PeerChanges(0, 1, latestVersion: 2)));
 
         Assert.Equal([new GossipInput.PushHandled(Other, 1)], gossipInputs.Where(input => input is not GossipInput.ContextMoved));
     }
@@ -105,11 +105,14 @@ public sealed class ReplicationCoreTests
     public void Returned_node_is_shown_after_its_first_digest_or_one_second_after_its_latest_return()
     {
         var core = WithPeer();
-        core.Feed(PeerDots(0, 1));
+        core.Feed(PeerChanges(0, 1));
         FailAndReturn(core);
         Assert.Equal(
             ["peer's 1"],
-            Joined([.. core.Feed(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 1)])), .. core.Advance(TimeSpan.Zero)])
+            Joined([
+                .. core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 1)])),
+                .. core.Advance(TimeSpan.Zero),
+            ])
         );
 
         FailAndReturn(core);
@@ -126,7 +129,7 @@ public sealed class ReplicationCoreTests
         var core = WithPeer();
 
         var gossipInputs = GossipInputs(core.Feed(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, []))));
-        var shown = core.Feed(PeerDots(0, 1, new ReplicaId(Renamed, 0, 0)));
+        var shown = core.Feed(PeerChanges(0, 1, new ReplicaId(Renamed, 0, 0)));
 
         Assert.Equal(
             [
@@ -142,12 +145,12 @@ public sealed class ReplicationCoreTests
     public void Node_that_raised_its_incarnation_keeps_its_old_presences_until_its_next_epoch_is_complete()
     {
         var core = WithPeer();
-        core.Feed(PeerDots(0, 1));
+        core.Feed(PeerChanges(0, 1));
 
         var atRename = core.Feed(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, [])));
         var atEpoch = core.Feed(new MembershipEffect.EpochRaised(Renamed, new ShardEpoch(0, 1, CompleteAt: 2)));
-        var half = core.Feed(PeerDots(0, 1, new ReplicaId(Renamed, 0, 1)));
-        var whole = core.Feed(PeerDots(1, 2, new ReplicaId(Renamed, 0, 1)));
+        var half = core.Feed(PeerChanges(0, 1, new ReplicaId(Renamed, 0, 1)));
+        var whole = core.Feed(PeerChanges(1, 2, new ReplicaId(Renamed, 0, 1)));
 
         Assert.Empty(Diffs([.. atRename, .. atEpoch, .. half]));
         Assert.Equal("peer's 2", Assert.Single(Assert.Single(Diffs(whole)).Joins).Key);
@@ -162,8 +165,8 @@ public sealed class ReplicationCoreTests
             .Select(i => $"topic {i}")
             .First(topic => StableHash.ShardOf(topic, shardCount) != PeerReplica.Shard);
         var core = WithPeer(options: new ReplicationOptions { Set = new PresenceSetOptions { ShardCount = shardCount } });
-        var push = PeerDots(0, 2);
-        var last = push.Dots.Entries[1];
+        var push = PeerChanges(0, 2);
+        var last = push.Changes.Entries[1];
         var misplaced = new Presence(
             last.Replica,
             last.Dot,
@@ -174,11 +177,11 @@ public sealed class ReplicationCoreTests
             last.Term
         );
 
-        var effects = core.Feed(push with { Dots = push.Dots with { Entries = [push.Dots.Entries[0], misplaced] } });
+        var effects = core.Feed(push with { Changes = push.Changes with { Entries = [push.Changes.Entries[0], misplaced] } });
 
         Assert.Equal(
             [
-                new ReplicationEffect.ReportDots(ApplyVerdict.Malformed, 2),
+                new ReplicationEffect.ReportApplyVerdict(ApplyVerdict.Malformed, 2),
                 new ReplicationEffect.TellGossip(new GossipInput.PushHandled(Other, 2)),
             ],
             effects
@@ -190,7 +193,7 @@ public sealed class ReplicationCoreTests
     public void Presences_of_a_removed_node_leave_in_slices_of_1000()
     {
         var core = WithPeer();
-        core.Feed(PeerDots(0, 2_500));
+        core.Feed(PeerChanges(0, 2_500));
 
         core.Feed(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
         var published = core.Advance(TimeSpan.Zero).OfType<ReplicationEffect.Publish>().ToList();
@@ -203,7 +206,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
         var ann = new Presence(PeerReplica, 1, CoreDriver.Id("ann"), "r1", Meta.Empty, leaveGrace: TimeSpan.FromSeconds(3));
-        core.Feed(new GossipEffect.DeliverDots(new Dots(PeerReplica, 0, 1, 1, 1, [ann], []), Other, PushNumber: 1));
+        core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, 0, 1, 1, 1, [ann], []), Other, PushNumber: 1));
         core.Feed(new MembershipEffect.NodeDown(Other));
         core.Advance(TimeSpan.FromSeconds(1));
 
@@ -216,14 +219,14 @@ public sealed class ReplicationCoreTests
     public void Presence_that_arrives_while_its_node_is_being_hidden_joins_only_after_the_node_returns()
     {
         var core = WithPeer();
-        core.Feed(PeerDots(1, 2));
+        core.Feed(PeerChanges(1, 2));
         core.Feed(new MembershipEffect.NodeDown(Other));
 
-        var late = core.Feed(PeerDots(0, 2, horizon: 3));
+        var late = core.Feed(PeerChanges(0, 2, latestVersion: 3));
         var hidden = core.Advance(TimeSpan.Zero);
         core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        core.Feed(PeerDots(0, 2, horizon: 3));
-        var shown = core.Feed(new GossipEffect.ShowTarget(Other, [new ReplicaContext(PeerReplica, 2)]));
+        core.Feed(PeerChanges(0, 2, latestVersion: 3));
+        var shown = core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 2)]));
 
         Assert.Empty(Joined(late));
         Assert.Equal(["peer's 2"], Diffs(hidden).SelectMany(diff => diff.KeysLeft));
@@ -240,7 +243,7 @@ public sealed class ReplicationCoreTests
         core.Advance(Grace / 2);
         core.Track("bob", Grace);
 
-        var ended = core.Advance(Grace / 2).OfType<ReplicationEffect.OwnEnded>();
+        var ended = core.Advance(Grace / 2).OfType<ReplicationEffect.EndedAutomatically>();
 
         Assert.Equal(Id("alice"), Assert.Single(ended).Id);
     }
@@ -254,8 +257,8 @@ public sealed class ReplicationCoreTests
         core.Write(new WriteOperation.Disconnect(Id("alice")));
         core.Write(new WriteOperation.Disconnect(Id("bob")));
 
-        Assert.Equal(Id("bob"), Assert.Single(core.Advance(TimeSpan.FromSeconds(1)).OfType<ReplicationEffect.OwnEnded>()).Id);
-        Assert.Equal(Id("alice"), Assert.Single(core.Advance(TimeSpan.FromSeconds(2)).OfType<ReplicationEffect.OwnEnded>()).Id);
+        Assert.Equal(Id("bob"), Assert.Single(core.Advance(TimeSpan.FromSeconds(1)).OfType<ReplicationEffect.EndedAutomatically>()).Id);
+        Assert.Equal(Id("alice"), Assert.Single(core.Advance(TimeSpan.FromSeconds(2)).OfType<ReplicationEffect.EndedAutomatically>()).Id);
     }
 
     [Fact]
@@ -263,18 +266,18 @@ public sealed class ReplicationCoreTests
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         Assert.Equal(
-            [typeof(ReplicationEffect.RequestIntroduction), typeof(ReplicationEffect.RequestReplay)],
+            [typeof(ReplicationEffect.RequestLiveNodes), typeof(ReplicationEffect.RequestReplay)],
             core.StartEffects.Select(effect => effect.GetType()).Where(type => type != typeof(ReplicationEffect.TellGossip))
         );
 
         Assert.Empty(core.Track("carol"));
         core.Feed(new MembershipEffect.NodeUp(PeerRecord));
-        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.LiveNodesSent());
         var replayed = core.Feed(Replayed());
         Assert.Equal(new ShardEpoch(0, 1, 1), Assert.Single(replayed.OfType<ReplicationEffect.AnnounceEpoch>()).Epoch);
         Assert.Empty(replayed.OfType<ReplicationEffect.Publish>());
 
-        var complete = core.Feed(PeerDots(0, 1));
+        var complete = core.Feed(PeerChanges(0, 1));
 
         Assert.Equal(["carol"], Joined(complete));
         Assert.Empty(Diffs(complete).SelectMany(diff => diff.Leaves));
@@ -286,7 +289,7 @@ public sealed class ReplicationCoreTests
     {
         var before = BeforeTheCrash();
         var core = new CoreDriver(epoch: 1, before);
-        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.LiveNodesSent());
 
         var batch = Assert.Single(core.Feed(new ReplicationInput.Replayed(1, [], IsLast: true)).OfType<ReplicationEffect.Publish>()).Batch;
 
@@ -298,8 +301,8 @@ public sealed class ReplicationCoreTests
     public void Replay_for_an_earlier_epoch_is_ignored()
     {
         var core = WithPeer(epoch: 2, BeforeTheCrash());
-        core.Feed(new ReplicationInput.Introduced());
-        core.Feed(PeerDots(0, 1));
+        core.Feed(new ReplicationInput.LiveNodesSent());
+        core.Feed(PeerChanges(0, 1));
 
         var early = core.Feed(Replayed(epoch: 1));
         var own = core.Feed(Replayed(epoch: 2));
@@ -317,11 +320,13 @@ public sealed class ReplicationCoreTests
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         var next = new ReplicaId(Other, 0, 1);
         core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [new ShardEpoch(0, 1, CompleteAt: 1)])));
-        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.LiveNodesSent());
         Assert.Empty(core.Feed(Replayed()).OfType<ReplicationEffect.Publish>());
 
         var presence = new Presence(next, 1, Id("peer's 1"), "r1", Meta.Empty, TimeSpan.Zero);
-        var complete = core.Feed(new GossipEffect.DeliverDots(new Dots(next, 0, 1, 1, 1, [presence], []), Other, PushNumber: 1));
+        var complete = core.Feed(
+            new GossipEffect.DeliverChanges(new ReplicaChanges(next, 0, 1, 1, 1, [presence], []), Other, PushNumber: 1)
+        );
 
         var published = Assert.Single(complete.OfType<ReplicationEffect.Publish>());
         Assert.Empty(published.Batch.Diffs.SelectMany(diff => diff.Events));
@@ -331,17 +336,17 @@ public sealed class ReplicationCoreTests
     public void Restarted_shard_publishes_no_contexts_before_its_rebuild_is_complete()
     {
         var core = WithPeer(epoch: 1, BeforeTheCrash());
-        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.LiveNodesSent());
 
         var replayed = core.Feed(Replayed());
-        var complete = core.Feed(PeerDots(0, 1));
+        var complete = core.Feed(PeerChanges(0, 1));
 
         Assert.DoesNotContain(core.StartEffects.Concat(replayed), IsContext);
         Assert.Equal(
             [
-                new ReplicationEffect.ForgetContext(new ReplicaId(Self, 0, 0)),
-                new ReplicationEffect.PublishContext(new ReplicaId(Self, 0, 1), 1),
-                new ReplicationEffect.PublishContext(PeerReplica, 1),
+                new ReplicationEffect.ForgetProgress(new ReplicaId(Self, 0, 0)),
+                new ReplicationEffect.PublishProgress(new ReplicaId(Self, 0, 1), 1),
+                new ReplicationEffect.PublishProgress(PeerReplica, 1),
             ],
             complete.Where(IsContext)
         );
@@ -375,7 +380,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
         core.Track("alice");
-        var batch = Assert.Single(core.Feed(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
+        var batch = Assert.Single(core.Feed(PeerChanges(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
         return new PublishedState(batch.Version, [batch.Diffs[0].After], [new(new ReplicaId(Self, 0, 0), 1), new(PeerReplica, 1)]);
     }
 
@@ -393,7 +398,7 @@ public sealed class ReplicationCoreTests
         );
 
     private static bool IsContext(ReplicationEffect effect) =>
-        effect is ReplicationEffect.PublishContext or ReplicationEffect.ForgetContext;
+        effect is ReplicationEffect.PublishProgress or ReplicationEffect.ForgetProgress;
 
     private static IEnumerable<GossipInput> GossipInputs(IEnumerable<ReplicationEffect> effects) =>
         effects.OfType<ReplicationEffect.TellGossip>().Select(effect => effect.Input);

@@ -66,7 +66,7 @@ public sealed class SharedBatchTests
         effect switch
         {
             ReplicationEffect.Written written => $"{written.Results[0].Result.Status} {written.Results[0].Presence!.Owner}",
-            ReplicationEffect.OwnEnded ended => $"ended {ended.Id.Owner}",
+            ReplicationEffect.EndedAutomatically ended => $"ended {ended.Id.Owner}",
             _ => null,
         };
 }

@@ -18,7 +18,7 @@ public sealed class UpdateAcrossEpochsTests
     public void Remote_update_stays_one_event_after_the_remote_shard_restarts(bool isDelta)
     {
         var core = WithPeer();
-        core.Feed(PeerDots(0, 1));
+        core.Feed(PeerChanges(0, 1));
         core.Feed(new MembershipEffect.EpochRaised(Other, NextEpoch));
 
         Assert.Empty(Events(core.Feed(FirstPart(isDelta))));
@@ -31,7 +31,7 @@ public sealed class UpdateAcrossEpochsTests
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
         core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [NextEpoch])));
-        core.Feed(new ReplicationInput.Introduced());
+        core.Feed(new ReplicationInput.LiveNodesSent());
         core.Feed(new ReplicationInput.Replayed(1, [], IsLast: true));
 
         Assert.Empty(Events(core.Feed(FirstPart(isDelta))));
@@ -41,25 +41,37 @@ public sealed class UpdateAcrossEpochsTests
     private static PublishedState BeforeTheCrash()
     {
         var core = WithPeer();
-        var batch = Assert.Single(core.Feed(PeerDots(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
+        var batch = Assert.Single(core.Feed(PeerChanges(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
         return new PublishedState(batch.Version, [batch.Diffs[0].After], [new(PeerReplica, 1)]);
     }
 
     /// <summary>
     /// Builds the message for sequence 1. It is empty, because sequence 2 has updated the presence that sequence 1 tracked.
     /// </summary>
-    private static GossipEffect.DeliverDots FirstPart(bool isDelta) =>
+    private static GossipEffect.DeliverChanges FirstPart(bool isDelta) =>
         Deliver(
-            isDelta ? new Dots(Next, 0, 1, AsOf: 1, Horizon: 2, [], []) : new Dots(Next, 0, 1, AsOf: 2, Horizon: 2, [], Removals: default)
+            isDelta
+                ? new ReplicaChanges(Next, 0, 1, AsOf: 1, LatestVersion: 2, [], [])
+                : new ReplicaChanges(Next, 0, 1, AsOf: 2, LatestVersion: 2, [], Removals: default)
         );
 
-    private static GossipEffect.DeliverDots LastPart(bool isDelta)
+    private static GossipEffect.DeliverChanges LastPart(bool isDelta)
     {
         var updated = new Presence(Next, 2, Id("peer's 1"), "r2", Meta.Empty, TimeSpan.Zero);
-        return Deliver(new Dots(Next, 1, 2, AsOf: 2, Horizon: 2, [updated], isDelta ? [new Removal(2, 1, RemovalCause.Updated)] : default));
+        return Deliver(
+            new ReplicaChanges(
+                Next,
+                1,
+                2,
+                AsOf: 2,
+                LatestVersion: 2,
+                [updated],
+                isDelta ? [new Removal(2, 1, RemovalCause.Updated)] : default
+            )
+        );
     }
 
-    private static GossipEffect.DeliverDots Deliver(Dots dots) => new(dots, Other, PushNumber: 0);
+    private static GossipEffect.DeliverChanges Deliver(ReplicaChanges changes) => new(changes, Other, PushNumber: 0);
 
     private static void AssertUpdated(IEnumerable<PresenceEvent> events)
     {

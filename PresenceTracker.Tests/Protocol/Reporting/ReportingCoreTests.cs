@@ -357,7 +357,7 @@ public sealed class ReportingCoreTests
         Change(PresenceEvent.Left(ann, LeaveReason.NodeLeft));
 
         var left = Assert.Single(Batches[^1].Events);
-        Assert.Equal((true, !isAnnounced), (left.IsLeave, left.HasFreshId));
+        Assert.Equal((true, !isAnnounced), (left.IsLeave, left.HasUniqueId));
     }
 
     [Fact]
@@ -375,7 +375,7 @@ public sealed class ReportingCoreTests
         AddPeer(startedAt: (_seconds - 21) * 1000);
 
         Assert.Equal(81, Batches.Count);
-        Assert.True(Batches[^1].Events[0] is { ChangesKey: true, IsLeave: false, HasFreshId: true });
+        Assert.True(Batches[^1].Events[0] is { ChangesKey: true, IsLeave: false, HasUniqueId: true });
         Assert.InRange(Batches[^1].Events.Sum(report => report.Bytes), Options.BytesMax / 2, Options.BytesMax);
     }
 

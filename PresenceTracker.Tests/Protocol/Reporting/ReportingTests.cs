@@ -194,7 +194,7 @@ public sealed class ReportingTests
         cluster.Receiver.Health = ReceiverHealth.Healthy;
 
         cluster.AssertConverges("ann", "bob");
-        var shared = cluster.Reports.Where(report => !report.Event.HasFreshId).ToList();
+        var shared = cluster.Reports.Where(report => !report.Event.HasUniqueId).ToList();
         Assert.Equal(Rooms, shared.Count(report => report.Slot != 0 && report.Event.Presence.Key == "bob"));
         Assert.Equal(Rooms, shared.Count(report => report.Event.Presence.Key == "ann"));
         Assert.Equal(1, cluster.Resets);

@@ -193,7 +193,7 @@ public sealed class TopologyCoreTests
         node.FeedMembership(new MembershipEffect.NodeReturned(new NodeRecord(Node(4), 2, [])));
         Assert.Contains(node.Take<TopologyEffect.SendOverlay>(), sent => sent.To == Node(4) && sent.Message is OverlayMessage.Join);
 
-        node.FeedMembership(new MembershipEffect.RootDiffers(Node(3)));
+        node.FeedMembership(new MembershipEffect.StateHashDiffers(Node(3)));
         Assert.Contains(node.Take<TopologyEffect.SendOverlay>(), sent => sent.To == Node(3) && sent.Message is OverlayMessage.Join);
     }
 

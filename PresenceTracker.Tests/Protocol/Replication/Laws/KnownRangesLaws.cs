@@ -38,7 +38,7 @@ public sealed class KnownRangesLaws(ITestOutputHelper output)
                     seen |= older.Count > 0 && older.Count < (int)(to - from) ? LawCoverage.Split : LawCoverage.None;
                     seen |= isDelta ? LawCoverage.None : LawCoverage.Chunk;
 
-                    ranges.Cover(from, to, asOf, isDelta);
+                    ranges.MarkKnown(from, to, asOf, isDelta);
                     foreach (var dot in Dots(0, DotsMax))
                     {
                         // A version of zero means that the dot is unknown.
@@ -59,11 +59,11 @@ public sealed class KnownRangesLaws(ITestOutputHelper output)
     private static void Compare(ulong[] model, KnownRanges ranges)
     {
         var context = Dots(0, DotsMax).LastOrDefault(w => Dots(0, w).All(dot => model[dot] >= w));
-        var coveredTo = Dots(0, DotsMax).TakeWhile(dot => model[dot] > context).LastOrDefault();
+        var snapshotReceivedTo = Dots(0, DotsMax).TakeWhile(dot => model[dot] > context).LastOrDefault();
         Assert.Equal(context, ranges.Context);
         Assert.Equal(ContiguousTo(model), ranges.ContiguousTo);
-        Assert.Equal(coveredTo, ranges.CoveredTo);
-        Assert.Equal(Dots(0, coveredTo).Select(dot => model[dot]).DefaultIfEmpty(0UL).Min(), ranges.CoveredAsOf);
+        Assert.Equal(snapshotReceivedTo, ranges.SnapshotReceivedTo);
+        Assert.Equal(Dots(0, snapshotReceivedTo).Select(dot => model[dot]).DefaultIfEmpty(0UL).Min(), ranges.SnapshotVersion);
     }
 
     private static ulong ContiguousTo(ulong[] model) => Dots(0, DotsMax).TakeWhile(dot => model[dot] > 0).LastOrDefault();

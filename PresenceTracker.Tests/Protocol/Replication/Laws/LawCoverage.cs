@@ -49,12 +49,18 @@ internal enum LawCoverage
 /// <summary>Determines which boundary cases of the log and message size limits a pull response covers.</summary>
 internal static class LawSizes
 {
-    public static int BytesOf(Dots dots) =>
-        (dots.Entries.Length * LawWorld.EntryBytes) + (dots.IsDelta ? dots.Removals.Length * LawWorld.RemovalBytes : 0);
+    public static int BytesOf(ReplicaChanges changes) =>
+        (changes.Entries.Length * LawWorld.EntryBytes) + (changes.IsDelta ? changes.Removals.Length * LawWorld.RemovalBytes : 0);
 
     /// <param name="parts">The response to a pull from <paramref name="from"/>.</param>
     /// <param name="version">The sender's version of the replica.</param>
-    public static LawCoverage Of(ImmutableArray<Dots> parts, ulong from, ulong version, ReplicaHistory history, PresenceSetOptions options)
+    public static LawCoverage Of(
+        ImmutableArray<ReplicaChanges> parts,
+        ulong from,
+        ulong version,
+        ReplicaHistory history,
+        PresenceSetOptions options
+    )
     {
         if (parts.IsEmpty)
         {

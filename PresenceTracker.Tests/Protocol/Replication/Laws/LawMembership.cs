@@ -25,7 +25,7 @@ internal sealed class LawMembership(LawWorld world)
         }
         else
         {
-            if (node.Set.HasWalks)
+            if (node.Set.HasVisibilityChanges)
                 world.RecordCoverage(LawCoverage.ReversedWalk);
             node.Set.NodeDown(record.Node, world.Now);
             peer.State = LawPeerState.Down;
@@ -43,7 +43,7 @@ internal sealed class LawMembership(LawWorld world)
         var known = other.Records[peer.RecordIndex];
         peer.RecordIndex = isLast ? other.Records.Count - 1 : Math.Min(peer.RecordIndex + 1, other.Records.Count - 1);
         var received = other.Records[peer.RecordIndex];
-        if (node.Set.HasWalks && peer.State is LawPeerState.Down or LawPeerState.Removed)
+        if (node.Set.HasVisibilityChanges && peer.State is LawPeerState.Down or LawPeerState.Removed)
             world.RecordCoverage(LawCoverage.ReversedWalk);
         node.CompleteBatch();
         if (known.Node != received.Node && known.Node.Incarnation.ProcessId != received.Node.Incarnation.ProcessId)
@@ -108,9 +108,9 @@ internal sealed class LawMembership(LawWorld world)
         }
     }
 
-    public void RunWalks(LawNode node)
+    public void AdvanceVisibilityChanges(LawNode node)
     {
-        node.Set.RunWalks(world.Now);
+        node.Set.AdvanceVisibilityChanges(world.Now);
         node.RecordAutomaticRemovals(RemovalCause.Replaced);
         node.CompleteBatch();
     }
@@ -137,7 +137,7 @@ internal sealed class LawMembership(LawWorld world)
 
     private void RecordWalkCoverage(int entries) =>
         world.RecordCoverage(
-            (entries - world.Options.WalkEntriesMax) switch
+            (entries - world.Options.VisibilityChangesPerBatch) switch
             {
                 -1 => LawCoverage.WalkUnder,
                 0 => LawCoverage.WalkAt,

@@ -8,7 +8,7 @@ internal sealed class LawNetwork(LawWorld world)
 {
     private const int ReplyPartsMax = 4;
 
-    private readonly List<(LawNode To, Dots Dots)> _inFlight = [];
+    private readonly List<(LawNode To, ReplicaChanges Changes)> _inFlight = [];
 
     public void Push(LawNode node)
     {
@@ -40,8 +40,8 @@ internal sealed class LawNetwork(LawWorld world)
         var replica = AnyReplica(node, choice);
         var version = world.HistoryOf(replica).Version;
         var context = choice % 3 == 0 ? 0 : (ulong)choice % (version + 1);
-        var coveredTo = (ulong)(choice / 3) % (context + 1);
-        var position = new PullPosition(context, coveredTo, coveredTo == 0 ? 0 : context + 1 + ((ulong)choice % 3));
+        var snapshotReceivedTo = (ulong)(choice / 3) % (context + 1);
+        var position = new PullPosition(context, snapshotReceivedTo, snapshotReceivedTo == 0 ? 0 : context + 1 + ((ulong)choice % 3));
         _inFlight.AddRange(Serve(from, replica, position, 1 + (choice % ReplyPartsMax)).Select(part => (node, part)));
     }
 
@@ -73,7 +73,7 @@ internal sealed class LawNetwork(LawWorld world)
         }
 
         var index = messageChoice % Math.Min(_inFlight.Count, 12);
-        var (to, dots) = _inFlight[index];
+        var (to, changes) = _inFlight[index];
         if (action != LawAction.Duplicate)
         {
             _inFlight.RemoveAt(index);
@@ -84,17 +84,17 @@ internal sealed class LawNetwork(LawWorld world)
             {
                 LawAction.Lose => LawCoverage.Loss,
                 LawAction.Duplicate => LawCoverage.Duplication,
-                _ => _inFlight.Take(index).Any(earlier => earlier.To == to && earlier.Dots.Replica == dots.Replica)
+                _ => _inFlight.Take(index).Any(earlier => earlier.To == to && earlier.Changes.Replica == changes.Replica)
                     ? LawCoverage.Reordering
                     : LawCoverage.None,
             }
         );
         if (action != LawAction.Lose)
         {
-            Apply(to, dots);
+            Apply(to, changes);
             if (duplicateChoice % 4 == 0)
             {
-                ApplyAgain(to, dots);
+                ApplyAgain(to, changes);
             }
         }
     }
@@ -102,9 +102,9 @@ internal sealed class LawNetwork(LawWorld world)
     /// <summary>Delivers the messages that are still in flight after convergence, and asserts that they change nothing.</summary>
     public void DeliverLeftovers()
     {
-        foreach (var (to, dots) in _inFlight)
+        foreach (var (to, changes) in _inFlight)
         {
-            ApplyAgain(to, dots);
+            ApplyAgain(to, changes);
         }
     }
 
@@ -121,29 +121,29 @@ internal sealed class LawNetwork(LawWorld world)
         return replicas[choice / 8 % replicas.Count];
     }
 
-    private void Apply(LawNode to, Dots dots)
+    private void Apply(LawNode to, ReplicaChanges changes)
     {
-        var verdict = to.Set.Apply(dots, world.Now);
+        var verdict = to.Set.Apply(changes, world.Now);
         to.RecordAutomaticRemovals(RemovalCause.Replaced);
         Assert.DoesNotContain(verdict, new[] { ApplyVerdict.Malformed, ApplyVerdict.TooScattered, ApplyVerdict.OwnReplica });
         if (verdict == ApplyVerdict.Applied)
         {
-            CheckContents(to, dots.Replica);
+            CheckContents(to, changes.Replica);
         }
     }
 
-    private static void ApplyAgain(LawNode to, Dots dots)
+    private static void ApplyAgain(LawNode to, ReplicaChanges changes)
     {
         to.CompleteBatch();
         var events = to.Reader.EventCount;
-        var position = to.Set.PositionOf(dots.Replica);
-        to.Set.Apply(dots);
+        var position = to.Set.PositionOf(changes.Replica);
+        to.Set.Apply(changes);
         to.CompleteBatch();
         Assert.Equal(events, to.Reader.EventCount);
-        Assert.Equal(position, to.Set.PositionOf(dots.Replica));
+        Assert.Equal(position, to.Set.PositionOf(changes.Replica));
     }
 
-    private ImmutableArray<Dots> Serve(LawNode from, ReplicaId replica, PullPosition position, int partsMax)
+    private ImmutableArray<ReplicaChanges> Serve(LawNode from, ReplicaId replica, PullPosition position, int partsMax)
     {
         var parts = from.Set.Serve(replica, position, partsMax);
         Check(from, parts);
@@ -155,16 +155,16 @@ internal sealed class LawNetwork(LawWorld world)
         return parts;
     }
 
-    private void Check(LawNode from, ImmutableArray<Dots> parts)
+    private void Check(LawNode from, ImmutableArray<ReplicaChanges> parts)
     {
         foreach (var part in parts)
         {
             var history = world.HistoryOf(part.Replica);
             Assert.True(part.IsWellFormed(shardCount: null), "A message is malformed.");
-            Assert.True(part.Horizon <= history.Version, "A message's horizon exceeds the replica's version.");
+            Assert.True(part.LatestVersion <= history.Version, "A message's latest version exceeds the replica's version.");
             Assert.True(LawSizes.BytesOf(part) <= world.Options.MessageBytesMax, "A message exceeds the size limit.");
-            var isComplete = history.LiveThrough(part.AsOf, part.Horizon).Where(IsInRange).All(part.Entries.Contains);
-            Assert.True(isComplete, "A message omits an entry that was live from its version to its horizon.");
+            var isComplete = history.LiveThrough(part.AsOf, part.LatestVersion).Where(IsInRange).All(part.Entries.Contains);
+            Assert.True(isComplete, "A message omits an entry that was live from its version to its latest version.");
             Assert.True(part.Entries.All(history.LiveAt(part.AsOf).ToList().Contains), "A message contains a dead entry.");
             if (part.IsDelta)
             {

@@ -93,9 +93,9 @@ internal sealed class LawNode
         }
     }
 
-    public void ExpireHolds()
+    public void CompleteDelayedLeaves()
     {
-        Set.ExpireHolds(_world.Now);
+        Set.CompleteDelayedLeaves(_world.Now);
         RecordAutomaticRemovals(RemovalCause.ConnectionLost);
     }
 
@@ -110,7 +110,7 @@ internal sealed class LawNode
         }
 
         var batch = Set.CompleteBatch();
-        foreach (var id in batch.OwnEnded)
+        foreach (var id in batch.EndedAutomatically)
         {
             var ended = History.LiveAt(History.Version).Single(presence => presence.Id == id);
             Assert.Null(Set.GetLocal(id));

@@ -6,8 +6,8 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 internal sealed class LawSnapshots
 {
     private readonly LawWorld _world;
-    private readonly SortedDictionary<ReplicaId, List<ImmutableArray<Dots>>> _snapshots = [];
-    private readonly List<Dots> _messages = [];
+    private readonly SortedDictionary<ReplicaId, List<ImmutableArray<ReplicaChanges>>> _snapshots = [];
+    private readonly List<ReplicaChanges> _messages = [];
     private LawCoverage _seen;
 
     public LawSnapshots(LawScenario scenario)
@@ -25,13 +25,13 @@ internal sealed class LawSnapshots
     }
 
     /// <summary>The messages of all snapshots, plus deltas and chunks from random positions.</summary>
-    public IEnumerable<Dots> Messages => _messages;
+    public IEnumerable<ReplicaChanges> Messages => _messages;
 
     /// <summary>
     /// Returns at most <paramref name="countMax"/> shuffled messages that together contain the final state of a random replica. Returns
     /// none if that state needs more messages.
     /// </summary>
-    public IReadOnlyList<Dots> SampleMessages(int countMax, Prng prng)
+    public IReadOnlyList<ReplicaChanges> SampleMessages(int countMax, Prng prng)
     {
         var (replica, taken) = _snapshots.ElementAt(prng.Next(_snapshots.Count));
         var whole = taken[^1];
@@ -72,7 +72,7 @@ internal sealed class LawSnapshots
         _messages.AddRange(Serve(node, new PullPosition(from, (ulong)step.Peer % (from + 1), 0)));
     }
 
-    private ImmutableArray<Dots> Serve(LawNode node, PullPosition position)
+    private ImmutableArray<ReplicaChanges> Serve(LawNode node, PullPosition position)
     {
         var parts = node.Set.Serve(node.Set.Self, position, int.MaxValue);
         _seen |= LawSizes.Of(parts, position.Context, node.Set.Context, node.History, _world.Options);

@@ -43,9 +43,9 @@ internal sealed class LawState
                 .Append(_reader.Text)
         );
 
-    public ApplyVerdict Apply(Dots dots)
+    public ApplyVerdict Apply(ReplicaChanges changes)
     {
-        var verdict = Set.Apply(dots);
+        var verdict = Set.Apply(changes);
         _reader.Read(Set.CompleteBatch());
         return verdict;
     }
@@ -54,16 +54,16 @@ internal sealed class LawState
     /// Applies all messages in random order and with duplicates. Repeats until each replica has reached the version of its newest
     /// message.
     /// </summary>
-    public LawState ApplyAll(IEnumerable<Dots> messages, Prng prng)
+    public LawState ApplyAll(IEnumerable<ReplicaChanges> messages, Prng prng)
     {
         var all = messages.ToList();
         return ApplyUntilCaughtUp(all, () => [.. all.Concat(all.Where(_ => prng.Next(4) == 0)).OrderBy(_ => prng.NextUInt64())]);
     }
 
     /// <summary>Like <see cref="ApplyAll"/>, but in the given order.</summary>
-    public LawState ApplyInOrder(IReadOnlyList<Dots> messages) => ApplyUntilCaughtUp(messages, () => messages);
+    public LawState ApplyInOrder(IReadOnlyList<ReplicaChanges> messages) => ApplyUntilCaughtUp(messages, () => messages);
 
-    private LawState ApplyUntilCaughtUp(IReadOnlyList<Dots> all, Func<IReadOnlyList<Dots>> pass)
+    private LawState ApplyUntilCaughtUp(IReadOnlyList<ReplicaChanges> all, Func<IReadOnlyList<ReplicaChanges>> pass)
     {
         for (var passes = 0; all.Any(message => Set.PositionOf(message.Replica)!.Value.Context < message.AsOf); passes++)
         {
@@ -96,7 +96,7 @@ internal sealed class LawState
         return this;
     }
 
-    public ImmutableArray<Dots> Pull(PresenceSet from, ReplicaHistory history, int partsMax = 4)
+    public ImmutableArray<ReplicaChanges> Pull(PresenceSet from, ReplicaHistory history, int partsMax = 4)
     {
         var position = Set.PositionOf(history.Replica)!.Value;
         var parts = from.Serve(history.Replica, position, partsMax);

@@ -29,7 +29,7 @@ internal enum LawAction
     Remove,
     DeliverRecord,
     Show,
-    RunVisibilityWalk,
+    AdvanceVisibilityChanges,
     Crash,
     Restart,
     RaiseIncarnation,

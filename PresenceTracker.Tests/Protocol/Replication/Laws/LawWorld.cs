@@ -36,7 +36,7 @@ internal sealed class LawWorld
         {
             OperationLogBytesMax = scenario.LogRemovals * OperationLog.BytesPerRemoval,
             MessageBytesMax = scenario.MessageBytes,
-            WalkEntriesMax = scenario.WalkEntries,
+            VisibilityChangesPerBatch = scenario.WalkEntries,
         };
         for (var i = 0; i < scenario.Nodes; i++)
         {
@@ -109,10 +109,10 @@ internal sealed class LawWorld
 
         foreach (var node in Nodes)
         {
-            for (var slice = 0; node.Set.HasWalks; slice++)
+            for (var slice = 0; node.Set.HasVisibilityChanges; slice++)
             {
                 Assert.True(slice < 100, "Showing or hiding a node did not complete.");
-                _membership.RunWalks(node);
+                _membership.AdvanceVisibilityChanges(node);
             }
         }
 
@@ -190,8 +190,8 @@ internal sealed class LawWorld
             case LawAction.Show:
                 _membership.Show(node, peer, step.Choice);
                 break;
-            case LawAction.RunVisibilityWalk:
-                _membership.RunWalks(node);
+            case LawAction.AdvanceVisibilityChanges:
+                _membership.AdvanceVisibilityChanges(node);
                 break;
             case LawAction.Crash:
                 node.StartEpoch(node.Record.Node);
@@ -262,10 +262,10 @@ internal sealed class LawWorld
 
     private void Expire(LawNode node)
     {
-        if (node.Set.NextHoldDeadline is { } deadline)
+        if (node.Set.NextDelayedLeave is { } deadline)
         {
             Now = deadline > Now ? deadline : Now;
-            node.ExpireHolds();
+            node.CompleteDelayedLeaves();
         }
     }
 
@@ -289,7 +289,7 @@ internal sealed class LawWorld
         Now += TimeSpan.FromMinutes(1);
         foreach (var node in Nodes)
         {
-            node.ExpireHolds();
+            node.CompleteDelayedLeaves();
             node.CompleteBatch();
         }
     }

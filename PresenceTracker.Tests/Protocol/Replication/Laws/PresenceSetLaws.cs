@@ -100,7 +100,7 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
             testCase => new LawCatchUp(testCase).Run()
         );
 
-    private static IEnumerable<IReadOnlyList<Dots>> Permutations(IReadOnlyList<Dots> messages) =>
+    private static IEnumerable<IReadOnlyList<ReplicaChanges>> Permutations(IReadOnlyList<ReplicaChanges> messages) =>
         messages.Count == 0
             ?
             [
@@ -108,7 +108,8 @@ public sealed class PresenceSetLaws(ITestOutputHelper output)
             ]
             : messages.SelectMany(
                 (first, index) =>
-                    Permutations([.. messages.Where((_, other) => other != index)]).Select(rest => (IReadOnlyList<Dots>)[first, .. rest])
+                    Permutations([.. messages.Where((_, other) => other != index)])
+                        .Select(rest => (IReadOnlyList<ReplicaChanges>)[first, .. rest])
             );
 
     private void Check<T>(Gen<T> cases, LawCoverage required, Func<T, LawCoverage> run, [CallerMemberName] string law = "") =>

@@ -34,11 +34,11 @@ internal sealed class ReplicaHistory(ReplicaId replica)
     public IEnumerable<Presence> LiveAt(ulong version) => LiveThrough(version, version);
 
     /// <summary>
-    /// Returns the presences that were live at <paramref name="version"/> and still live at <paramref name="horizon"/>.
+    /// Returns the presences that were live at <paramref name="version"/> and still live at <paramref name="latestVersion"/>.
     /// </summary>
-    public IEnumerable<Presence> LiveThrough(ulong version, ulong horizon) =>
+    public IEnumerable<Presence> LiveThrough(ulong version, ulong latestVersion) =>
         from written in _written
-        where written.Presence.Dot <= version && written.DiedAt > horizon
+        where written.Presence.Dot <= version && written.DiedAt > latestVersion
         select written.Presence;
 
     public IEnumerable<Removal> RemovalsIn(ulong from, ulong to) =>

@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="From">Lower end of the range, exclusive.</param>
 /// <param name="To">Upper end of the range, inclusive.</param>
 /// <param name="AsOf">The version V of the replica that the entries show; at least <paramref name="To"/>.</param>
-/// <param name="Horizon">
+/// <param name="LatestVersion">
 /// The highest version of the replica that the sender knew when it built the message. It is above <paramref name="AsOf"/> if a delta was
 /// split into several messages, or if the sender is itself catching up. The entries may lack dots that died between the two versions. A
 /// presence that this message shows as gone may have a later dot, up to the horizon.
@@ -21,12 +21,12 @@ namespace PresenceTracker.Protocol.Replication;
 /// chunk.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Dots(
+public sealed record ReplicaChanges(
     ReplicaId Replica,
     ulong From,
     ulong To,
     ulong AsOf,
-    ulong Horizon,
+    ulong LatestVersion,
     ImmutableArray<Presence> Entries,
     ImmutableArray<Removal> Removals
 )
@@ -38,7 +38,7 @@ public sealed record Dots(
     /// <param name="shardCount">The cluster's shard count; null to accept a topic in any shard.</param>
     internal bool IsWellFormed(int? shardCount)
     {
-        if (From >= To || To > AsOf || AsOf > Horizon || (IsDelta && To != AsOf))
+        if (From >= To || To > AsOf || AsOf > LatestVersion || (IsDelta && To != AsOf))
         {
             return false;
         }
@@ -75,7 +75,7 @@ public sealed record Dots(
     }
 
     public override string ToString() =>
-        $"{(IsDelta ? "delta" : "chunk")} {Replica} ({From}, {To}] as of {AsOf}, horizon {Horizon}: {Entries.Length} live"
+        $"{(IsDelta ? "delta" : "chunk")} {Replica} ({From}, {To}] as of {AsOf}, latest version {LatestVersion}: {Entries.Length} live"
         + (IsDelta ? $", {Removals.Length} removed" : "");
 }
 
@@ -83,16 +83,17 @@ public sealed record Dots(
 /// <param name="Context">
 /// The highest contiguous sequence applied. A sender whose log reaches back this far answers with deltas from here.
 /// </param>
-/// <param name="CoveredTo">
+/// <param name="SnapshotReceivedTo">
 /// Where the next chunk of a running catch-up begins: every dot up to here is known as of a version above the context. Zero if no catch-up
 /// runs.
 /// </param>
-/// <param name="CoveredAsOf">
-/// The lowest version as of which a dot up to <paramref name="CoveredTo"/> is known. A sender whose log reaches back this far sends the
-/// later operations with the next chunks, so one pass of chunks is enough however much changes meanwhile. Zero if no catch-up runs.
+/// <param name="SnapshotVersion">
+/// The lowest version as of which a dot up to <paramref name="SnapshotReceivedTo"/> is known. A sender whose log reaches back this far
+/// sends the later operations with the next chunks, so one pass of chunks is enough however much changes meanwhile. Zero if no catch-up
+/// runs.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PullPosition(ulong Context, ulong CoveredTo, ulong CoveredAsOf);
+public readonly record struct PullPosition(ulong Context, ulong SnapshotReceivedTo, ulong SnapshotVersion);
 
 /// <summary>The outcome of a message of dots. Only <see cref="Applied"/> and <see cref="Incomplete"/> touch the state.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// A delta carries a range of operations, including removals. A chunk is a part of a snapshot. A context is the sequence number up to which
 /// a node has applied all of a replica's operations.
 /// </remarks>
-internal static class DotsBuilder
+internal static class ChangesBuilder
 {
     // About the number of entries that fit into one message.
     private const ulong EntriesExpected = 256;
@@ -18,7 +18,7 @@ internal static class DotsBuilder
     /// If the log reaches back far enough, we send the operations since the previous chunks along with the next chunks. They advance the
     /// covered range to the same version. Without them, each pass of chunks would end as far behind as the pass took.
     /// </remarks>
-    public static ImmutableArray<Dots> Build(ReplicaState replica, PullPosition position, int bytesMax, int partsMax)
+    public static ImmutableArray<ReplicaChanges> Build(ReplicaState replica, PullPosition position, int bytesMax, int partsMax)
     {
         var version = replica.Context;
         if (version <= position.Context)
@@ -26,11 +26,11 @@ internal static class DotsBuilder
             return [];
         }
 
-        var parts = ImmutableArray.CreateBuilder<Dots>();
+        var parts = ImmutableArray.CreateBuilder<ReplicaChanges>();
         if (position.Context >= replica.Log.Start)
         {
             AddDeltas(parts, replica, position.Context, bytesMax, partsMax);
-            if (position.CoveredTo == 0 || parts[^1].To == version)
+            if (position.SnapshotReceivedTo == 0 || parts[^1].To == version)
             {
                 return parts.ToImmutable();
             }
@@ -41,14 +41,14 @@ internal static class DotsBuilder
         }
 
         var chunksTo = version;
-        if (position.CoveredTo > 0 && position.CoveredAsOf >= replica.Log.Start && position.CoveredAsOf < version)
+        if (position.SnapshotReceivedTo > 0 && position.SnapshotVersion >= replica.Log.Start && position.SnapshotVersion < version)
         {
             // Leaves at least one part for the chunks, or they would never advance.
-            AddDeltas(parts, replica, position.CoveredAsOf, bytesMax, partsMax - 1);
-            chunksTo = parts.Count > 0 ? position.CoveredAsOf : version;
+            AddDeltas(parts, replica, position.SnapshotVersion, bytesMax, partsMax - 1);
+            chunksTo = parts.Count > 0 ? position.SnapshotVersion : version;
         }
 
-        for (var from = position.CoveredTo; from < chunksTo && parts.Count < partsMax; )
+        for (var from = position.SnapshotReceivedTo; from < chunksTo && parts.Count < partsMax; )
         {
             from = Add(parts, ChunkFrom(replica, from, chunksTo, bytesMax), bytesMax);
         }
@@ -56,7 +56,13 @@ internal static class DotsBuilder
         return parts.ToImmutable();
     }
 
-    private static void AddDeltas(ImmutableArray<Dots>.Builder parts, ReplicaState replica, ulong from, int bytesMax, int partsMax)
+    private static void AddDeltas(
+        ImmutableArray<ReplicaChanges>.Builder parts,
+        ReplicaState replica,
+        ulong from,
+        int bytesMax,
+        int partsMax
+    )
     {
         while (from < replica.Context && parts.Count < partsMax)
         {
@@ -64,7 +70,7 @@ internal static class DotsBuilder
         }
     }
 
-    private static ulong Add(ImmutableArray<Dots>.Builder parts, Dots part, int bytesMax)
+    private static ulong Add(ImmutableArray<ReplicaChanges>.Builder parts, ReplicaChanges part, int bytesMax)
     {
         if (part.To <= part.From)
         {
@@ -78,7 +84,7 @@ internal static class DotsBuilder
     /// <summary>
     /// Builds the delta from <paramref name="from"/>. If it would grow too large, it ends early and is as of its own end.
     /// </summary>
-    private static Dots DeltaFrom(ReplicaState replica, ulong from, ulong version, int bytesMax)
+    private static ReplicaChanges DeltaFrom(ReplicaState replica, ulong from, ulong version, int bytesMax)
     {
         // Fetches one more removal than fits, to detect that the delta must be cut.
         var removals = replica.Log.Between(from, version, (bytesMax / Removal.EncodedBytesMax) + 1);
@@ -111,7 +117,7 @@ internal static class DotsBuilder
             end++;
         }
 
-        return new Dots(replica.Id, from, to, AsOf: to, replica.Horizon, entries.ToImmutable(), removals[..end]);
+        return new ReplicaChanges(replica.Id, from, to, AsOf: to, replica.LatestVersion, entries.ToImmutable(), removals[..end]);
 
         bool FitRemovalsThrough(ulong sequence)
         {
@@ -133,7 +139,7 @@ internal static class DotsBuilder
         ulong LastFitting() => Math.Max(entries.Count > 0 ? entries[^1].Dot : 0, removal > 0 ? removals[removal - 1].Sequence : 0);
     }
 
-    private static Dots ChunkFrom(ReplicaState replica, ulong from, ulong end, int bytesMax)
+    private static ReplicaChanges ChunkFrom(ReplicaState replica, ulong from, ulong end, int bytesMax)
     {
         var entries = ImmutableArray.CreateBuilder<Presence>();
         var bytes = 0;
@@ -150,6 +156,14 @@ internal static class DotsBuilder
             entries.Add(entry);
         }
 
-        return new Dots(replica.Id, from, to, AsOf: replica.Context, replica.Horizon, entries.ToImmutable(), Removals: default);
+        return new ReplicaChanges(
+            replica.Id,
+            from,
+            to,
+            AsOf: replica.Context,
+            replica.LatestVersion,
+            entries.ToImmutable(),
+            Removals: default
+        );
     }
 }

@@ -5,15 +5,15 @@ namespace PresenceTracker.Protocol.Replication;
 /// so that a large replica does not block the shard. Each slice changes the list, the counts and the diff together, so applying the diffs
 /// always yields the list.
 /// </summary>
-internal static class VisibilityWalk
+internal static class VisibilityChanges
 {
     /// <summary>
-    /// Shows or hides at most <paramref name="entriesMax"/> entries. Sets the direction to <see cref="WalkDirection.None"/> when the walk
-    /// is complete.
+    /// Shows or hides at most <paramref name="entriesMax"/> entries. Sets the direction to <see cref="VisibilityDirection.None"/> when the
+    /// walk is complete.
     /// </summary>
     /// <returns>How many entries it walked over.</returns>
     public static int RunSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now) =>
-        replica.Visibility.Walk == WalkDirection.Showing
+        replica.Visibility.Direction == VisibilityDirection.Showing
             ? ShowSlice(replica, listing, entriesMax)
             : HideSlice(replica, listing, entriesMax, now);
 
@@ -23,7 +23,7 @@ internal static class VisibilityWalk
     /// </summary>
     public static void Leave(ReplicaState replica, Listing listing, Presence presence, LeaveReason reason, string? text = null)
     {
-        if (replica.Visibility.IsToBeShown && listing.IsHeld(presence))
+        if (replica.Visibility.IsToBeShown && listing.IsInLeaveGrace(presence))
         {
             replica.Leaving.Add((presence, reason, text));
         }
@@ -37,21 +37,21 @@ internal static class VisibilityWalk
     /// Once the whole replica is visible to readers, ends the leave grace of the presences that are known to have left while its node was
     /// unreachable.
     /// </summary>
-    public static void EndHeld(ReplicaState replica, Listing listing)
+    public static void EndObsoleteLeaveGraces(ReplicaState replica, Listing listing)
     {
         if (!replica.Visibility.IsAllShown)
             return;
 
         EndLeaving(replica, listing);
-        if (replica.HeldAtReturn.IsEmpty || !replica.HasAllSince(replica.Visibility.CompleteAt))
+        if (replica.InLeaveGraceAtReturn.IsEmpty || !replica.HasAllSince(replica.Visibility.CompleteAt))
             return;
 
-        foreach (var presence in replica.HeldAtReturn.Where(listing.IsHeld))
+        foreach (var presence in replica.InLeaveGraceAtReturn.Where(listing.IsInLeaveGrace))
         {
             listing.Leave(presence, LeaveReason.Unobserved);
         }
 
-        replica.HeldAtReturn = [];
+        replica.InLeaveGraceAtReturn = [];
     }
 
     /// <summary>
@@ -97,7 +97,7 @@ internal static class VisibilityWalk
         }
 
         replica.Visibility.ShowAll();
-        EndHeld(replica, listing);
+        EndObsoleteLeaveGraces(replica, listing);
     }
 
     private static int ShowSlice(ReplicaState replica, Listing listing, int entriesMax)
@@ -118,7 +118,7 @@ internal static class VisibilityWalk
         if (slice.Count < entriesMax)
         {
             visibility.ShowAll();
-            EndHeld(replica, listing);
+            EndObsoleteLeaveGraces(replica, listing);
         }
 
         return slice.Count;
@@ -128,7 +128,7 @@ internal static class VisibilityWalk
     {
         foreach (var (presence, reason, text) in replica.Leaving)
         {
-            if (listing.IsHeld(presence))
+            if (listing.IsInLeaveGrace(presence))
                 listing.Leave(presence, reason, text);
         }
 
@@ -138,33 +138,33 @@ internal static class VisibilityWalk
     private static int HideSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now)
     {
         var visibility = replica.Visibility;
-        var walked = 0;
-        while (walked < entriesMax && visibility.TakeHighestShownAbove() is { } dot)
+        var hidden = 0;
+        while (hidden < entriesMax && visibility.TakeHighestShownAbove() is { } dot)
         {
             listing.LeaveOrHold(Expect(replica, dot), visibility, now);
-            walked++;
+            hidden++;
         }
 
-        var slice = replica.BetweenDescending(0, visibility.ShownThrough).Take(entriesMax - walked).ToList();
+        var slice = replica.BetweenDescending(0, visibility.ShownThrough).Take(entriesMax - hidden).ToList();
         foreach (var presence in slice)
         {
             listing.LeaveOrHold(presence, visibility, now);
             visibility.ShownThrough = presence.Dot - 1;
         }
 
-        if (walked + slice.Count < entriesMax)
+        if (hidden + slice.Count < entriesMax)
         {
             visibility.FinishHiding();
         }
 
-        return walked + slice.Count;
+        return hidden + slice.Count;
     }
 
     private static Presence Expect(ReplicaState replica, ulong dot) =>
         replica.Get(dot) ?? throw new InvariantViolationException($"The dot {dot} of {replica.Id} is visible, but is not in the replica.");
 }
 
-internal enum WalkDirection
+internal enum VisibilityDirection
 {
     None,
     Showing,

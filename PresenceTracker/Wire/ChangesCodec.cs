@@ -6,23 +6,23 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// Encodes and decodes <see cref="Dots"/>, a range of one replica's operations. The enclosing message identifies the replica.
+/// Encodes and decodes <see cref="ReplicaChanges"/>, a range of one replica's operations. The enclosing message identifies the replica.
 /// </summary>
-internal static class DotsCodec
+internal static class ChangesCodec
 {
     // The same delta goes to every peer, on different threads. Its encoding is cached for as long as the delta lives.
-    private static readonly ConditionalWeakTable<Dots, ByteString> EncodedDots = [];
-    private static readonly ConditionalWeakTable<Dots, ByteString> BriefDots = [];
+    private static readonly ConditionalWeakTable<ReplicaChanges, ByteString> EncodedChanges = [];
+    private static readonly ConditionalWeakTable<ReplicaChanges, ByteString> BriefChanges = [];
 
     private static ReadOnlySpan<byte> ConnectionPrefix => "connection:"u8;
 
     /// <param name="isBrief">Whether the receiver accepts the brief encoding, which abbreviates refs and connection ids.</param>
-    public static ByteString Encode(Dots dots, bool isBrief) =>
+    public static ByteString Encode(ReplicaChanges changes, bool isBrief) =>
         isBrief
-            ? BriefDots.GetValue(dots, static dots => EncodeUncached(dots, isBrief: true))
-            : EncodedDots.GetValue(dots, static dots => EncodeUncached(dots, isBrief: false));
+            ? BriefChanges.GetValue(changes, static changes => EncodeUncached(changes, isBrief: true))
+            : EncodedChanges.GetValue(changes, static changes => EncodeUncached(changes, isBrief: false));
 
-    public static Dots Decode(ReadOnlySpan<byte> message, ReplicaId replica)
+    public static ReplicaChanges Decode(ReadOnlySpan<byte> message, ReplicaId replica)
     {
         var fields = new FieldIndex(message);
         var from = fields.Number(Schema.Dots.FromFieldNumber);
@@ -68,7 +68,7 @@ internal static class DotsCodec
             throw new WireFormatException("a chunk with removals");
         }
 
-        return new Dots(replica, from, to, asOf, asOf + horizonStep, entries, isDelta ? removals : default);
+        return new ReplicaChanges(replica, from, to, asOf, asOf + horizonStep, entries, isDelta ? removals : default);
     }
 
     public static Meta DecodeMeta(ReadOnlySpan<byte> utf8)
@@ -81,28 +81,28 @@ internal static class DotsCodec
         return Meta.TryParse(utf8, out _) ?? throw new WireFormatException("a meta is not a valid JSON object");
     }
 
-    private static ByteString EncodeUncached(Dots dots, bool isBrief)
+    private static ByteString EncodeUncached(ReplicaChanges changes, bool isBrief)
     {
         var encoded = new Schema.Dots
         {
-            From = dots.From,
-            ToStep = dots.To - dots.From,
-            AsOfStep = dots.AsOf - dots.To,
-            HorizonStep = dots.Horizon - dots.AsOf,
-            IsDelta = dots.IsDelta,
+            From = changes.From,
+            ToStep = changes.To - changes.From,
+            AsOfStep = changes.AsOf - changes.To,
+            HorizonStep = changes.LatestVersion - changes.AsOf,
+            IsDelta = changes.IsDelta,
         };
         Presence? lastVisible = null;
         Presence? lastInvisible = null;
-        foreach (var entry in dots.Entries)
+        foreach (var entry in changes.Entries)
         {
             ref var last = ref entry.IsInvisible ? ref lastInvisible : ref lastVisible;
             var entries = entry.IsInvisible ? encoded.InvisibleEntries : encoded.Entries;
-            entries.Add(Encode(entry, entry.Dot - (last?.Dot ?? dots.From), last?.SinceUnixSeconds, isBrief));
+            entries.Add(Encode(entry, entry.Dot - (last?.Dot ?? changes.From), last?.SinceUnixSeconds, isBrief));
             last = entry;
         }
 
-        var before = dots.From;
-        foreach (var removal in dots.IsDelta ? dots.Removals : [])
+        var before = changes.From;
+        foreach (var removal in changes.IsDelta ? changes.Removals : [])
         {
             encoded.Removals.Add(Encode(removal, removal.Sequence - before));
             before = removal.Sequence;

@@ -11,21 +11,21 @@ namespace PresenceTracker.Protocol.Replication;
 /// keeps its knowledge of older dots as ranges, each with the version as of which it is known.
 /// See "Terms" in docs/internals/protocol.md for replica, context and dot.
 /// </remarks>
-internal static class DotsMerge
+internal static class ChangesMerge
 {
-    public static void Apply(ReplicaState replica, Dots dots, Listing listing, MonotonicTime? now)
+    public static void Apply(ReplicaState replica, ReplicaChanges changes, Listing listing, MonotonicTime? now)
     {
-        var fresh = replica.Known.OlderThan(dots.From, dots.To, dots.AsOf);
-        replica.Horizon = Math.Max(replica.Horizon, Math.Max(dots.Horizon, dots.AsOf));
+        var outdatedRanges = replica.Known.OlderThan(changes.From, changes.To, changes.AsOf);
+        replica.LatestVersion = Math.Max(replica.LatestVersion, Math.Max(changes.LatestVersion, changes.AsOf));
         var contextBefore = replica.Context;
-        if (!dots.IsDelta)
+        if (!changes.IsDelta)
         {
-            DropMissing(replica, dots, fresh);
+            DropMissing(replica, changes, outdatedRanges);
         }
 
-        ApplyInOrder(replica, dots, fresh, listing, now);
-        replica.Known.Cover(dots.From, dots.To, dots.AsOf, dots.IsDelta);
-        AdvanceLog(replica, dots, contextBefore);
+        ApplyInOrder(replica, changes, outdatedRanges, listing, now);
+        replica.Known.MarkKnown(changes.From, changes.To, changes.AsOf, changes.IsDelta);
+        AdvanceLog(replica, changes, contextBefore);
         if (replica.IsSettled)
         {
             Settle(replica, listing);
@@ -38,28 +38,28 @@ internal static class DotsMerge
     /// </summary>
     private static void ApplyInOrder(
         ReplicaState replica,
-        Dots dots,
-        List<(ulong From, ulong To)> fresh,
+        ReplicaChanges changes,
+        List<(ulong From, ulong To)> outdatedRanges,
         Listing listing,
         MonotonicTime? now
     )
     {
-        var removals = dots.IsDelta ? dots.Removals : [];
+        var removals = changes.IsDelta ? changes.Removals : [];
         var removal = 0;
         var range = 0;
-        foreach (var entry in dots.Entries)
+        foreach (var entry in changes.Entries)
         {
             while (removal < removals.Length && removals[removal].Sequence <= entry.Dot)
             {
                 ApplyRemoval(replica, removals[removal++], listing, now);
             }
 
-            while (range < fresh.Count && fresh[range].To < entry.Dot)
+            while (range < outdatedRanges.Count && outdatedRanges[range].To < entry.Dot)
             {
                 range++;
             }
 
-            if (range < fresh.Count && fresh[range].From < entry.Dot)
+            if (range < outdatedRanges.Count && outdatedRanges[range].From < entry.Dot)
             {
                 ApplyEntry(replica, entry, listing);
             }
@@ -100,9 +100,9 @@ internal static class DotsMerge
         {
             listing.LeaveOrAwaitSuccessor(presence, now.Value);
         }
-        else if (isShown || listing.IsHeld(presence))
+        else if (isShown || listing.IsInLeaveGrace(presence))
         {
-            VisibilityWalk.Leave(replica, listing, presence, (LeaveReason)removal.Cause, removal.Text);
+            VisibilityChanges.Leave(replica, listing, presence, (LeaveReason)removal.Cause, removal.Text);
         }
 
         replica.Departures.MarkDead(presence, removal.Sequence);
@@ -145,7 +145,7 @@ internal static class DotsMerge
     private static void Supersede(ReplicaState replica, Presence previous, bool isShown, Presence entry, Listing listing)
     {
         // A change of visibility is no update: the held presence has ended, and the new one joins once its replica is shown.
-        if (!isShown && previous.IsInvisible != entry.IsInvisible && listing.IsHeld(previous))
+        if (!isShown && previous.IsInvisible != entry.IsInvisible && listing.IsInLeaveGrace(previous))
             listing.Leave(previous, LeaveReason.Unobserved);
 
         if (isShown)
@@ -157,7 +157,7 @@ internal static class DotsMerge
         {
             listing.Join(entry);
         }
-        else if (listing.IsHeld(previous))
+        else if (listing.IsInLeaveGrace(previous))
         {
             listing.Update(previous, entry);
         }
@@ -167,19 +167,19 @@ internal static class DotsMerge
     /// A snapshot chunk lists the entries that exist at version V. A stored entry in its range that it omits is outdated, but stays
     /// readable until we learn whether it was updated or left.
     /// </summary>
-    private static void DropMissing(ReplicaState replica, Dots dots, List<(ulong From, ulong To)> fresh)
+    private static void DropMissing(ReplicaState replica, ReplicaChanges changes, List<(ulong From, ulong To)> outdatedRanges)
     {
         var index = 0;
-        foreach (var (from, to) in fresh)
+        foreach (var (from, to) in outdatedRanges)
         {
             foreach (var stored in replica.Between(from, to).ToImmutableArray())
             {
-                while (index < dots.Entries.Length && dots.Entries[index].Dot < stored.Dot)
+                while (index < changes.Entries.Length && changes.Entries[index].Dot < stored.Dot)
                 {
                     index++;
                 }
 
-                if (index < dots.Entries.Length && dots.Entries[index].Dot == stored.Dot)
+                if (index < changes.Entries.Length && changes.Entries[index].Dot == stored.Dot)
                 {
                     continue;
                 }
@@ -202,7 +202,7 @@ internal static class DotsMerge
     /// The log stays contiguous up to the context only if a delta moved the context exactly to the delta's end. Otherwise the log restarts
     /// at the context.
     /// </summary>
-    private static void AdvanceLog(ReplicaState replica, Dots dots, ulong contextBefore)
+    private static void AdvanceLog(ReplicaState replica, ReplicaChanges changes, ulong contextBefore)
     {
         var context = replica.Context;
         if (context == contextBefore)
@@ -210,13 +210,13 @@ internal static class DotsMerge
             return;
         }
 
-        if (!dots.IsDelta || dots.From > contextBefore || context != dots.To)
+        if (!changes.IsDelta || changes.From > contextBefore || context != changes.To)
         {
             replica.Log.RestartAt(context);
             return;
         }
 
-        foreach (var removal in dots.Removals)
+        foreach (var removal in changes.Removals)
         {
             if (removal.Sequence > contextBefore)
             {
@@ -232,17 +232,19 @@ internal static class DotsMerge
     /// </summary>
     private static void Settle(ReplicaState replica, Listing listing)
     {
-        replica.SettledAt = replica.Horizon;
+        replica.SettledAt = replica.LatestVersion;
         if (!replica.Departures.IsEmpty)
         {
-            foreach (var departure in replica.Departures.All.Where(departure => departure.IsShown || listing.IsHeld(departure.Presence)))
+            foreach (
+                var departure in replica.Departures.All.Where(departure => departure.IsShown || listing.IsInLeaveGrace(departure.Presence))
+            )
             {
-                VisibilityWalk.Leave(replica, listing, departure.Presence, LeaveReason.Unobserved);
+                VisibilityChanges.Leave(replica, listing, departure.Presence, LeaveReason.Unobserved);
             }
 
             replica.Departures.Clear();
         }
 
-        VisibilityWalk.EndHeld(replica, listing);
+        VisibilityChanges.EndObsoleteLeaveGraces(replica, listing);
     }
 }
