@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// ban whose lease is missing, and ends the stale leases that nodes of release 0.2 hold. A register is the table's entry for one key and
 /// topic.
 /// </summary>
-/// <param name="nextRef">Returns a ref that no presence has yet.</param>
+/// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
 internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, BanValue> sync, Func<string> nextRef)
 {
     // The reason with which this class ends a lease. Any other explicit end of a lease is an unban.

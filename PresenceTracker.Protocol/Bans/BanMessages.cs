@@ -16,7 +16,9 @@ public abstract class BanRequest(BanKey key, long until, string reason, KeyPrese
 
     public KeyPresences Listed { get; } = listed;
 
-    /// <summary>Called when the change is in force on this node, and the neighbors have acknowledged it or timed out.</summary>
+    /// <summary>
+    /// Called when the change is in force on this node, and the peers that it replicates bans to have acknowledged it or timed out.
+    /// </summary>
     public abstract void Complete();
 
     /// <summary>The ban table is full. Nothing has changed.</summary>

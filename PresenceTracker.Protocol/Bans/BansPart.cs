@@ -34,9 +34,9 @@ public sealed class BansPart
     private bool _isRepairScheduled;
     private bool _isSweepScheduled;
 
-    /// <param name="self">This node. Its start counter does not matter.</param>
+    /// <param name="self">This node. Its id may change later, but the address and process id stay valid.</param>
     /// <param name="utcNow">Returns the wall clock in UTC ticks.</param>
-    /// <param name="nextRef">Returns a ref that no presence has yet.</param>
+    /// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
     public BansPart(BanOptions options, NodeId self, int shardCount, Func<long> utcNow, Func<string> nextRef)
     {
         _utcNow = utcNow;

@@ -3,7 +3,8 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// <summary>
 /// Spreads broadcasts to every node over the links of the overlay: Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007). Payloads travel
 /// along a self-organizing tree of <em>eager</em> links. The other, <em>lazy</em> links only announce the ids of broadcasts, so that each
-/// node notices missing payloads and requests them.
+/// node notices missing payloads and requests them. A <em>graft</em> is such a request and makes the link eager; a <em>prune</em> makes it
+/// lazy.
 /// </summary>
 /// <remarks>
 /// Not thread-safe: one actor owns it. It can repair only broadcasts that the neighbors still store. Digests (the state summaries that

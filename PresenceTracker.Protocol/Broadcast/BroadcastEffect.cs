@@ -14,7 +14,7 @@ public abstract record BroadcastEffect
 
     /// <summary>
     /// Delivers another node's broadcast, in no particular order. Each broadcast is delivered once, within the limits of
-    /// <see cref="BroadcastOptions.OriginsMax"/> and the sequence window.
+    /// <see cref="BroadcastOptions.OriginsMax"/> and <see cref="SequenceWindow.Width"/>.
     /// </summary>
     /// <param name="From">The neighbor that passed it on to this node.</param>
     /// <param name="Hops">How many nodes it has passed on its way here, its origin included.</param>
@@ -31,7 +31,7 @@ public abstract record BroadcastTimer(ulong Token)
     /// <summary>It is time to send the batched announcements.</summary>
     public sealed record AnnounceDue(ulong Token) : BroadcastTimer(Token);
 
-    /// <summary>A broadcast that was announced has not come in time.</summary>
+    /// <summary>A broadcast that was announced has not come in time, so it must be requested (a graft, in Plumtree's terms).</summary>
     public sealed record GraftDue(BroadcastId Id, ulong Token) : BroadcastTimer(Token);
 
     /// <summary>It is time to drop expired payloads.</summary>

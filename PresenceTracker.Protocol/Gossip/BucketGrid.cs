@@ -3,10 +3,9 @@ using System.Numerics;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// How the contexts are divided into buckets for a digest, the summary by which two nodes compare their state: by shard, then by a stable
-/// hash of the address.
+/// Two nodes compare how far they have replicated each shard of each node. This grid groups those positions into buckets that are compared
+/// with one hash each: by shard, then by a stable hash of the node's address.
 /// </summary>
-/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 /// <param name="ShardCount">Shards of the cluster.</param>
 /// <param name="BucketsPerShard">A power of two, so that each bucket of a coarser grid is a union of buckets of a finer grid.</param>
 internal readonly record struct BucketGrid(int ShardCount, int BucketsPerShard)
@@ -14,7 +13,7 @@ internal readonly record struct BucketGrid(int ShardCount, int BucketsPerShard)
     // 32 KB of hashes: half a message. With 256 shards it still leaves 16 buckets for each.
     private const int BucketsMax = 4_096;
 
-    // The contexts of a bucket then take a few KB, which is cheap enough to send for a single difference.
+    // The positions in a bucket then take a few KB, which is cheap enough to send for a single difference.
     private const int NodesPerBucket = 64;
 
     public int Count => ShardCount * BucketsPerShard;

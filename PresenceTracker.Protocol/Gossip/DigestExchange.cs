@@ -7,7 +7,8 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>
 /// Follows the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts.
 /// The absence of a replica from a digest means nothing, because only the membership removes replicas.
-/// A context is the sequence number up to which a node has applied all of a replica's operations.
+/// A context is the sequence number up to which a node has applied all operations of a replica (one shard of one node). A node is synced
+/// once it has caught up with the cluster after its start.
 /// </remarks>
 internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRule sync, DigestRounds rounds)
 {
@@ -31,8 +32,8 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return;
         }
 
-        // An unequal root hash does not indicate a loss yet. When presences change all the time, a root hash often crosses a push in
-        // flight.
+        // An unequal root hash does not indicate a loss yet. When presences change all the time, a root hash often crosses a push (a
+        // message with new changes) in flight.
         rounds.OnActivity(now, effects);
         AwaitContexts(peer, message, SendBucketHashes(peer, now, effects), now, effects);
     }
@@ -40,6 +41,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     public void OnEqual(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now, List<GossipEffect> effects)
     {
         peer.IsSynced = message.Synced;
+        // Ignore a response that was meant for an earlier process at this address.
         if (!sync.IsSynced && (message.ToSynced || !sync.HasSentRoot(message.Root)))
             return;
 

@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>
 /// Deviation: rounds stop when nothing has changed for a while, so that the traffic of an idle cluster does not depend on the fan-out.
 /// The probes of the failure detector then carry the root hash, and a difference starts a round immediately.
-/// "Dots" are a range of one replica's changes to its presences.
+/// Below, a push is a message with new changes, and a node is synced once it has caught up with the cluster after its start.
 /// </remarks>
 internal sealed class DigestRounds(GossipState state, SyncRule sync)
 {
@@ -17,8 +17,8 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
 
     /// <summary>
     /// Rounds are this many times slower in a large cluster, where each node gossips with a few neighbors (the overlay). There a change
-    /// takes several hops, and a broadcast repairs itself within half a second on a LAN. Rounds that fast would fetch dots that are already
-    /// in flight (measured: 80 % more dots).
+    /// takes several hops, and a broadcast repairs itself within half a second on a LAN. Rounds that fast would fetch changes that are
+    /// already in flight (measured: 80 % more entries received).
     /// </summary>
     public const int OverlaySlowdown = 5;
 

@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>
 /// Not thread-safe: one actor owns it. Only the membership adds and removes peers and replicas. A message from or about an unknown node
 /// changes nothing.
-/// See "Terms" in docs/internals/protocol.md for replica, context and dot.
+/// A replica is the data that one shard of one node writes.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GossipCore
@@ -305,7 +305,9 @@ public sealed class GossipCore
         return _state.Self.Owns(push.Changes.Replica) ? GossipViolation.OwnReplica : null;
     }
 
-    /// <summary>Handles dots from a broadcast. Drops them if their replica is not known yet, and the digests repair that later.</summary>
+    /// <summary>
+    /// Handles changes from a broadcast. Drops them if their replica is not known yet, and the digests repair that later.
+    /// </summary>
     private void OnBroadcast(NodeId via, ReplicaChanges changes, MonotonicTime now, List<GossipEffect> effects)
     {
         if (_state.Self.Owns(changes.Replica))
@@ -330,7 +332,7 @@ public sealed class GossipCore
         var outcome = peer.Window.Acknowledge(ack.Number);
         if (outcome == PushAckOutcome.Reopened)
         {
-            // The peer missed the pushes that this node skipped while the peer was blocked.
+            // The peer missed the pushes that this node skipped while the peer was behind with its acknowledgements.
             _rounds.SendRoot(peer, now, effects);
         }
 
@@ -362,8 +364,8 @@ public sealed class GossipCore
     }
 
     /// <summary>
-    /// Whether dots of this replica can be applied. Dots of a replica that the membership has not reported yet are dropped, and the next
-    /// digest round recovers them.
+    /// Whether changes of this replica can be applied. Changes of a replica that the membership has not reported yet are dropped, and the
+    /// next digest round recovers them.
     /// </summary>
     private bool CanApply(ReplicaId replica) => !_state.Self.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
 }

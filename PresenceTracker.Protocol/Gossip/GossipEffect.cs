@@ -5,7 +5,8 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <summary>An action that the gossip core asks its caller to execute.</summary>
 /// <remarks>
 /// A replica is the data that one run of one shard on one node writes. A context is the sequence number up to which a node has applied all
-/// of a replica's operations. Nodes compare their contexts by exchanging digests, which start with one root hash over all contexts.
+/// of a replica's operations. Nodes compare their contexts by exchanging digests, which start with one root hash over all contexts. A push
+/// sends new changes to a peer, and a pull requests missing ones.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipEffect
@@ -18,13 +19,13 @@ public abstract record GossipEffect
     /// <summary>Schedules a <see cref="GossipInput.TimerFired"/>. The core never cancels a timer: it ignores a stale token.</summary>
     public sealed record ScheduleTimer(GossipTimer Timer, TimeSpan After) : GossipEffect;
 
-    /// <summary>Passes received changes (dots) to their shard.</summary>
+    /// <summary>Passes received changes to their shard.</summary>
     /// <param name="PushNumber">
-    /// The shard must return this number in <see cref="GossipInput.PushHandled"/>, whatever it does with the dots. 0 if the dots did not
-    /// come in a push.
+    /// The shard must return this number in <see cref="GossipInput.PushHandled"/>, whatever it does with the changes. 0 if the changes did
+    /// not come in a push.
     /// </param>
     /// <param name="IsBroadcast">
-    /// Whether the dots came in a broadcast. As with a push, the shard then treats a gap before them as lost, not as in flight.
+    /// Whether the changes came in a broadcast. As with a push, the shard then treats a gap before them as lost, not as in flight.
     /// </param>
     public sealed record DeliverChanges(ReplicaChanges Changes, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect;
 
@@ -113,9 +114,9 @@ public enum GossipViolation
     /// </summary>
     MalformedDigest = 3,
 
-    /// <summary>The peer sent dots of this node's own replica, or a context higher than this node has written.</summary>
+    /// <summary>The peer sent changes of this node's own replica, or a context higher than this node has written.</summary>
     OwnReplica = 4,
 
-    /// <summary>The reply to a pull names one replica but carries the dots of another.</summary>
+    /// <summary>The reply to a pull names one replica but carries the changes of another.</summary>
     ReplicaMismatch = 5,
 }

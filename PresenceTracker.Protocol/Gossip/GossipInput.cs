@@ -5,8 +5,8 @@ namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>An input of the gossip core.</summary>
 /// <remarks>
-/// A replica is the data that one run of one shard on one node writes. "Dots" are a range of its changes. Nodes push new dots, compare
-/// digests (summaries of their state), and pull the dots that they lack.
+/// A replica is the data that one run of one shard on one node writes. Nodes push new changes, compare
+/// digests (summaries of their state), and pull the changes that they lack.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipInput
@@ -45,8 +45,8 @@ public abstract record GossipInput
     public sealed record ReplicaRemoved(ReplicaId Replica) : GossipInput;
 
     /// <summary>
-    /// A shard has applied dots, or has written to its own replica. The shard reports every change of the position, including the
-    /// progress of chunks, because the core detects from the position that the reply to a pull is fully applied.
+    /// A shard has applied changes, or has written to its own replica. The shard reports every change of the position, including the
+    /// progress of a snapshot transfer, because the core detects from the position that the reply to a pull is fully applied.
     /// </summary>
     public sealed record ContextMoved(ReplicaId Replica, PullPosition Position) : GossipInput;
 
@@ -60,7 +60,7 @@ public abstract record GossipInput
     /// <param name="Parts">Empty when the shard has nothing newer.</param>
     public sealed record PullServed(NodeId To, ulong Token, ReplicaId Replica, ImmutableArray<ReplicaChanges> Parts) : GossipInput;
 
-    /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier dots are missing.</summary>
+    /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier changes are missing.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 
     /// <summary>

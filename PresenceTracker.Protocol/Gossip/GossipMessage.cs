@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>A message between the gossip cores of two nodes. Each subtype is part of the wire format.</summary>
 /// <remarks>
-/// A replica is the data that one run of one shard on one node writes. "Dots" are a range of its changes. A context is the sequence number
+/// A replica is the data that one run of one shard on one node writes. A context is the sequence number
 /// up to which a node has applied all of a replica's operations.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -14,7 +14,7 @@ public abstract record GossipMessage
 
     /// <summary>A change, sent immediately to every peer.</summary>
     /// <param name="Number">Counts the pushes from this node to that peer, from 1; acknowledged cumulatively.</param>
-    /// <param name="Changes">The delta.</param>
+    /// <param name="Changes">The sender's latest operations.</param>
     public sealed record Push(ulong Number, ReplicaChanges Changes) : GossipMessage;
 
     /// <summary>
@@ -22,7 +22,7 @@ public abstract record GossipMessage
     /// </summary>
     public sealed record PushAck(ulong Number) : GossipMessage;
 
-    /// <summary>Opens a digest round: one hash over all contexts that the sender holds as live.</summary>
+    /// <summary>Starts a comparison of two nodes' state with the root hash: one hash over the contexts of all live replicas.</summary>
     /// <param name="LastPush">
     /// The number of the last push to this peer if an acknowledgement is overdue, else 0. Messages between two nodes stay in order, so the
     /// receiver knows that any missing push up to this number is lost, and acknowledges it. This also repeats a lost acknowledgement.
@@ -66,15 +66,15 @@ public abstract record GossipMessage
         ulong AnswerTo = 0
     ) : GossipMessage;
 
-    /// <summary>Requests the dots of one replica that the sender lacks.</summary>
+    /// <summary>Requests the changes of one replica that the sender lacks.</summary>
     /// <param name="Token">
-    /// Each part of the reply repeats it. A reply with a stale token is still applied, because its dots are valid data.
+    /// Each part of the reply repeats it. A reply with a stale token is still applied, because its changes are valid data.
     /// </param>
     public sealed record Pull(ulong Token, ReplicaId Replica, PullPosition Position) : GossipMessage;
 
     /// <summary>One part of the response to a <see cref="Pull"/>.</summary>
     /// <param name="Changes">Null when the sender has nothing newer.</param>
-    /// <param name="Last">Whether this is the last part of the reply. If dots are still missing, the receiver pulls again.</param>
+    /// <param name="Last">Whether this is the last part of the reply. If changes are still missing, the receiver pulls again.</param>
     public sealed record PullReply(ulong Token, ReplicaId Replica, ReplicaChanges? Changes, bool Last) : GossipMessage;
 }
 

@@ -17,7 +17,8 @@ public sealed record GossipOptions
     public bool PushEnabled { get; init; } = true;
 
     /// <summary>
-    /// Time between digest rounds, before a jitter of ±20 %. Default 200 ms: the gossip interval of memberlist (LAN) and foca.
+    /// Time between digest rounds, before a jitter of ±20 %. Default 200 ms: the gossip interval of the SWIM libraries memberlist (LAN) and
+    /// foca.
     /// </summary>
     public TimeSpan RoundInterval { get; init; } = TimeSpan.FromMilliseconds(200);
 

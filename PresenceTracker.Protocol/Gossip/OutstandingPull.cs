@@ -45,8 +45,8 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
             return _isAnswered;
         }
 
-        // A delta (a range of operations) advances the context. A chunk (a part of a snapshot) extends the covered range, but the chunk
-        // that completes a catch-up advances the context past itself instead.
+        // A delta (a range of operations) advances the context. A chunk (a part of a snapshot) advances SnapshotReceivedTo, except for the
+        // last chunk, which resets that value and advances the context.
         return part.IsDelta
             ? position.Context >= part.AsOf
             : position.SnapshotReceivedTo >= part.To || position.Context >= Math.Max(part.To, from.Context + 1);

@@ -1,7 +1,10 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>The nodes that are up or suspect, in address order.</summary>
-/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
+/// <remarks>
+/// A context is the sequence number up to which a node has applied all operations of one shard of one node. Nodes push new changes, compare
+/// digests (hashes of their contexts), and pull the changes that they lack.
+/// </remarks>
 internal sealed class PeerTable(Prng prng)
 {
     // Sorted arrays instead of a tree: each round iterates over all peers, and peers are rarely added or removed.
@@ -38,14 +41,14 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// </summary>
     public bool? IsSynced { get; set; }
 
-    /// <summary>When the peer last sent its root hash; null if it never has.</summary>
+    /// <summary>When the peer last sent its root hash, which covers all its contexts; null if it never has.</summary>
     public MonotonicTime? RootReceivedAt { get; set; }
 
     public PushWindow Window { get; } = new(options);
 
     public PushReceipts Receipts { get; } = new(options, id, tokens);
 
-    /// <summary>How long the peer takes to send the contexts of the unequal buckets.</summary>
+    /// <summary>How long the peer takes to send the contexts whose hashes differ from ours.</summary>
     public RetryTimeout DigestTimeout { get; } = new(options);
 
     /// <summary>How long the peer takes to begin its response to a pull.</summary>

@@ -7,6 +7,7 @@ internal sealed class PullServer(PeerTable peers, ContextTable contexts)
 {
     public void OnPull(Peer peer, GossipMessage.Pull pull, List<GossipEffect> effects)
     {
+        // Involve the shard only if this node has applied more operations than the peer.
         if (contexts.PositionOf(pull.Replica) is { } position && position.Context > pull.Position.Context)
         {
             effects.Add(new GossipEffect.ServePull(peer.Id, pull.Token, pull.Replica, pull.Position));

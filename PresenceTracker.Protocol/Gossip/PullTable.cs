@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// If a small response does not arrive, the node retries soon, with another source if there is one: fetching a few changes twice costs
 /// less than waiting. It waits longer for a large response, or for the rest of a response that has begun: the link may just be slow, and
 /// a retry would fetch the same data again.
-/// See "Terms" in docs/internals/protocol.md for replica, context and dot.
+/// A replica is the data that one shard of one node writes. Its context is the sequence number up to which a node has applied it.
 /// </remarks>
 internal sealed class PullTable(GossipState state)
 {
@@ -40,7 +40,7 @@ internal sealed class PullTable(GossipState state)
         StartIfPossible(replica, wanted, now, effects);
     }
 
-    /// <summary>A shard found a gap before a push. The sender of the push must have the missing dots.</summary>
+    /// <summary>A shard has received new changes from a peer, but lacks earlier ones. That peer must have them.</summary>
     /// <param name="reported">The highest context of the replica that any peer has reported.</param>
     public void OfferGap(ReplicaId replica, NodeId via, ulong reported, MonotonicTime now, List<GossipEffect> effects)
     {
@@ -50,7 +50,7 @@ internal sealed class PullTable(GossipState state)
         }
     }
 
-    /// <summary>Called when a shard has applied dots of the replica.</summary>
+    /// <summary>Called when a shard has applied changes of the replica.</summary>
     public void OnPositionChanged(ReplicaId replica, MonotonicTime now, List<GossipEffect> effects)
     {
         if (_wanted.TryGetValue(replica, out var wanted))
@@ -60,7 +60,7 @@ internal sealed class PullTable(GossipState state)
     }
 
     /// <summary>
-    /// Handles a part of a response. The shard applies its dots whatever the token, but only the awaited token advances the pull.
+    /// Handles a part of a response. The shard applies its changes whatever the token, but only the awaited token advances the pull.
     /// </summary>
     public void OnReply(Peer from, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
     {
@@ -146,7 +146,7 @@ internal sealed class PullTable(GossipState state)
 
         if (!pull.HasBegun && wanted.Best is null)
         {
-            // A push, or a late response from another peer, has already delivered the requested dots.
+            // A push, or a late response from another peer, has already delivered the requested changes.
             EndPull(replica, wanted, now, effects);
             return;
         }
@@ -243,7 +243,7 @@ internal sealed class PullTable(GossipState state)
             return longest;
         }
 
-        // A pull takes at least as long as a digest.
+        // A peer answers a pull no faster than a digest (a comparison of state), so use the longer of the two measured timeouts.
         var peer = state.Peers.Get(source.Peer)!;
         var (digest, pull) = (peer.DigestTimeout.After(source.Timeouts), peer.PullTimeout.After(source.Timeouts));
         var wait = digest > pull ? digest : pull;

@@ -6,7 +6,10 @@ namespace PresenceTracker.Protocol.Gossip;
 /// Decides when this node counts as synced (caught up with the cluster): when it has everything that synced peers had when it joined, when
 /// nodes that all start fresh agree on it, or when it is alone. Once synced, it stays synced.
 /// </summary>
-/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
+/// <remarks>
+/// A context is the sequence number up to which a node has applied all operations of a replica (one shard of one node). A peer reports its
+/// contexts in a digest, which starts with one root hash over all of them.
+/// </remarks>
 internal sealed class SyncRule(GossipState state)
 {
     // One peer may lag behind the cluster, but we assume that three rarely do at the same time.

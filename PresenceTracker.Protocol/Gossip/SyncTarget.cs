@@ -23,7 +23,7 @@ internal sealed class SyncTarget(GossipState state)
     }
 
     /// <summary>
-    /// Raises the target to the message's horizon, the highest version of the replica that its sender knew. The message omits presences
+    /// Raises the target to the latest version of the replica that the message's sender knew. The message omits presences
     /// that were updated after its range, so this node also needs those updates. Messages that begin at or above the target leave it alone.
     /// The first range of a replica can arrive before the replica is in the target.
     /// </summary>
@@ -38,8 +38,8 @@ internal sealed class SyncTarget(GossipState state)
 
     /// <summary>
     /// Whether this node has reached the target. It waits only briefly for a replica that it does not hold yet, because it may be unable to
-    /// reach the replica's node. It waits longer for the replica of a peer, which only busy shards can delay, unless that shard has begun a
-    /// later epoch.
+    /// reach the replica's node. It waits longer for the replica of a peer, which will appear as soon as the local shard gets to it, unless
+    /// the peer's shard has restarted and so replaced that replica.
     /// </summary>
     /// <param name="due">When to check again, if a timeout alone can make the result true. Otherwise null.</param>
     public bool IsReached(MonotonicTime now, out MonotonicTime? due)

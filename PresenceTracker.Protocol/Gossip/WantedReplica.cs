@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A replica on which this node lags: the peers that hold more of it, and the outstanding pull.</summary>
+/// <summary>
+/// A replica (the data of one shard of one node) on which this node lags: the peers that hold more of it, and the outstanding pull (request
+/// for the missing changes).
+/// </summary>
 /// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class WantedReplica
 {

@@ -14,7 +14,7 @@ public sealed record LastSeenOptions
 
     /// <summary>
     /// The minimum wait for the node that held a user to report the last-seen time. After it, this node shares the time that it observed.
-    /// Default 15 s: the time that a report needs to go around a ring of 120 nodes.
+    /// Default 15 s: the time that a report needs to reach 120 nodes, each of which passes it to the next.
     /// </summary>
     public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(15);
 

@@ -33,7 +33,7 @@ public sealed class LastSeenPart
     private bool _isRotationScheduled;
     private bool _awaitsTransfer;
 
-    /// <param name="self">This node. Its start counter does not matter.</param>
+    /// <param name="self">This node. Only its address and process id are used.</param>
     /// <param name="utcNow">Returns the wall clock in UTC ticks.</param>
     public LastSeenPart(LastSeenOptions options, NodeId self, Func<long> utcNow)
     {
@@ -82,7 +82,8 @@ public sealed class LastSeenPart
             }
             else if (_pauses.StartOfRecent(now, within: presence.LeaveGrace.Ticks + _options.SilenceMax.Ticks) is { } pausedAt)
             {
-                // This node knows only that the key was listed before the pause. Whatever others saw since then must win.
+                // This node knows only that the key was listed before the pause. Of two values, the higher rank wins, so choose a rank
+                // below anything that other nodes saw since then.
                 var rank = Math.Max(since, pausedAt - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks);
                 _table.Merge(key, new LastSeenValue(rank, At: Math.Max(since, pausedAt)), source: 0, now);
             }
@@ -195,6 +196,7 @@ public sealed class LastSeenPart
         _table.Merge(key, new LastSeenValue(Math.Clamp(known.Rank + 1, listedAt, UtcTicks.Max), at), source: 0, now);
     }
 
+    /// <summary>Shares the times that this node observed for the oldest leaves that the users' own nodes have not reported.</summary>
     private void Rotate(long now)
     {
         foreach (var (key, leave) in _unreported.Rotate())

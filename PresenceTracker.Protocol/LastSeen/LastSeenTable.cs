@@ -22,7 +22,8 @@ internal sealed class LastSeenTable(int keysMin)
         var known = this[key];
         Rows.Merge(key, departure, source);
 
-        // One device timed out after another had left normally on a different node. The later sign of life must win.
+        // One device timed out after another had left normally on a different node. Combine the higher rank, which decides merges, with the
+        // later sign of life.
         if (departure.MasksLaterSignOfLife(known) || known.MasksLaterSignOfLife(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), Math.Max(known.At, departure.At)), 0);
         if (Rows.Count > 2 * keysMin)

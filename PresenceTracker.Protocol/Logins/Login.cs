@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Logins;
 
-/// <summary>A session of a key on this node. Its presences carry its stamp.</summary>
+/// <summary>A session of a key on this node. Its presences carry its stamp, a timestamp that orders the key's logins.</summary>
 /// <param name="sessionsMax">The login ends when the key has this many newer ones.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Login(string key, LoginId id, int sessionsMax)
@@ -23,7 +23,7 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
     /// <summary>Since when the login has been listed and connected; null if it is not.</summary>
     internal MonotonicTime? ActiveSince { get; set; }
 
-    /// <summary>Set from when too many newer logins are listed until they have left, or this login's presences have.</summary>
+    /// <summary>Set when too many newer logins are listed. Cleared when they have left, or when this login's presences have left.</summary>
     internal LoginConflict? Conflict { get; set; }
 
     internal bool IsOwnerNotified { get; set; }

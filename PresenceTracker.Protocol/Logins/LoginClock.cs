@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>
 /// Issues the stamps that order logins. It is a hybrid logical clock (Kulkarni et al., 2014) in a single number: a stamp is above every
-/// stamp that this node has seen, so the wall clock orders only logins whose nodes did not know of each other's. Not thread-safe.
+/// stamp that this node has seen, so the wall clock orders only logins whose nodes had not yet seen each other's login. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoginClock

@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Logins;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LoginMessage(string Key, ulong Number, ImmutableArray<ActiveLogin>? Active);
 
+/// <param name="Stamp">The timestamp that identifies the login and orders it among the key's logins.</param>
 /// <param name="Age">How long the login has been active.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ActiveLogin(long Stamp, TimeSpan Age);

@@ -83,6 +83,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         }
 
         var conflict = login.Conflict ?? BeginConflict(login, context);
+        // Do not wait for the first check if the new login has already joined all topics of the old one.
         if (conflict.QueryNumber == 0 && login.SessionsMax == 1 && IsInAllTopicsOf(listed.First(), listed[login.Id]))
             Query(login, conflict, listed, context);
     }
@@ -91,7 +92,8 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
     {
         if (!listed.Contains(login.Id))
         {
-            // Only now, because an owner that stops would remove the presences with a reason for which other nodes await no successor.
+            // Notify the owner only after its presences have left as Replaced. A notified owner may stop and remove them with another
+            // reason, and other nodes would then show the user as offline until the newer login arrives.
             NotifyOwner(login, context);
             login.Conflict = null;
         }
@@ -128,7 +130,8 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
     {
         var newer = NewerThan(login, listed).ToList();
 
-        // Confirmations add up only for logins that existed when the queries began. Those logins were then active at the same time.
+        // Start over if the newer logins have changed. Confirmations arrive at different times, and prove that their logins were active
+        // together only if all of them existed when the queries began.
         if (!conflict.Candidates.SequenceEqual(newer))
         {
             (conflict.QueryNumber, conflict.Candidates) = (++_lastQuery, newer);

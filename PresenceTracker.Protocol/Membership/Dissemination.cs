@@ -7,15 +7,16 @@ namespace PresenceTracker.Protocol.Membership;
 /// paper.
 /// </summary>
 /// <remarks>
-/// Updates do not wait for the next probe. Lifeguard §III measured its suspicion timeouts on memberlist, which gossips to 3 random members
-/// every 200 ms, independently of the failure detector. Deviation from memberlist and from SWIM §4.1, where only probes carry updates: this
-/// node gossips only while it has updates to send. Each update still counts its transmissions, so it is sent sooner, but not more often.
+/// Updates do not wait for the next probe. Lifeguard §III measured its suspicion timeouts on HashiCorp's memberlist library, which gossips
+/// to 3 random members every 200 ms, independently of the failure detector. Deviation from memberlist and from SWIM §4.1, where only probes
+/// carry updates: this node gossips only while it has updates to send. Each update still counts its transmissions, so it is sent sooner,
+/// but not more often.
 /// </remarks>
 internal sealed class Dissemination(MembershipState state)
 {
     private const int ReceiversMax = 3;
 
-    // The interval is that of HashiCorp's memberlist library for a LAN, and grows in proportion for longer protocol periods. It does not
+    // The interval is that of memberlist for a LAN, and grows in proportion for longer protocol periods. It does not
     // grow when this node slows its probes because it considers itself unhealthy.
     private const double IntervalShare = 0.2;
 

@@ -11,7 +11,10 @@ internal static class RecordCheck
     /// </summary>
     public const ulong CounterMax = long.MaxValue;
 
-    /// <summary>Like <see cref="CounterMax"/>, this limit leaves room for a higher refutation, whatever a peer sends.</summary>
+    /// <summary>
+    /// Like <see cref="CounterMax"/>, this limit leaves room for a higher refutation number (which a node raises to show that it is alive),
+    /// whatever a peer sends.
+    /// </summary>
     public const ulong RefutationMax = long.MaxValue;
 
     public static bool IsValidNode(NodeId node) => NodeAddress.IsValid(node.Address) && node.Incarnation.Counter < CounterMax;

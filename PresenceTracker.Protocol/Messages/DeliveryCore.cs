@@ -2,10 +2,13 @@ namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>
 /// Delivers messages to other nodes, at most once and in order per sender. No message is lost as long as neither node suspects the other
-/// and the link between them works. Each peer has its own queue and window, so a slow peer delays only the callers that send to it, and no
-/// other traffic on the connection.
+/// and the link between them works. Each peer has its own queue and limit on bytes in flight, so a slow peer delays only the callers that
+/// send to it, and no other traffic on the connection.
 /// </summary>
-/// <remarks>Not thread-safe: one actor owns it.</remarks>
+/// <remarks>
+/// Not thread-safe: one actor owns it. A message can be addressed to groups. Nodes report to each other which groups they have members of,
+/// so that only those nodes get the message.
+/// </remarks>
 /// <param name="lastStream">
 /// Stream numbers start after this number. A stream is a sequence of frames to one peer; a new one begins when this node gives up on the
 /// frames in flight.

@@ -2,14 +2,15 @@ namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>Holds the messages that are queued for one peer or in flight to it.</summary>
 /// <param name="streams">
-/// Numbers the streams to all peers, because a peer that returns with a higher incarnation may remember earlier streams.
+/// A stream is a numbered sequence of frames; a new one begins when the frames in flight are given up. All queues share this source of
+/// stream numbers, because a peer that returns with a higher incarnation may remember earlier streams.
 /// </param>
 internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSource streams)
 {
     // The approximate memory overhead of a message, in addition to its content.
     private const int MessageOverheadBytes = 16;
 
-    // This many group updates take a few hundred kilobytes.
+    // A group update tells the peer which message groups have members on this node. This many updates take a few hundred kilobytes.
     private const int GroupUpdatesMax = 10_000;
 
     private readonly Queue<(ulong Number, ReadOnlyMemory<byte> Content)> _queue = [];

@@ -149,7 +149,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     }
 }
 
-/// <summary>A message to the coordinator. The coordinator also accepts effects of the cores.</summary>
+/// <summary>A message to the coordinator. The coordinator also accepts effects of the protocol state machines.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CoordinatorMessage
 {
@@ -162,7 +162,7 @@ public abstract record CoordinatorMessage
     public sealed record LeaveSent : CoordinatorMessage;
 }
 
-/// <summary>A command from the coordinator to its context.</summary>
+/// <summary>A command from the coordinator to the actor or simulator that runs it.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record CoordinatorEffect
 {

@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Messages;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>Delivers callers' messages to other nodes, and follows the membership to know which nodes are reachable.</summary>
-/// <param name="self">This node, with its initial start counter.</param>
+/// <param name="self">This node's id at startup. The handshake with its peers may still change the id.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 {
@@ -14,8 +14,8 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     private readonly TokenSource _tokens = new();
     private bool _isFlushQueued;
 
-    // This process may receive a peer's response to an earlier process at this address. Each process starts its stream numbers at a
-    // different value, so this process ignores such a response.
+    // Messages to a peer travel in numbered streams. This process may receive a peer's response to an earlier process at this address. Each
+    // process starts its stream numbers at a different value, so this process ignores such a response.
     public DeliveryCore Core { get; } = new(options, lastStream: (self.Incarnation.ProcessId & 0xffff) << 12);
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Node;
 /// Forwards callers' requests about leases, or about presences with any owner, to the nodes that hold them. Passes the requests of other
 /// nodes to this node's shards.
 /// </summary>
-/// <param name="self">This node. Its start counter does not matter.</param>
+/// <param name="self">This node. Only its address and process id are used.</param>
 /// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount, Func<string> nextRef)

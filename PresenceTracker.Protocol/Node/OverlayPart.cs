@@ -13,8 +13,8 @@ namespace PresenceTracker.Protocol.Node;
 /// Encodes a broadcast of this node: <see cref="ReplicaChanges"/> or a <see cref="MembershipMessage.Announcement"/>.
 /// </param>
 /// <param name="decode">
-/// Returns the <see cref="ReplicaChanges"/>, or the announcement in the form in which the monitor receives messages from other nodes.
-/// Returns null for anything else, and the context must deal with that case.
+/// Decodes another node's broadcast. Returns <see cref="ReplicaChanges"/> for presence changes. Any other result is a membership
+/// announcement, which is passed unchanged to <see cref="Part.Monitor"/>. Null means a malformed broadcast, which is ignored.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OverlayPart(

@@ -108,6 +108,7 @@ internal sealed class OwnedPresences(int shardCount)
     private static List<object> EntriesIn(object slot) =>
         slot is MultiSlot multi ? multi.All.Sorted<object, (int, ulong)>(stored => [stored], stored => Order(PresenceOf(stored))) : [slot];
 
+    // The order of writing: Epoch counts the shard's restarts, and Dot numbers its operations.
     private static (int Epoch, ulong Dot) Order(Presence presence) => (presence.Replica.Epoch, presence.Dot);
 
     private static Presence PresenceOf(object stored) => stored as Presence ?? ((OwnedPresence)stored).Presence;
@@ -218,7 +219,7 @@ internal sealed class OwnedPresence(Presence presence, object? actor)
 
     public int DeadlineIndex { get; set; }
 
-    /// <summary>The connection broke, and the presence is held for its leave grace.</summary>
+    /// <summary>The connection broke, and the presence stays listed for its leave grace.</summary>
     public bool IsDisconnected { get; set; }
 
     /// <summary>The owner is gone, and the shard has been told to end the presence.</summary>

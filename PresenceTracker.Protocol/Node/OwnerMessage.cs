@@ -70,7 +70,7 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
     }
 }
 
-/// <summary>Answers <see cref="OwnerGone"/>: the shard ends or holds these presences of the owner.</summary>
+/// <summary>Answers <see cref="OwnerGone"/>: the shard ends these presences of the owner, or starts their leave grace.</summary>
 /// <param name="total">How many presences the owner had, if this is the last batch; otherwise null.</param>
 internal sealed class OwnerCleanup(OwnerGone notice, ImmutableArray<WriteOperation> operations, int? total) : ShardRequest(operations)
 {

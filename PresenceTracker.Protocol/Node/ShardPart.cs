@@ -12,9 +12,10 @@ namespace PresenceTracker.Protocol.Node;
 /// If a shard crashes on a request, that request fails, and the other requests of the batch go to the next epoch. If it crashes after
 /// executing the requests of a batch, they all fail, and reads show whether they took effect. Readers keep the state that the crashed
 /// epoch published, and up to 10,000 operations wait. The new epoch learns which nodes are up, gets the local presences back from
-/// <see cref="OwnersPart"/> with their old refs, and pulls the rest from peers. It resumes when it has all three, or 2 s after it got the
-/// local presences. Readers then get one diff per topic from the old state to the new, and requests continue. A shard that stays down
-/// (<see cref="ShardIdentity.IsDown"/>) fails every request and acknowledges every push, so that no caller or peer waits for it.
+/// <see cref="OwnersPart"/> unchanged, and fetches the other nodes' presences from peers. It resumes when it has all three, or 2 s after it
+/// got the local presences. Readers then get one diff per topic from the old state to the new, and requests continue. A shard that stays
+/// down (<see cref="ShardIdentity.IsDown"/>) fails every request and acknowledges all changes that peers push to it, so that no caller or
+/// peer waits for it.
 /// </remarks>
 /// <param name="published">Returns the state that readers see now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -135,8 +136,8 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     {
         _requests.TakePending().ForEach(request => request.Fail(fault, context));
 
-        // The core reports a removed replica only once. Without that report, the gossip core would keep the replica in its digests
-        // forever.
+        // The core reports only once that it has dropped a node's data, so these pending effects must not be lost. Otherwise gossip would
+        // advertise that data to peers forever.
         foreach (
             var gone in _effects.Where(effect =>
                 effect is ReplicationEffect.ForgetProgress or ReplicationEffect.TellGossip(GossipInput.ReplicaRemoved)

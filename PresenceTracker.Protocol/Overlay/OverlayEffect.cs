@@ -53,7 +53,9 @@ public enum OverlayViolation
     /// <summary>The message comes from a superseded incarnation of a node, or from this node's own address.</summary>
     Superseded = 0,
 
-    /// <summary>A walk has an invalid hop count, a shuffle names too many nodes, or a request has an unknown priority.</summary>
+    /// <summary>
+    /// A forwarded join or shuffle has an invalid hop count, a shuffle names too many nodes, or a request has an unknown priority.
+    /// </summary>
     Malformed = 1,
 
     /// <summary>A response to a request that was never sent, or that this node has given up.</summary>

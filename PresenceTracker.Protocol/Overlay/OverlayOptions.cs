@@ -21,11 +21,14 @@ public sealed record OverlayOptions
     /// </summary>
     public int PassiveMax { get; init; } = 40;
 
-    /// <summary>The length of a newcomer's random walk and of a shuffle, in hops. Default 6: the paper's ARWL.</summary>
+    /// <summary>
+    /// The length of a newcomer's random walk and of a shuffle, in hops. Default 6: the paper's active random walk length.
+    /// </summary>
     public int WalkLength { get; init; } = 6;
 
     /// <summary>
-    /// The node that a walk reaches with this many hops to go adds the newcomer to its passive view. Default 3: the paper's PRWL.
+    /// The node that a walk reaches with this many hops to go adds the newcomer to its passive view. Default 3: the paper's passive random
+    /// walk length.
     /// </summary>
     public int PassiveWalkLength { get; init; } = 3;
 
@@ -37,7 +40,7 @@ public sealed record OverlayOptions
 
     /// <summary>
     /// Time between shuffles, before a jitter of ±20 %. A node confirms its links to its neighbors at the same interval. Default 10 s, as
-    /// in partisan. This is the paper's cycle, so a repair that needs one cycle takes this long.
+    /// in Partisan, an Erlang implementation. This is the paper's cycle, so a repair that needs one cycle takes this long.
     /// </summary>
     public TimeSpan ShufflePeriod { get; init; } = TimeSpan.FromSeconds(10);
 

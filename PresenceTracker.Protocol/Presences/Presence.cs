@@ -11,7 +11,7 @@ namespace PresenceTracker.Protocol.Presences;
 /// </summary>
 public sealed class Presence
 {
-    // Field tags, lengths, the dot, the grace and the term on the wire, rounded up: see presence.proto.
+    // Field tags, lengths, Dot, LeaveGrace and Term on the wire, rounded up: see presence.proto.
     private const int EncodedOverheadBytes = 48;
 
     // Stored in place of a term, to indicate that a login stamp follows. Only leases have terms, and they have no logins.

@@ -3,7 +3,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>Builds size-limited messages that bring a peer up to date on one replica (the data of one shard of one node).</summary>
 /// <remarks>
 /// A delta carries a range of operations, including removals. A chunk is a part of a snapshot. A context is the sequence number up to which
-/// a node has applied all of a replica's operations.
+/// a node has applied all of a replica's operations. An entry's dot is the sequence number of the operation that wrote it.
 /// </remarks>
 internal static class ChangesBuilder
 {
@@ -15,8 +15,9 @@ internal static class ChangesBuilder
     /// messages are always as of this node's own context of the replica.
     /// </summary>
     /// <remarks>
-    /// If the log reaches back far enough, we send the operations since the previous chunks along with the next chunks. They advance the
-    /// covered range to the same version. Without them, each pass of chunks would end as far behind as the pass took.
+    /// If the log reaches back far enough, we send the operations since the previous chunks along with the next chunks. They bring the
+    /// chunks that the peer already has up to date. Without them, a completed snapshot would lack everything that changed during its
+    /// transfer.
     /// </remarks>
     public static ImmutableArray<ReplicaChanges> Build(ReplicaState replica, PullPosition position, int bytesMax, int partsMax)
     {

@@ -7,9 +7,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// </summary>
 /// <remarks>
 /// After "An Optimized Conflict-free Replicated Set" (Bieniusa et al., 2012) and "Delta State Replicated Data Types" (Almeida, Shoker and
-/// Baquero, 2016). Deviation: no dot cloud and no context on the wire. A message names one contiguous range of one replica. The receiver
-/// keeps its knowledge of older dots as ranges, each with the version as of which it is known.
-/// See "Terms" in docs/internals/protocol.md for replica, context and dot.
+/// Baquero, 2016). Deviation: a message does not list the operations that its sender has seen (the papers' causal context). A message names
+/// one contiguous range of one replica. The receiver keeps its knowledge of older dots as ranges, each with the version as of which it is
+/// known. A replica is the data that one shard of one node writes. Its context is the dot up to which this node has applied every
+/// operation.
 /// </remarks>
 internal static class ChangesMerge
 {
@@ -33,8 +34,8 @@ internal static class ChangesMerge
     }
 
     /// <summary>
-    /// Applies the operations in sequence order. An update whose entry is missing (it died before V) then still links the presence that
-    /// readers see to the next operation on it.
+    /// Applies the operations in sequence order. If a presence changed twice, the message lacks the entry in between. The order then lets
+    /// us follow the removals from the presence that readers see to its latest state.
     /// </summary>
     private static void ApplyInOrder(
         ReplicaState replica,
@@ -144,7 +145,7 @@ internal static class ChangesMerge
 
     private static void Supersede(ReplicaState replica, Presence previous, bool isShown, Presence entry, Listing listing)
     {
-        // A change of visibility is no update: the held presence has ended, and the new one joins once its replica is shown.
+        // A change of visibility is no update: the presence in its leave grace has ended, and the new one joins once its replica is shown.
         if (!isShown && previous.IsInvisible != entry.IsInvisible && listing.IsInLeaveGrace(previous))
             listing.Leave(previous, LeaveReason.Unobserved);
 
@@ -226,9 +227,9 @@ internal static class ChangesMerge
     }
 
     /// <summary>
-    /// Runs when every dot up to the horizon (the replica's highest known version) is covered as of some version. An entry that was live at
-    /// the horizon already lay in its range when that range was covered, so it is stored. A presence that is not stored has therefore left.
-    /// The ranges may still differ in age and contain entries that have died since, but no update that readers wait for can still arrive.
+    /// Ends a catch-up, once messages have described every dot up to the replica's latest known version. An entry that exists at that
+    /// version was in one of those messages, so it is stored. A removed entry whose update has not arrived by now has therefore left.
+    /// Stored entries may still be outdated, because the messages described different versions.
     /// </summary>
     private static void Settle(ReplicaState replica, Listing listing)
     {

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Presences that are held because their connection broke, their node is gone, or the presence that replaces them has not arrived yet. They
-/// stay listed until a deadline, or until another presence takes their place.
+/// Presences whose leave is delayed ("held") because their connection broke, their node is gone, or the presence that replaces them has not
+/// arrived yet. They stay listed until a deadline, or until another presence takes their place.
 /// </summary>
 internal sealed class Holds
 {

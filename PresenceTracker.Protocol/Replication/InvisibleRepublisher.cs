@@ -4,8 +4,9 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// Repairs the invisible presences that a rolling upgrade loses. A node of release 0.3 or earlier does not store them, so a node that
-/// catches up from it lacks them too, and digests do not show that. While such a node is a member, and once more after the last one is
-/// removed, this class rewrites the local invisible presences unchanged, so that they replicate again.
+/// catches up from it lacks them too, and gossip cannot detect that, because it compares only sequence numbers. While such a node is a
+/// member, and once more after the last one is removed, this class rewrites the local invisible presences unchanged, so that they replicate
+/// again.
 /// </summary>
 /// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
 internal sealed class InvisibleRepublisher(PresenceSet set, TokenSource tokens)

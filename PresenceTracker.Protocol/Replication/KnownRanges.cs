@@ -4,7 +4,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// What a receiver knows of one replica: disjoint ranges of dots (operation numbers) in dot order, each with the version as of which it is
 /// known. In the steady state there is one range, (0, context] as of context. There are more only during a catch-up.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and dot.</remarks>
+/// <remarks>
+/// A replica is the data that one shard of one node writes. Its version is the number of its latest operation. A node catches up from
+/// deltas (runs of operations) or from chunks (parts of a snapshot).
+/// </remarks>
 internal sealed class KnownRanges
 {
     /// <summary>
@@ -65,7 +68,7 @@ internal sealed class KnownRanges
     }
 
     /// <summary>
-    /// Records that a message covered (from, to] as of <paramref name="asOf"/>. A delta also says what happened to all older dots since
+    /// Records that a message described (from, to] as of <paramref name="asOf"/>. A delta also says what happened to all older dots since
     /// <paramref name="from"/>.
     /// </summary>
     public void MarkKnown(ulong from, ulong to, ulong asOf, bool isDelta)

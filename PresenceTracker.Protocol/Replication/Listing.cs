@@ -95,6 +95,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         _readable.Exchange(previous, presence);
     }
 
+    /// <summary>Replaces a listed presence with its new version in one step. The new version is not held.</summary>
     public void Exchange(Presence previous, Presence presence)
     {
         _holds.Remove(previous, out _);

@@ -28,7 +28,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         _renewedAt[track.Id] = now;
         if (set.GetLocal(track.Id) is null)
         {
-            // A remembered end still applies to a holder that is partitioned and whose presence is older than the new one.
+            // If this lease was ended here earlier, keep remembering that: a partitioned node may still hold it under an older term.
             var term = set.NextTerm(track.Id);
             _ended.TrackedAgain(track.Id, term);
             return set.Track(track, term);

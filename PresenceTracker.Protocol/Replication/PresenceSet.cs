@@ -249,7 +249,7 @@ public sealed class PresenceSet
     /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
     public void CompleteDelayedLeaves(MonotonicTime now) => _listing.CompleteDelayedLeaves(now);
 
-    /// <summary>Applies a message with another node's dots.</summary>
+    /// <summary>Applies a message with another node's changes.</summary>
     /// <param name="now">
     /// The current time. A replaced presence stays listed briefly from then on, until its successor arrives or
     /// <see cref="CompleteDelayedLeaves"/> ends it. With null, it leaves immediately.

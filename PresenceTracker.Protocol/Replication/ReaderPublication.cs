@@ -33,6 +33,7 @@ internal sealed class ReaderPublication(PublishedState before)
         }
     }
 
+    /// <param name="context">The sequence number up to which readers see all operations of the replica (one node's shard).</param>
     public void PublishProgress(ReplicaId replica, ulong context, List<ReplicationEffect> effects)
     {
         if (_isHeldBack)

@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// </summary>
 /// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
 /// <param name="Sequence">The sequence of the update or untrack.</param>
-/// <param name="Removed">The dot that is dead from then on; always below <paramref name="Sequence"/>.</param>
+/// <param name="Removed">The dot that is obsolete from then on; always below <paramref name="Sequence"/>.</param>
 /// <param name="Cause">
 /// With <see cref="RemovalCause.Updated"/> the sequence is itself the dot of the presence's new meta.
 /// </param>

@@ -2,8 +2,8 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// The only replication message: "replica r, dots (from, to], as of version V". A dot is the sequence number of the operation that
-/// tracked or last updated a presence. The message carries exactly the entries that were live at V and have a dot in (from, to]. A delta
-/// also carries the removals in that range; a chunk is a part of a snapshot and carries none.
+/// tracked or last updated a presence. The message carries exactly the entries that were live at V and have a dot in (from, to]. It is
+/// either a delta, which also carries the removals in that range, or a chunk: a part of a snapshot, without removals.
 /// </summary>
 /// <param name="Replica">The replica (one run of one shard on one node) that wrote the dots.</param>
 /// <param name="From">Lower end of the range, exclusive.</param>
@@ -11,8 +11,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// <param name="AsOf">The version V of the replica that the entries show; at least <paramref name="To"/>.</param>
 /// <param name="LatestVersion">
 /// The highest version of the replica that the sender knew when it built the message. It is above <paramref name="AsOf"/> if a delta was
-/// split into several messages, or if the sender is itself catching up. The entries may lack dots that died between the two versions. A
-/// presence that this message shows as gone may have a later dot, up to the horizon.
+/// split into several messages, or if the sender is itself catching up. The entries may lack presences that were updated or removed between
+/// the two versions. A presence that this message shows as gone may have a later dot, up to this version.
 /// </param>
 /// <param name="Entries">The live entries, in dot order.</param>
 /// <param name="Removals">
@@ -95,7 +95,9 @@ public sealed record ReplicaChanges(
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PullPosition(ulong Context, ulong SnapshotReceivedTo, ulong SnapshotVersion);
 
-/// <summary>The outcome of a message of dots. Only <see cref="Applied"/> and <see cref="Incomplete"/> touch the state.</summary>
+/// <summary>
+/// The outcome of applying a <see cref="ReplicaChanges"/>. Only <see cref="Applied"/> and <see cref="Incomplete"/> touch the state.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ApplyVerdict
 {

@@ -19,6 +19,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 
     public OperationLog Log { get; } = new(budget);
 
+    /// <summary>Removed entries that, during a catch-up, may still turn out to have been updated.</summary>
     public Departures Departures { get; } = new();
 
     public Visibility Visibility { get; } = new(isShown);
@@ -51,9 +52,9 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     public bool IsCaughtUp => Context >= LatestVersion;
 
     /// <summary>
-    /// Whether every entry that was live at the horizon is stored. Until then a presence may be missing although the context is past the
-    /// operation that tracked it. That is because a partial transfer (a chunk or a split delta) lacks the entries that were updated later,
-    /// and those updates arrive in another message.
+    /// Whether every entry that was live at <see cref="LatestVersion"/> is stored. Until then a presence may be missing although the
+    /// context is past the operation that tracked it. That is because a partial transfer (a chunk or a split delta) lacks the entries that
+    /// were updated later, and those updates arrive in another message.
     /// </summary>
     public bool IsSettled => Known.ContiguousTo >= LatestVersion;
 

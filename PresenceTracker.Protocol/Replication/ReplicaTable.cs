@@ -7,8 +7,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// live nodes, never on the number of past restarts.
 /// </summary>
 /// <remarks>
-/// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). A walk shows or hides a replica's
-/// entries in slices. A context is the sequence number up to which a node has applied all of a replica's operations.
+/// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). Its entries are shown to readers, or
+/// hidden from them, over several batches. A context is the sequence number up to which a node has applied all of a replica's operations.
 /// </remarks>
 internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget)
 {
@@ -71,7 +71,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void NodeUp(NodeRecord node)
     {
-        // If the node was removed a moment ago and is already back, the purge reverses from its current position.
+        // If the node was removed a moment ago and is already back, stop the purge and show the entries that it has hidden so far.
         if (Reactivate(node) is { } known && PredecessorOf(known) is null)
         {
             Show(known);
@@ -247,7 +247,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    /// <summary>Stops hiding and purging the node's replicas, however far the walks have got.</summary>
+    /// <summary>Stops hiding and purging the node's replicas, however many entries are already hidden.</summary>
     /// <returns>The node's replica if some replica of the process was known before; null if none was.</returns>
     private ReplicaState? Reactivate(NodeRecord node)
     {

@@ -32,7 +32,7 @@ public sealed class ReplicationCore
     private ulong? _rebuildTimer;
     private (MonotonicTime Due, ulong Token)? _delayedLeaveTimer;
 
-    /// <param name="self">The replica that this epoch writes.</param>
+    /// <param name="self">Identifies the replica: the data that this shard writes in this epoch.</param>
     /// <param name="before">The state of the previous epoch that readers see; empty for epoch 0.</param>
     public ReplicationCore(ReplicationOptions options, ReplicaId self, PublishedState before)
     {
@@ -216,7 +216,7 @@ public sealed class ReplicationCore
         return _set.Track(track);
     }
 
-    /// <summary>Lists presences of the previous epoch again, with the refs that they had.</summary>
+    /// <summary>Lists presences of the previous epoch again, with the refs (version ids) that they had.</summary>
     private void Replay(ReplicationInput.Replayed replayed, MonotonicTime now, List<ReplicationEffect> effects)
     {
         foreach (var (presence, renewedAt, _) in replayed.Presences)
@@ -300,6 +300,7 @@ public sealed class ReplicationCore
         }
 
         effects.Add(new ReplicationEffect.ReportApplyVerdict(verdict, delivery.Changes.Entries.Length));
+        // The rest applies only to changes that the peer sent unasked (pushed or broadcast), not to those that this node requested.
         if (delivery.PushNumber == 0 && !delivery.IsBroadcast)
         {
             return;
@@ -308,8 +309,8 @@ public sealed class ReplicationCore
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
             _flush.PeerFlushed(delivery.Changes, delivery.IsBroadcast, now);
 
-        // Report a gap only if operations before this push are missing. Later operations come with the next push, or gossip finds them when
-        // it compares digests.
+        // Report a gap only if operations before this message are missing. Later operations come with the sender's next message, or gossip
+        // finds them when the nodes compare their state.
         if (verdict == ApplyVerdict.Incomplete && _set.PositionOf(delivery.Changes.Replica)?.Context < delivery.Changes.To)
         {
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.GapFound(delivery.Changes.Replica, delivery.From)));

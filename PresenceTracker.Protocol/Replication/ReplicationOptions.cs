@@ -28,7 +28,7 @@ public sealed record ReplicationOptions
 
     /// <summary>
     /// How long a new epoch may catch up with its peers after it has restored its local presences. Meanwhile readers keep the state that
-    /// the crashed epoch published, and writes wait. Default 2 s, because a lost pull is retried after 1 s.
+    /// the crashed epoch published, and writes wait. Default 2 s, because a lost request for missing changes is retried after 1 s.
     /// </summary>
     public TimeSpan RebuildMax { get; init; } = TimeSpan.FromSeconds(2);
 

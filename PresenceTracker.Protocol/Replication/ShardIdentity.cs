@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks which replica a shard writes, and whether the shard may restart. This state lives outside the shard and survives its crashes,
-/// so no epoch is used twice.
+/// Tracks the replica id (node, shard and epoch) under which a shard writes its presences, and whether the shard may restart. This state
+/// lives outside the shard and survives its crashes, so no epoch is used twice.
 /// </summary>
 /// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]

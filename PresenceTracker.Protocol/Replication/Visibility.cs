@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks which entries of a replica are shown to readers. When its node fails or comes back, a walk over the entries hides or shows them
-/// in batches. All entries up to one dot are shown, so a walk can reverse from its current position.
+/// Tracks which entries of a replica are shown to readers. When its node fails or comes back, the entries are hidden or shown over several
+/// batches. A single dot, <see cref="ShownThrough"/>, marks the progress, so the direction can reverse at any time.
 /// </summary>
 /// <remarks>
 /// A replica is the data that one run of one shard on one node writes. A dot is the sequence number of the operation that last wrote a
@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// </remarks>
 internal sealed class Visibility(bool isShown)
 {
-    // The new dots of shown entries that were updated during a walk. They lie above the walk's position.
+    // The new dots of shown entries that were updated while the replica was only partly shown. They lie above ShownThrough.
     private readonly SortedSet<ulong> _shownAbove = [];
 
     private bool _isAway;
@@ -60,7 +60,7 @@ internal sealed class Visibility(bool isShown)
     /// <summary>Forgets the dot of an entry that was removed.</summary>
     public void Forget(ulong dot) => _shownAbove.Remove(dot);
 
-    /// <summary>Handles the node's return: the hiding walk stops at its current position until the replica may be shown.</summary>
+    /// <summary>Handles the node's return: hiding stops at its current position until the replica may be shown.</summary>
     public void StopHiding()
     {
         _isAway = false;

@@ -1,24 +1,24 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Shows, hides and replaces replicas (the presences that one shard of one node has written). A walk visits a replica's entries in slices,
-/// so that a large replica does not block the shard. Each slice changes the list, the counts and the diff together, so applying the diffs
-/// always yields the list.
+/// Shows, hides and replaces replicas (the presences that one shard of one node has written). It visits a replica's entries in slices,
+/// ordered by dot (the sequence number of the operation that wrote the entry), so that a large replica does not block the shard. Each slice
+/// changes the list, the counts and the diff together, so applying the diffs always yields the list.
 /// </summary>
 internal static class VisibilityChanges
 {
     /// <summary>
-    /// Shows or hides at most <paramref name="entriesMax"/> entries. Sets the direction to <see cref="VisibilityDirection.None"/> when the
-    /// walk is complete.
+    /// Shows or hides at most <paramref name="entriesMax"/> entries. Sets the direction to <see cref="VisibilityDirection.None"/> when no
+    /// entry is left.
     /// </summary>
-    /// <returns>How many entries it walked over.</returns>
+    /// <returns>How many entries it visited.</returns>
     public static int RunSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now) =>
         replica.Visibility.Direction == VisibilityDirection.Showing
             ? ShowSlice(replica, listing, entriesMax)
             : HideSlice(replica, listing, entriesMax, now);
 
     /// <summary>
-    /// Unlists a presence that its owner has ended. If it is held (in its leave grace) and its node is reachable again, it stays until
+    /// Unlists a presence that its owner has ended. If it is in its leave grace and its node is reachable again, it stays until
     /// readers see the whole replica, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
     /// </summary>
     public static void Leave(ReplicaState replica, Listing listing, Presence presence, LeaveReason reason, string? text = null)
@@ -71,8 +71,8 @@ internal static class VisibilityChanges
     /// event, so readers do not notice that a shard crashed and came back.
     /// </summary>
     /// <remarks>
-    /// Unlike other walks, this runs in one batch, because the pairing of old and new entries has no single position from which it could
-    /// reverse. It runs only after a shard has crashed or its node has raised its incarnation.
+    /// Unlike showing and hiding, this runs in one batch, because a half-finished replacement could not be undone if the node failed. It
+    /// runs only after a shard has crashed or its node has raised its incarnation.
     /// </remarks>
     public static void Replace(ReplicaState old, ReplicaState replica, Listing listing)
     {

@@ -6,6 +6,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 internal sealed class DroppedKeys
 {
+    // A key is given up after this many failed retries that contained no other key.
     private const int SolitaryFailuresMax = 10;
 
     private readonly LookupTable<(string Topic, string Key), int> _solitaryFailures = new();

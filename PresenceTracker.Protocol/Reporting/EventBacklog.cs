@@ -64,7 +64,9 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, Unstab
         Remove(node);
     }
 
-    /// <summary>Moves the age of the backlog back to this time, because older events are about to be appended.</summary>
+    /// <summary>
+    /// Makes the queued events count as waiting since this time or longer, because older events are about to be appended.
+    /// </summary>
     public void Backdate(MonotonicTime since)
     {
         if (_inFlightSince > since)

@@ -9,7 +9,6 @@ internal sealed class EventDispatch
     private readonly ReportingOptions _options;
     private readonly ulong _process;
 
-    // Records the latest reports, whose changes may not have replicated to the other nodes yet.
     private readonly UnstableReports _unstable;
     private readonly Lane[] _lanes;
     private long _lastId;
@@ -19,7 +18,7 @@ internal sealed class EventDispatch
     {
         (_options, _process, _unstable) = (options, process, unstable);
 
-        // The process id stays the same when a failed reporter restarts, so each run needs its own range of ids.
+        // The process id stays the same when reporting restarts after an exception, so each run needs its own range of ids.
         _lastId = (long)options.Restarts << 40;
         _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(WithUniqueId, unstable)))];
     }

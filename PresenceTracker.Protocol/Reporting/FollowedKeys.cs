@@ -6,9 +6,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 /// <remarks>
 /// The receiver (a webhook or handler) skips known event ids. All nodes derive the same <em>shared</em> id for a change, whereas a
-/// <em>fresh</em> id is unique. A key is <em>disputed</em> once another node may have reported it too. The two may see its next changes in
-/// different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those changes therefore get
-/// unique ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current state.
+/// <em>unique</em> id is used only once. A key is <em>disputed</em> once another node may have reported it too. The two may see its next
+/// changes in different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those changes
+/// therefore get unique ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current
+/// state.
 /// </remarks>
 /// <param name="evicted">
 /// Called when a key is forgotten early for lack of memory, with its topic, whether it needed a correction, and whether it was disputed.
@@ -53,7 +54,7 @@ internal sealed class FollowedKeys(
     public bool IsListed(Presence presence) => topics.GetValueOrDefault(presence.Topic)?.Contains(presence.Key) == true;
 
     /// <summary>Records a key change that this node reports as it sees it.</summary>
-    /// <param name="mayOthersReport">Whether another node may report it too.</param>
+    /// <param name="mayOthersReport">Whether another node may report the same change.</param>
     public void Report(KeyEvent report, bool usesUniqueId, bool mayOthersReport)
     {
         var isKnown = Contains(report.Presence);
@@ -80,8 +81,9 @@ internal sealed class FollowedKeys(
     /// <param name="isHandedOver">Whether that reporter stopped gracefully and had no backlog.</param>
     public void Inherit(KeyEvent copy, bool isHandedOver)
     {
-        // A presence joins before it leaves on every node. Any other sequence with a leave may have looked different to that reporter.
-        // A join with a unique id is also ambiguous: the receiver accepts it, but may skip the following leave as a duplicate.
+        // The key needs a correction if that reporter may have seen its events in another order. With a leave among them, the order is
+        // certain only for the join and the leave of one presence. Even that pair is unsafe if the join had a unique id: the receiver
+        // accepts the join, but may skip the leave as a duplicate.
         var known = Find(copy.Presence);
         var isOrdered =
             isHandedOver

@@ -74,8 +74,8 @@ internal sealed class MemberHistory(NodeDirectory directory)
     }
 
     /// <summary>
-    /// Whether the event is the leave of a reporter's presence at its graceful stop, which this node was not notified of. That reporter's
-    /// last changes were then lost too, and it may have reported the same leave while the key had another presence.
+    /// Whether the event is a key's last leave, caused by the graceful stop of a reporter whose stop notice never arrived. Its last changes
+    /// were then lost too. It may have listed another presence of the key, and so have reported this leave as not being the key's last.
     /// </summary>
     public bool IsAtUnannouncedStop(KeyEvent seen) =>
         seen is { ChangesKey: true, Change.LeaveReason: LeaveReason.NodeLeft } && Find(seen.Presence.Node) is { OwesStopNotice: true };

@@ -21,7 +21,7 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>Since when this node assigns events to it; null if it does not.</summary>
     public MonotonicTime? ActiveSince { get; set; }
 
-    /// <summary>Since when this node has every change that was in the reporter's first snapshot; null if it may not yet.</summary>
+    /// <summary>Since when this node has every change that was in the reporter's list when it started; null if it may not yet.</summary>
     public MonotonicTime? CaughtUpSince { get; set; }
 
     /// <summary>The earliest time from which it may have undelivered events; null if it keeps up.</summary>

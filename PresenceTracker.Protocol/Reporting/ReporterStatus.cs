@@ -13,7 +13,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </param>
 /// <param name="StartedAt">Since when it reports. Null for release 0.2.0.</param>
 /// <param name="ResetBefore">
-/// Since when it has had to send a reset, which voids earlier reports, or the joins that follow the reset.
+/// When it planned a reset, which voids earlier reports and is followed by a join for every presence. Null once those are delivered.
 /// </param>
 /// <param name="IsRepairing">Whether the webhook or handler may need corrections that only this reporter knows.</param>
 internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long? ResetBefore, bool IsRepairing)

@@ -8,7 +8,8 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 /// <remarks>
 /// A reporter is a node that sends events to a shared webhook or handler. It announces itself with a presence, its registration. The owner
-/// of a topic is the reporter that rendezvous hashing ranks first for that topic.
+/// of a topic is the reporter that rendezvous hashing ranks first for that topic. The other reporters keep copies of the owner's events, to
+/// send them if it disappears.
 /// </remarks>
 internal sealed class ReporterTable(
     ReportingOptions options,
@@ -161,8 +162,8 @@ internal sealed class ReporterTable(
         Choose(seen.Presence.Topic, reporter => IsSureToSee(reporter, seen, seenAt));
 
     /// <summary>
-    /// A new reporter does not report what its first snapshot already reflects, and this node may see such a change later. So until this
-    /// node has caught up, both report the changes of presences that are older than the new reporter, under the same ids.
+    /// A new reporter does not report changes that it had received before it started, and this node may see such a change later. So until
+    /// this node has caught up, both report the changes of presences that are older than the new reporter, under the same ids.
     /// </summary>
     private bool IsSureToSee(Reporter reporter, KeyEvent seen, MonotonicTime seenAt)
     {
@@ -208,8 +209,8 @@ internal sealed class ReporterTable(
     }
 
     /// <summary>
-    /// The last changes on a stopping node may never reach the others, who then could not undo their reports. So a stopping node reports no
-    /// changes of its own presences. The others repeat their copies of those that did reach them.
+    /// The last changes on a stopping node may never reach the other reporters, which then could not report the matching leaves. So a
+    /// stopping node reports no changes of its own presences. After it has stopped, the others report the changes that did reach them.
     /// </summary>
     /// <returns>A reporter that stays; null if this node must decide as usual.</returns>
     public Reporter? SuccessorFor(KeyEvent seen) =>
@@ -249,6 +250,7 @@ internal sealed class ReporterTable(
         }
     }
 
+    /// <summary>Checks whether all reporters know the same reporters and members, by comparing checksums (views) of both sets.</summary>
     private void Synchronize(MonotonicTime now)
     {
         var listed = Listed.ToList();
@@ -294,7 +296,8 @@ internal sealed class ReporterTable(
         if (!isGraceful)
             return;
 
-        // The older reporters may have known a failed node that this one has never met, and whose users no node has reported as gone.
+        // The older reporters may have known a failed node that this one has never met, and whose users no node has reported as gone. This
+        // node cannot report those leaves, so the receiver needs a reset.
         var isLastOlder = reporter.JoinedAt is null && !Listed.Any(other => other.JoinedAt is null);
         var hasUncopiedEvents = (isLastOlder && !_hasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < _startedAt;
         if (hasUncopiedEvents || reporter.Status.IsRepairing || reporter.Status.ResetBefore is not null)
@@ -382,5 +385,6 @@ internal interface IReporterChanges
     /// <param name="jump">By how many milliseconds the reporter's registration has set this node's clock forward.</param>
     void ClockObserved(Reporter reporter, long jump);
 
+    /// <summary>Events may be lost, so the receiver must discard its state and get a join for every presence.</summary>
     void NeedsReset(ResetCause cause);
 }

@@ -5,15 +5,17 @@ namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
 /// Decides which events this node sends to a receiver that the whole cluster shares: a webhook, or a handler that runs on one node.
-/// The receiver skips known ids and keeps the latest <c>came</c> or <c>went</c> of each key. It must end up with the cluster's list.
+/// The receiver skips known ids and keeps the latest event of each key (<c>came</c> for its first join, <c>went</c> for its last leave). It
+/// must end up with the cluster's list.
 /// </summary>
 /// <remarks>
 /// <para>Each topic has one reporting node, its <em>reporter</em> or owner, which sends each change under a <em>shared</em> id that all
 /// nodes derive. The other nodes keep standby copies, and the next in line sends them if that reporter disappears. An event that the
 /// receiver must not skip gets a <em>unique</em> id.</para>
-/// <para>Views can differ, so a node that has reported a key <em>follows</em> it: the node keeps reporting the key until its last change is
-/// <em>stable</em>, that is, seen by every reporter. The last report of every node is then true, whichever of them is the latest. If the
-/// affected keys are unknown, one node sends a <em>reset</em>, which voids earlier reports, and then a join for every presence.</para>
+/// <para>Nodes can list different presences for a while, so a node that has reported a key <em>follows</em> it: the node keeps reporting
+/// the key until its last change is <em>stable</em>, that is, seen by every reporter. The last report of every node is then true, whichever
+/// of them is the latest. If the affected keys are unknown, one node sends a <em>reset</em>, which voids earlier reports, and then a join
+/// for every presence.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReportingCore : IReporterChanges
@@ -158,7 +160,8 @@ public sealed class ReportingCore : IReporterChanges
         else if (_evictedAt >= partitionedSince)
             PlanReset(ResetCause.TooManyKeys);
 
-        // A reset just before the partition can only have missed keys that arrive now.
+        // The joins after a reset just before the partition lack only the keys that had not replicated yet. Those arrive now, so it is
+        // enough to report all key changes for a while.
         if (_clock.Age(_reset.Latest) < Now - partitionedSince)
             FollowAllKeys(_options.StabilityWait);
     }
@@ -174,7 +177,8 @@ public sealed class ReportingCore : IReporterChanges
         if (jump > HarmlessJumpMilliseconds)
             _keys.PlanCorrectionOfAll();
 
-        // A new node that catches up with the cluster's clock needs no reset. Otherwise, the last reset had too early a time.
+        // The clock has jumped forward, so the time of an earlier reset was too early to void all reports, and it must be repeated. That
+        // does not apply if this node is new, has planned no reset, and only adopts the clock of the older reporters.
         if (jump > ReportingClock.ToleranceMilliseconds && (reporter.JoinedAt is not null || _reset.WasEverPlanned))
             PlanReset(ResetCause.ClockSkew);
     }
@@ -282,8 +286,8 @@ public sealed class ReportingCore : IReporterChanges
                 && _reporters.MayOthersReport(seen, before, owner);
             _keys.RecordPossibleKeyChange(seen, mayOthersReport);
 
-            // The topic's new reporter may have had this presence in its first snapshot. It has then reported no later join as the key's
-            // first join, so the key needs a correction.
+            // The topic's new reporter may have had this presence in its list when it started. It then reports no first join for the key,
+            // so this node must resend the key's state.
             if (mayOthersReport && owner is not null && !seen.IsLeave)
                 _keys.PlanCorrection(seen);
         }
@@ -350,7 +354,7 @@ public sealed class ReportingCore : IReporterChanges
         {
             _reset.Observe(reporter, _directory.Self);
 
-            // That reporter may have taken over from this one, which need not have noticed.
+            // That reporter may have considered this node down and reported its topics, without this node noticing.
             if (reporter.Status.IsRepairing)
                 _recovery.AssumeViewsDiffer(_options.ReplicationLagMax);
         }
@@ -399,6 +403,7 @@ public sealed class ReportingCore : IReporterChanges
         FollowAllKeys(isFirst ? TimeSpan.Zero : _options.StabilityWait);
     }
 
+    /// <summary>Publishes this node's status to the other reporters, if the status has changed.</summary>
     private void Register(List<ReportingEffect> effects)
     {
         var oldest = _dispatch.OldestSince;

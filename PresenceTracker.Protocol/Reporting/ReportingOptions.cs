@@ -41,8 +41,8 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     internal TimeSpan ReplicationLagMax => 3 * Period;
 
     /// <summary>
-    /// The longest wait that ends only once all reporters have confirmed every change made during it. Confirmation lags behind the clock,
-    /// so the wait really lasts about as long as <c>SettleTime</c>.
+    /// The length of a period that counts as over only once all reporters have confirmed the changes made in it. The confirmation takes
+    /// another <c>ReplicationLagMax</c>, so the whole wait is about <c>SettleTime</c>.
     /// </summary>
     internal TimeSpan StabilityWait => SettleTime - ReplicationLagMax;
 

@@ -33,7 +33,7 @@ internal sealed class ReturningPresences
         var ended = change.Kind == PresenceEventKind.Left ? presence : change.Previous;
         var hadSharedLeave = ended is not null && _returned.Remove(ended.Ref);
 
-        // A lease that moves to another node is replaced by an update.
+        // An update can end a presence too: its node differs if its lease has moved.
         if (ended is not null)
         {
             var hasEnded = seen.IsInferredLeave || change.LeaveReason == LeaveReason.Replaced || ended.Node != presence.Node;

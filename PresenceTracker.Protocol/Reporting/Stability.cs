@@ -44,13 +44,17 @@ internal sealed class Stability(ReportingOptions options)
     /// <summary>Whether all reporters have received a status that this node wrote after <see cref="RequestAcknowledgement"/>.</summary>
     public bool IsAcknowledged { get; private set; }
 
-    /// <summary>Starts rounds at once. A reporter that is two rounds further has received this node's next round.</summary>
+    /// <summary>
+    /// Starts rounds at once. Another reporter can reach <c>Round + 2</c> only after it has received this node's status with <c>Round +
+    /// 1</c>.
+    /// </summary>
     public void RequestAcknowledgement() => _acknowledgingRound = Round + 2;
 
     public bool IsStableThrough(MonotonicTime time) => time <= Time;
 
     /// <summary>
-    /// Keeps barriers running until every wait for stable time that begins now has ended. An idle cluster runs no barriers.
+    /// Keeps barriers running until the stable time is <see cref="ReportingOptions.StabilityWait"/> past now. An idle cluster runs no
+    /// barriers.
     /// </summary>
     public void KeepAdvancing(MonotonicTime now) => _neededUntil = now + options.StabilityWait;
 

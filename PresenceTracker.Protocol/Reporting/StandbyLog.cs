@@ -33,7 +33,7 @@ internal sealed class StandbyLog(ReportingOptions options)
     {
         foreach (var copies in _byReporter.Values.Where(copies => copies.Reporter.Stopping is null))
         {
-            // A reporter announces a backlog only after some seconds, so a copy is kept until a status that much later has arrived.
+            // A reporter announces a backlog only after some seconds, so keep a copy until that announcement would have arrived.
             var behind = TimeSpan.FromSeconds(copies.Reporter.Status.BehindSeconds ?? 0);
             var lastTrusted = copies.Reporter.SuspectedSince ?? now;
             while (

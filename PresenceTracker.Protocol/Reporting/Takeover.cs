@@ -32,7 +32,7 @@ internal sealed class Takeover(
                 continue;
             }
 
-            // Older copies are repeated only as a precaution, and must not make this node look behind.
+            // Older copies are repeated only as a precaution, and must not count towards the age of the backlog that this node announces.
             var since = seenAt < undeliveredSince ? undeliveredSince : seenAt;
             if (!isBackdated)
                 dispatch.Backdate(since);
@@ -41,6 +41,7 @@ internal sealed class Takeover(
         }
 
         copies.ForEach(copy => keys.PlanCorrectionIfWrong(copy.Event.Presence));
+        // Copies that were discarded for lack of memory do not matter if they are so old that the reporter must have delivered them.
         return discardedUpTo is not { } discarded
             || (
                 discarded < undeliveredSince

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 internal sealed class UnstableReports(ReportingClock clock)
 {
-    // The most fingerprints that fit into the 4 KiB meta in which they are published. The latest ones are kept, because a link delivers in
+    // The most hashes that fit into the 4 KiB meta in which they are published. The latest ones are kept, because a link delivers in
     // order and so loses only the last changes when a node stops.
     private const int CountMax = 200;
 

@@ -198,7 +198,7 @@ internal sealed class TableSync<TKey, TValue>(
             peers.Take(peers.TakeWhile(peer => peer.Retries >= RetriesBeforeDetour).Count() + 1);
     }
 
-    // Compares the process, because a node keeps its table when it raises its start counter.
+    // Compares the process, because a node keeps its table when its id changes to a higher incarnation.
     private Peer? Find(NodeId node) =>
         _peers.TryGetValue(node.Address, out var peer) && peer.Node.Incarnation.ProcessId == node.Incarnation.ProcessId ? peer : null;
 

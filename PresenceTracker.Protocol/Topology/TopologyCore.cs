@@ -125,7 +125,7 @@ public sealed class TopologyCore
     /// Adds a member that has joined or returned, and sometimes joins the overlay through it. After a partition, the nodes on both sides
     /// have all the neighbors they need, so the overlay protocol (HyParView) alone would never merge the sides. The probability is chosen
     /// so that the member gets about as many requests as it can have neighbors, at any cluster size. Each node sends at most one such
-    /// request per shuffle period.
+    /// request per <see cref="OverlayOptions.ShufflePeriod"/>.
     /// </summary>
     private void AddMember(NodeId node, MonotonicTime now, List<TopologyEffect> effects)
     {

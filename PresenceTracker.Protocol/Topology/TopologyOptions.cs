@@ -27,10 +27,10 @@ public sealed record TopologyOptions
     /// </summary>
     public TimeSpan LeaveAfter { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The options of HyParView.</summary>
+    /// <summary>The options of HyParView, the protocol that chooses the neighbors.</summary>
     public OverlayOptions Overlay { get; init; } = new();
 
-    /// <summary>The options of Plumtree.</summary>
+    /// <summary>The options of Plumtree, the protocol that broadcasts through the neighbors.</summary>
     public BroadcastOptions Broadcast { get; init; } = new();
 
     /// <exception cref="ArgumentOutOfRangeException">Names the first option that is out of its range.</exception>

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>
-/// SWIM §3.1: in each protocol period a node probes one member. If the member does not answer in time, the node asks k others to probe
-/// it. If no direct or indirect response has arrived by the end of the period, the node suspects the member. The cost per node is the
+/// SWIM §3.1: in each protocol period a node probes one member. If the member does not answer in time, the node asks k others (helpers) to
+/// probe it. If no direct or indirect response has arrived by the end of the period, the node suspects the member. The cost per node is the
 /// same at any cluster size.
 /// </summary>
 /// <remarks>
@@ -45,7 +45,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     }
 
     // Repeats the direct probe, because the connection may just have broken, and Akka.Remote then drops messages to that address for a
-    // moment. memberlist also repeats the probe, but over TCP. Deviation: SWIM does not resend a lost probe.
+    // moment. HashiCorp's memberlist library also repeats the probe, but over TCP. Deviation: SWIM does not resend a lost probe.
     public void OnProbeOverdue(ulong token, MembershipStep step)
     {
         if (_rounds.Find(round => !round.IsAcknowledged && round.Token == token) is not { } round)

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>
-/// Lifeguard §IV-A: estimates whether this node itself is slow or badly connected. Each sign of a local problem, such as a refutation
-/// that it had to send or a silent helper, raises the score. The higher the score, the more slowly the node probes and the longer it
-/// waits for responses. Each successful probe lowers the score by one.
+/// Lifeguard §IV-A: estimates whether this node itself is slow or badly connected. Each sign of a local problem, such as being wrongly
+/// suspected, or getting no reply from a member that it asked to probe another, raises the score. The higher the score, the more slowly the
+/// node probes and the longer it waits for responses. Each successful probe lowers the score by one.
 /// </summary>
 internal sealed class LocalHealth(int max)
 {

@@ -49,7 +49,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// <summary>
     /// Handles another node's report that the member is down. Deviation: in SWIM §4.2 that report is final. But a node that returns from a
     /// network partition reports every node on the other side as down. So unless this node's own probe has failed too, the report only
-    /// counts as a fully confirmed suspicion, which the member can refute. memberlist does the same when it merges another node's state.
+    /// counts as a fully confirmed suspicion, which the member can refute. HashiCorp's memberlist library does the same when it merges
+    /// another node's state.
     /// </summary>
     public void OnDownUpdate(Member member, ulong refutation, string reporter, MembershipStep step)
     {

@@ -133,7 +133,7 @@ public sealed partial class SyncedTests
 
     /// <summary>
     /// A message omits a presence that was updated after the message's range. The node must therefore also catch up to the message's
-    /// horizon, the highest version that its sender knew.
+    /// <c>LatestVersion</c>, the highest version that its sender knew.
     /// </summary>
     [Theory]
     [InlineData(0, 11)]
