@@ -90,13 +90,12 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
     }
 
     /// <exception cref="PresenceRefusedException">The authorizer failed, or the page has closed.</exception>
-    public ValueTask<bool> IsInvisibleAsync(CircuitTopic joined, CancellationToken cancellationToken) =>
-        (Open() ?? throw Refusal.ConnectionClosed.ToException()).IsInvisibleAsync(
-            () => _caller,
-            joined.Topic,
-            joined.Key,
-            cancellationToken
-        );
+    public async ValueTask<bool> IsInvisibleAsync(CircuitTopic joined, CancellationToken cancellationToken)
+    {
+        var session = Open() ?? throw Refusal.ConnectionClosed.ToException();
+        var asking = session.IsInvisibleAsync(() => _caller, joined.Topic, joined.Key, joined.IsInvisible, cancellationToken);
+        return joined.IsInvisible = await asking.ConfigureAwait(false);
+    }
 
     public void Unsubscribe(object holder) => _grants.TryRemove(holder, out _);
 

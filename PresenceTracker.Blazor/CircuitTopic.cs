@@ -27,6 +27,9 @@ internal sealed class CircuitTopic(string topic, string key)
     /// <summary>Whether other code has ended the presence without a kick. A reconnect must not restore it.</summary>
     public bool IsUntracked { get; set; }
 
+    /// <summary>The result of the last visibility check.</summary>
+    public bool IsInvisible { get; set; }
+
     public bool IsRetryScheduled { get; set; }
 
     /// <summary>The removal reason that was last reported to the page; null once the page is listed again.</summary>

@@ -107,20 +107,29 @@ internal sealed class AccessPolicy(
     public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
         WaitAsync(authorizer.IsInvisibleAsync(caller, topic, key, cancellationToken), cancellationToken);
 
-    /// <exception cref="PresenceRefusedException">There are too many keys. Using only some of them would reveal the others.</exception>
+    /// <exception cref="PresenceRefusedException">The keys exceed a limit. Using only some of them would reveal the others.</exception>
     public async ValueTask<HiddenKeys> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken)
     {
         var keys = await WaitAsync(authorizer.GetHiddenKeysAsync(caller, cancellationToken), cancellationToken);
         if (keys is null || keys.Any(key => key is null))
             throw new InvalidOperationException("GetHiddenKeysAsync returned null, or a collection that contains null.");
 
-        var max = options.Value.HiddenKeysMax;
-        return keys.Count <= max
-            ? HiddenKeys.Of(keys)
-            : throw new PresenceRefusedException(
-                $"This client has {keys.Count} hidden keys, which exceeds the limit of {max} (option: HiddenKeysMax).",
-                PresenceErrorCode.LimitExceeded
+        // The other half of the connection's budget is left for its send queue.
+        var (countMax, bytesMax) = (options.Value.HiddenKeysMax, options.Value.ConnectionQueueBytesMax / 2);
+        var hidden = HiddenKeys.Of(keys);
+        if (hidden.Count > countMax)
+            throw Exceeded($"This client has {hidden.Count} hidden keys, which exceeds the limit of {countMax} (option: HiddenKeysMax).");
+        if (hidden.Bytes > bytesMax)
+        {
+            throw Exceeded(
+                $"This client's hidden keys use {hidden.Bytes} bytes, which exceeds the limit of {bytesMax} "
+                    + "(half of the option ConnectionQueueBytesMax)."
             );
+        }
+
+        return hidden;
+
+        static PresenceRefusedException Exceeded(string message) => new(message, PresenceErrorCode.LimitExceeded);
     }
 
     /// <summary>The rules that hold regardless of the authorizer.</summary>

@@ -40,7 +40,7 @@ internal sealed class PresenceClaim
         }
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException)
         {
-            return Invalid("Expected a JSON object in which join, list and friends are arrays of strings.");
+            return Invalid("Expected a JSON object in which join, list and friends are arrays of strings or integers.");
         }
     }
 
@@ -67,9 +67,15 @@ internal sealed class PresenceClaim
         value.ValueKind switch
         {
             JsonValueKind.Null => [],
-            JsonValueKind.String => [Checked(value.GetString())],
-            _ => [.. value.EnumerateArray().Select(pattern => Checked(pattern.GetString()))],
+            JsonValueKind.String or JsonValueKind.Number => [PatternOf(value)],
+            _ => [.. value.EnumerateArray().Select(PatternOf)],
         };
+
+    private static string PatternOf(JsonElement item) => IsInteger(item) ? item.GetRawText() : Checked(item.GetString());
+
+    // Checked as text, because an id can exceed 64 bits.
+    private static bool IsInteger(JsonElement item) =>
+        item.ValueKind == JsonValueKind.Number && !item.GetRawText().AsSpan().ContainsAny(".eE");
 
     private static Meta? MetaOf(JsonElement value) =>
         value.ValueKind switch
@@ -109,7 +115,7 @@ internal sealed class PresenceClaim
                 $"Invalid key '{item}' in hide. Expected an exact key; patterns are not supported."
             ),
             (JsonValueKind.String, { Length: > 0 } key) => key,
-            (JsonValueKind.Number, var digits) when !digits.AsSpan().ContainsAny(".eE") => digits,
+            (_, var digits) when IsInteger(item) => digits,
             _ => throw new FormatException("Invalid item in hide. Expected a non-empty string or an integer."),
         };
 

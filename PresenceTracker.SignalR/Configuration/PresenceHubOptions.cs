@@ -77,6 +77,7 @@ public sealed class PresenceHubOptions
     /// The most keys that <see cref="Access.IPresenceAuthorizer.GetHiddenKeysAsync"/> can return for one client. A client with more cannot
     /// read any presence. At least 1. Default: 10,000.
     /// </summary>
+    /// <remarks>Their memory also counts against <see cref="ConnectionQueueBytesMax"/>, of which they can use half.</remarks>
     public int HiddenKeysMax { get; set; } = 10_000;
 
     /// <summary>

@@ -89,6 +89,8 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
                             ? Protocol.Presences.Meta.Empty
                             : Metas.Parse(JsonMarshal.GetRawUtf8Value(member.Value));
                     break;
+                case "INVISIBLE":
+                    throw new FormatException("The member invisible is not supported. Use the query parameter invisible=true instead.");
                 default:
                     throw new FormatException(
                         member.Name.Length <= NameCharactersMax

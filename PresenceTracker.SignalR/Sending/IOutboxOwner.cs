@@ -8,6 +8,9 @@ internal interface IOutboxOwner
     /// <summary>The part of the connection's queue that diffs can use.</summary>
     long DiffBytesMax { get; }
 
+    /// <summary>The memory that the connection holds outside its queue, and that counts against the same limit.</summary>
+    long RetainedBytes { get; }
+
     /// <summary>A counter that changes while the client reads a large write; null if the transport does not show that.</summary>
     long? WriteProgress { get; }
 

@@ -44,6 +44,8 @@ internal sealed partial class Outbox
         }
     }
 
+    private long FreeBytes => bytesMax - owner!.RetainedBytes - Bytes;
+
     private SharedPayload? PartlyWrittenMessage => _current is { Source.Overflow: Overflow.ReportGap } entry ? entry.Payload : null;
 
     public long BytesOf(Overflow overflow) => _lanes[(int)overflow]?.Bytes ?? 0;
@@ -118,7 +120,7 @@ internal sealed partial class Outbox
                 return HasRoomForDiff(payload);
 
             // A connection without queued messages accepts one of any size.
-            case Overflow.ReportGap when BytesOf(Overflow.ReportGap) > 0 && Bytes + payload.QueuedBytes > bytesMax:
+            case Overflow.ReportGap when BytesOf(Overflow.ReportGap) > 0 && payload.QueuedBytes > FreeBytes:
                 DropMessages();
                 return true;
 
@@ -132,9 +134,7 @@ internal sealed partial class Outbox
     }
 
     private bool HasRoomForDiff(SharedPayload diff) =>
-        BytesOf(Overflow.Collapse) + diff.QueuedBytes <= owner!.DiffBytesMax
-        && Bytes + diff.QueuedBytes <= bytesMax
-        && !Budget.Presence.IsFull;
+        BytesOf(Overflow.Collapse) + diff.QueuedBytes <= owner!.DiffBytesMax && diff.QueuedBytes <= FreeBytes && !Budget.Presence.IsFull;
 
     private SharedPayload? NextOf(Overflow overflow) => _lanes[(int)overflow] is { Count: > 0 } lane ? lane.Peek().Payload : null;
 

@@ -13,6 +13,8 @@ internal sealed partial class ClientSession
     /// <summary>The current identity, for <see cref="AccessPolicy"/>.</summary>
     public Requester Requester => new(_client.Caller, _client.Credentials.HasApiKey, _userIds);
 
+    private bool HasSignedOut => _userIds.Length > 0 && _client.Caller.UserId is null;
+
     public bool IsBannedFrom(string topic, string? key) => _policy.BanOf(Requester, topic, key) is not null;
 
     /// <summary>Call it before a call takes effect, if it has waited since it was authorized.</summary>
@@ -52,10 +54,12 @@ internal sealed partial class ClientSession
 
     /// <summary>Asks the authorizer whether a presence is invisible. If it fails, the client gets an error that it retries.</summary>
     /// <param name="getCaller">Returns the current identity, which a new token can change during the call.</param>
+    /// <param name="wasInvisible">If true, the presence stays invisible after a sign-out, which removes the claims that hid it.</param>
     public async ValueTask<bool> IsInvisibleAsync(
         Func<PresenceCaller> getCaller,
         string topic,
         string key,
+        bool wasInvisible,
         CancellationToken cancellationToken
     )
     {
@@ -71,12 +75,12 @@ internal sealed partial class ClientSession
 
                 // An answer from before a reauthorization may be outdated, and must not show the user even briefly.
                 if (epoch == Epoch)
-                    return isInvisible;
+                    return isInvisible || (wasInvisible && HasSignedOut);
             }
         }
         catch (Exception failure) when (failure is not PresenceRefusedException && !cancellationToken.IsCancellationRequested)
         {
-            _registry.LogCheckFailed(failure, LogText.Escape(topic));
+            _registry.LogIsInvisibleFailed(failure, LogText.Escape(topic));
             throw CheckFailed.ToException();
         }
     }

@@ -64,6 +64,7 @@ internal sealed partial class ConnectionPresences
                 () => CallerOf(joined.JoinedBy, joined.IsServerTracked),
                 topic,
                 joined.Key!,
+                joined.IsInvisible,
                 timeout
             );
             if (isInvisible != joined.IsInvisible)

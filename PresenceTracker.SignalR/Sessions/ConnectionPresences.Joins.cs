@@ -192,9 +192,10 @@ internal sealed partial class ConnectionPresences
     {
         var key = request.Key;
         var isServerTracked = key is not null && (request.Origin == CallOrigin.ServerTracking || before?.IsServerTracked == true);
-        var joinedBy = before?.Key == key ? before?.JoinedBy : null;
+        var (joinedBy, wasInvisible) = before is not null && before.Key == key ? (before.JoinedBy, before.IsInvisible) : (null, false);
         var isInvisible =
-            key is not null && await Session.IsInvisibleAsync(() => CallerOf(joinedBy, isServerTracked), request.Topic, key, _end.Token);
+            key is not null
+            && await Session.IsInvisibleAsync(() => CallerOf(joinedBy, isServerTracked), request.Topic, key, wasInvisible, _end.Token);
         var tracked = key is null ? null : await TrackPresenceAsync(request.Topic, key, meta, isInvisible);
         before?.CancelUpdate();
         return new JoinedTopic(before?.Follower ?? NoFeed.Instance, key, tracked, meta)

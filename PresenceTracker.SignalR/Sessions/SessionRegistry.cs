@@ -156,6 +156,9 @@ internal sealed partial class SessionRegistry : IDisposable
     [LoggerMessage(3060, LogLevel.Error, "The authorizer failed or timed out in GetHiddenKeysAsync. The client was not allowed to read")]
     public partial void LogHiddenKeysFailed(Exception exception);
 
+    [LoggerMessage(3061, LogLevel.Error, "The authorizer failed or timed out in IsInvisibleAsync. The user is not listed in '{Topic}'")]
+    public partial void LogIsInvisibleFailed(Exception exception, string topic);
+
     private ClientSession[] Of(string userId)
     {
         lock (_byUser)

@@ -5,13 +5,23 @@ namespace PresenceTracker;
 /// <summary>The keys that appear offline to one viewer, such as blocked users. Immutable.</summary>
 internal sealed class HiddenKeys : IReadOnlyCollection<string>
 {
+    // The entry in the hash set, and the header of the string.
+    private const int OverheadBytesPerKey = 48;
+
     private readonly HashSet<string> _keys;
 
-    private HiddenKeys(IEnumerable<string> keys) => _keys = new(keys, StringComparer.Ordinal);
+    private HiddenKeys(IEnumerable<string> keys)
+    {
+        _keys = new(keys, StringComparer.Ordinal);
+        Bytes = _keys.Sum(key => OverheadBytesPerKey + ((long)key.Length * sizeof(char)));
+    }
 
     public static HiddenKeys None { get; } = new([]);
 
     public int Count => _keys.Count;
+
+    /// <summary>An estimate of the memory that the keys use.</summary>
+    public long Bytes { get; }
 
     public bool IsEmpty => this == None;
 

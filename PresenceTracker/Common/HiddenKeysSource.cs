@@ -17,6 +17,9 @@ internal sealed class HiddenKeysSource
     /// <exception cref="InvalidOperationException">The keys are not loaded, so nothing may be shown to the client yet.</exception>
     public HiddenKeys Current => _current ?? throw new InvalidOperationException("The client's hidden keys have not been loaded.");
 
+    /// <inheritdoc cref="HiddenKeys.Bytes"/>
+    public long Bytes => _current?.Bytes ?? 0;
+
     /// <summary>Like <see cref="Set"/>, but the current keys stay hidden too.</summary>
     public void Add(HiddenKeys keys, int sequence) =>
         Set(_current is { IsEmpty: false } current ? HiddenKeys.Of([.. current, .. keys]) : keys, sequence);

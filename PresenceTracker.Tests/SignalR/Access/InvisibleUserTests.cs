@@ -1,4 +1,6 @@
+using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Components.Authorization;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Http;
@@ -89,6 +91,53 @@ public sealed class InvisibleUserTests : EdgeTest
         Assert.False(Tracker.IsOnline("bob"));
         await bob.CallAsync("RenewPresenceToken", TestTokens.For("bob"));
         Assert.True(Tracker.IsOnline("bob"));
+    }
+
+    [Fact]
+    public async Task A_connection_that_became_invisible_after_its_join_stays_invisible_when_it_signs_out()
+    {
+        await StartAsync();
+        using var connections = new FakeConnections(Tracker);
+        var client = new FakePresenceClient();
+        var presences = connections.Open(client, _authorizer);
+        await presences.JoinAsync(Topic, "nickname", Meta.Empty);
+
+        foreach (var userId in new[] { "ann", null })
+        {
+            client.UserId = userId;
+            await presences.IdentityChangedAsync();
+            Assert.Single(Tracker.ListInvisible(Topic));
+        }
+
+        await presences.JoinAsync(Topic, "nickname", Meta.Empty);
+        Assert.False(Tracker.IsOnline("nickname"));
+    }
+
+    [Fact]
+    public async Task A_Blazor_page_with_its_own_key_stays_invisible_when_its_user_signs_out()
+    {
+        await StartAsync();
+        var page = await OpenPageAsync();
+        await page.Presence.JoinAsync(Topic, "nickname");
+
+        var users = (IHostEnvironmentAuthenticationStateProvider)page.Services.GetRequiredService<AuthenticationStateProvider>();
+        users.SetAuthenticationState(Task.FromResult(new AuthenticationState(new ClaimsPrincipal(new ClaimsIdentity()))));
+        await page.Presence.JoinAsync(Topic, "nickname", Metas.From(new { away = true }));
+
+        Assert.Equal("""{"away":true}""", $"{Assert.Single(Tracker.ListInvisible(Topic)).Meta}");
+        Assert.Null(Tracker.LastSeen("nickname"));
+    }
+
+    [Fact]
+    public async Task A_bulk_item_with_the_member_invisible_is_rejected_with_the_name_of_the_query_parameter()
+    {
+        await StartAsync();
+        _app.Http.DefaultRequestHeaders.Authorization = new("Bearer", AccessCluster.ApiKey);
+
+        var outcome = await _app.PostLinesAsync("""[{"topic":"room:1","key":"bob"},{"topic":"room:1","key":"cat","invisible":true}]""");
+
+        Assert.Contains("invisible=true", (string?)outcome["errors"]![0]!["error"], StringComparison.Ordinal);
+        Assert.Equal(["bob"], Tracker.List(Room).Keys);
     }
 
     [Fact]
@@ -239,16 +288,21 @@ public sealed class InvisibleUserTests : EdgeTest
                 );
                 break;
             case "blazor":
-                var pages = new ServiceCollection().AddLogging().AddSingleton(Tracker).AddSingleton<IPresenceAuthorizer>(_authorizer);
-                pages.AddServerSideBlazor().AddPresence();
-                var page = DisposeAfterTest(new BlazorPage(DisposeAfterTest(pages.BuildServiceProvider()), "ann"));
-                await page.ConnectAsync();
-                await page.Presence.JoinAsync(Topic);
+                await (await OpenPageAsync()).Presence.JoinAsync(Topic);
                 break;
             default:
                 DisposeAfterTest(await SignalRClient.ConnectAsync(UrlOf(UsersHub.Path, "ann")));
                 break;
         }
+    }
+
+    private async Task<BlazorPage> OpenPageAsync()
+    {
+        var pages = new ServiceCollection().AddLogging().AddSingleton(Tracker).AddSingleton<IPresenceAuthorizer>(_authorizer);
+        pages.AddServerSideBlazor().AddPresence();
+        var page = DisposeAfterTest(new BlazorPage(DisposeAfterTest(pages.BuildServiceProvider()), "ann"));
+        await page.ConnectAsync();
+        return page;
     }
 
     private async Task SendFramesAsync(params string[] frames)
@@ -258,7 +312,7 @@ public sealed class InvisibleUserTests : EdgeTest
             await socket.SendAsync(frame);
     }
 
-    /// <summary>Gives a configurable answer for the key "ann". Other users are invisible if their token has a certain role.</summary>
+    /// <summary>Gives a configurable answer for the key or user "ann". Others are invisible if their token has a certain role.</summary>
     private sealed class InvisibleAnn : OpenAuthorizer, IPresenceAuthorizer
     {
         public const string InvisibleRole = "invisible";
@@ -274,7 +328,7 @@ public sealed class InvisibleUserTests : EdgeTest
             CancellationToken cancellationToken
         )
         {
-            var answer = key == "ann" ? Answer : Task.FromResult(caller.User?.IsInRole(InvisibleRole) == true);
+            var answer = key == "ann" || caller.UserId == "ann" ? Answer : Task.FromResult(caller.User?.IsInRole(InvisibleRole) == true);
             Asked.TrySetResult();
             return new(answer);
         }

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Sending;
 using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.Tests.SignalR.Hubs;
 
@@ -9,6 +10,7 @@ namespace PresenceTracker.Tests.SignalR.HiddenUsers;
 public sealed class HiddenKeysFeedTests : IAsyncLifetime
 {
     private const string Room = "room:1";
+    private const int MiB = 1024 * 1024;
 
     private readonly PresenceNode _node = PresenceNode.Start(new PresenceTrackerOptions { InMemory = true, Hocon = "akka.loglevel = OFF" });
     private FakeConnections _connections = null!;
@@ -62,6 +64,31 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
         var (keys, reservedBytes) = await written.Task.InTime();
         Assert.Equal(29, keys);
         Assert.InRange(reservedBytes, 29 * 3_000, 29 * 4_000);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(MiB, true)]
+    public async Task Hidden_keys_leave_less_room_in_the_send_queue_of_32_MiB(int keyLength, bool dropsMessages)
+    {
+        var connection = await WatchAsync(new HidingAuthorizer().Hide(new string('x', keyLength)), _ => default);
+        var messages = new StalledMessageSource();
+
+        for (var count = 0; count < 31; count++)
+            connection.Session.Outbox.TrySend(messages, new SizedPayload(MiB));
+
+        Assert.Equal(dropsMessages, connection.Session.Outbox.Bytes < 30 * MiB);
+    }
+
+    [Fact]
+    public async Task Hidden_keys_that_need_more_than_half_of_the_send_queue_reject_the_read()
+    {
+        var authorizer = new HidingAuthorizer().Hide(new string('x', 8 * MiB));
+
+        var rejection = await Assert.ThrowsAsync<PresenceRefusedException>(() => WatchAsync(authorizer, _ => default));
+
+        Assert.Equal(PresenceErrorCode.LimitExceeded, rejection.Code);
+        Assert.Contains("ConnectionQueueBytesMax", rejection.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -162,5 +189,15 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
         var connection = _connections.Open(new FakePresenceClient(send), authorizer);
         await connection.JoinAsync(new JoinRequest(Room, Key: null, Meta.Empty, FeedKind.Members));
         return connection;
+    }
+
+    private sealed class SizedPayload(long bytes) : SharedPayload(bytes);
+
+    /// <summary>Topic messages for a client that never reads.</summary>
+    private sealed class StalledMessageSource() : OutboxSource(Overflow.ReportGap, new BytePool(long.MaxValue))
+    {
+        public override ValueTask WriteAsync(SharedPayload payload) => new(new TaskCompletionSource().Task);
+
+        public override CopyLimiter.Reservation? ReserveCopy(SharedPayload payload) => null;
     }
 }

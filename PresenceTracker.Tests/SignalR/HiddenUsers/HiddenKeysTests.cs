@@ -100,15 +100,23 @@ public sealed class HiddenKeysTests : EdgeTest
     }
 
     [Fact]
-    public async Task More_hidden_keys_than_the_limit_reject_the_read()
+    public async Task More_distinct_hidden_keys_than_the_limit_reject_the_read()
     {
         var client = await ConnectAsync();
 
         _authorizer.Hide("x", "y", "ann");
         await client.AssertRejectedAsync("3 hidden keys, which exceeds the limit of 2 (option: HiddenKeysMax)", "Watch", Room);
 
-        _authorizer.Hide("x", "ann");
+        _authorizer.Hide("x", "ann", "x");
         await WatchAsync("bob");
+    }
+
+    [Fact]
+    public async Task Anonymous_monitoring_can_list_the_nodes_while_the_authorizer_throws()
+    {
+        _authorizer.HiddenKeysOf = _ => throw new IOException("The database is down.");
+
+        Assert.Single((await _app.GetAsync("/api/nodes"))["nodes"]!.AsArray());
     }
 
     [Fact]

@@ -17,6 +17,15 @@ public sealed class VisibilityClaimTests
         Assert.Equal(expected, string.Join('|', await _authorizer.GetHiddenKeysAsync(CallerWith("hide", json), default)));
 
     [Theory]
+    [InlineData("""["bob", 42]""")]
+    [InlineData("42")]
+    public async Task Friends_accepts_integers_as_exact_keys(string json)
+    {
+        Assert.Null((await _authorizer.MayWatchAsync(CallerWith("friends", json), ["42"], default)).Refusal);
+        Assert.NotNull((await _authorizer.MayWatchAsync(CallerWith("friends", json), ["420"], default)).Refusal);
+    }
+
+    [Theory]
     [InlineData("true", true)]
     [InlineData("1", true)]
     [InlineData("\"True\"", true)]
@@ -34,6 +43,7 @@ public sealed class VisibilityClaimTests
     [InlineData("hide", "[null]", "string or an integer")]
     [InlineData("hide", "true", "string or an integer")]
     [InlineData("invisible", """["room:1"]""", "true or false")]
+    [InlineData("friends", "[1.5]", "strings or integers")]
     [InlineData("Hide", "[]", "Unknown member 'Hide'")]
     public async Task A_malformed_claim_is_rejected_with_its_cause(string member, string json, string cause)
     {

@@ -68,6 +68,8 @@ internal sealed class FakePresenceClient(Func<FeedMessage, ValueTask>? send = nu
 
     public string ConnectionId { get; } = Guid.NewGuid().ToString("N");
 
+    public string? UserId { get; set; }
+
     /// <summary>Called once, on the next read of <see cref="Caller"/>.</summary>
     public Action? OnCallerRead { get; set; }
 
@@ -78,7 +80,7 @@ internal sealed class FakePresenceClient(Func<FeedMessage, ValueTask>? send = nu
             var callback = OnCallerRead;
             OnCallerRead = null;
             callback?.Invoke();
-            return new PresenceCaller(ConnectionId, UserId: null, User: null);
+            return new PresenceCaller(ConnectionId, UserId, User: null);
         }
     }
 
