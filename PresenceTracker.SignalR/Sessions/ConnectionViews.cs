@@ -16,6 +16,9 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
     private readonly ConcurrentDictionary<string, OpenView> _views = new(concurrencyLevel: 1, capacity: 3, StringComparer.Ordinal);
     private int _rechecks;
 
+    // The counted topics that the client is banned from. Guarded by _changes; null while there are none.
+    private HashSet<string>? _bannedTopics;
+
     /// <summary>Opens a view, or replaces its query.</summary>
     /// <exception cref="PresenceException">The query was rejected. The previous view stays in place.</exception>
     public async Task WatchAsync(string id, ViewQuery query, CancellationToken cancellationToken)
@@ -24,6 +27,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
         ArgumentNullException.ThrowIfNull(query);
         query.CheckNames(feeds.Tracker.Settings);
         var others = _views.Where(view => view.Key != id).Select(view => view.Value.Requested);
+        var banned = Array.FindAll(query.Topics, IsBanned);
         var allowed = await session.CheckViewAsync(query, [.. others], cancellationToken);
         var hidden = await session.LoadHiddenKeysAsync();
 
@@ -38,6 +42,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
                 _views[id] = new OpenView(query, sender);
                 feeds.Metrics.ViewOpened();
                 sender.Start();
+                RecheckWhenUnbanned(banned);
             });
         }
         catch
@@ -119,9 +124,44 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
     private Task SetTopicsAsync(OpenView view, Func<string[], string[]> select) =>
         ChangeAsync(() =>
         {
-            view.Sender.SetCountedTopics(Array.FindAll(select(view.Sender.CountedTopics), topic => !IsBanned(topic)));
+            var banned = Array.FindAll(view.Requested.Topics, IsBanned);
+            view.Sender.SetCountedTopics([.. select(view.Sender.CountedTopics).Except(banned)]);
+            RecheckWhenUnbanned(banned);
             return Task.CompletedTask;
         });
+
+    private void RecheckWhenUnbanned(string[] topics)
+    {
+        if (_bannedTopics is not null)
+        {
+            _bannedTopics.UnionWith(topics);
+        }
+        else if (topics.Length > 0)
+        {
+            _bannedTopics = [.. topics];
+            feeds.Tracker.Background.Observe(nameof(ConnectionViews), PollBansAsync());
+        }
+    }
+
+    // No event reports that a ban has expired or was lifted. When the connection closes, ChangeAsync throws and ends the loop.
+    private async Task PollBansAsync()
+    {
+        var (hasBans, hasBanEnded) = (true, false);
+        while (hasBans)
+        {
+            await Task.Delay(feeds.Options.CountInterval, feeds.Time);
+            await ChangeAsync(() =>
+            {
+                hasBanEnded = _bannedTopics!.RemoveWhere(topic => !IsBanned(topic)) > 0;
+                hasBans = _bannedTopics.Count > 0;
+                if (!hasBans)
+                    _bannedTopics = null;
+                return Task.CompletedTask;
+            });
+            if (hasBanEnded)
+                await session.ReauthorizeAsync();
+        }
+    }
 
     private Task ChangeAsync(Func<Task> change) =>
         _changes.RunAsync(async () =>

@@ -23,6 +23,12 @@ public sealed class ViewAccessTests : ViewTest
 
         await app.Tracker.BanAsync(client.User, TimeSpan.FromHours(1), "spam", topic: "c");
         await counts.UntilAsync("a=0/0");
+
+        var openedWhileBanned = await (await ConnectAsync(app)).OpenAsync("counts", Counts("c"));
+        Assert.Empty(openedWhileBanned.Describe());
+        await app.Tracker.UnbanAsync(client.User, topic: "c");
+        await counts.UntilAsync("a=0/0 c=0/0");
+        await openedWhileBanned.UntilAsync("c=0/0");
         Assert.Null(counts.ClosedWith);
     }
 
