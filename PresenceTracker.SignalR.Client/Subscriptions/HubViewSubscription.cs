@@ -69,6 +69,8 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     {
         if (Desired == _confirmed && !_mustResend && InFlight is null)
             Retry.Clear();
+        if (reconciler.Connector.StoppedBy is not null)
+            Data = null;
 
         var current = (IsLive, Retry.ReportedError, Retry.Status);
         if (!_hasNewData && current == _published)

@@ -29,10 +29,10 @@ internal class InteractivePage(IServiceProvider services) : StaticHtmlRenderer(s
 
     public Task ShowsOnlyAsync(string text) => WaitForHtmlAsync(text, html => html == text);
 
-    protected override IComponentRenderMode GetComponentRenderMode(IComponent component) => RenderMode.InteractiveAuto;
-
-    private Task WaitForHtmlAsync(string description, Func<string, bool> matches) =>
+    public Task WaitForHtmlAsync(string description, Func<string, bool> matches) =>
         Eventually.HoldsAsync(description, Expect.WaitTimeout, async () => await HtmlAsync() is var html && matches(html) ? null : html);
+
+    protected override IComponentRenderMode GetComponentRenderMode(IComponent component) => RenderMode.InteractiveAuto;
 
     private sealed class Navigation : NavigationManager
     {

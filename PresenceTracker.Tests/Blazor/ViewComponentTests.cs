@@ -66,9 +66,7 @@ public sealed class ViewComponentTests : EdgeTest
         await SetHiddenKeysAsync(["bob"]);
         await page.ShowsOnlyAsync(WithoutBob);
         await SetHiddenKeysAsync(null);
-        await Eventually.HoldsAsync("only errors", Expect.WaitTimeout, async () =>
-            await page.HtmlAsync() is var html && html.Contains('(', StringComparison.Ordinal) ? html : null
-        );
+        await page.WaitForHtmlAsync("no template", html => !html.Contains('(', StringComparison.Ordinal));
         await SetHiddenKeysAsync([]);
         await page.ShowsOnlyAsync(WithEveryone);
 
@@ -89,6 +87,22 @@ public sealed class ViewComponentTests : EdgeTest
         await page.ShowsOnlyAsync($"{Alert}keys(bob=1) page(bob=1,cat=2 of 2) counts(2)");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task All_four_components_show_that_a_newer_login_has_replaced_the_page(bool isBrowser)
+    {
+        var (app, page) = await OpenAsync(isBrowser, sessionsMax: 1);
+        var newer = DisposeAfterTest(new BlazorPage(app.Services, "ann"));
+
+        await newer.ConnectAsync();
+        await newer.Presence.JoinAsync(Room);
+
+        await page.WaitForHtmlAsync("four alerts and no template", html =>
+            html.AsSpan().Count("logged in somewhere else") == 4 && !html.Contains('(', StringComparison.Ordinal)
+        );
+    }
+
     [Fact]
     public async Task Static_rendering_applies_authorization_and_hidden_keys_and_joins_nothing()
     {
@@ -107,13 +121,18 @@ public sealed class ViewComponentTests : EdgeTest
         }
     }
 
-    private async Task<HubApp> StartServerAsync()
+    private async Task<HubApp> StartServerAsync(int? sessionsMax = null)
     {
         var app = await HubApp.StartAsync(
             "presence.leave-grace = 0 s",
             add: services => services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer(),
             map: HubApp.SignInByQuery,
-            configure: options => options.CountInterval = TimeSpan.FromMilliseconds(20),
+            configure: options =>
+            {
+                options.CountInterval = TimeSpan.FromMilliseconds(20);
+                if (sessionsMax is not null)
+                    (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (sessionsMax, ConnectionsPerKeyPolicy.CloseOldest);
+            },
             authorizer: _authorizer
         );
         DisposeAfterTest(app);
@@ -122,9 +141,9 @@ public sealed class ViewComponentTests : EdgeTest
         return app;
     }
 
-    private async Task<(HubApp App, InteractivePage Page)> OpenAsync(bool isBrowser)
+    private async Task<(HubApp App, InteractivePage Page)> OpenAsync(bool isBrowser, int? sessionsMax = null)
     {
-        var app = await StartServerAsync();
+        var app = await StartServerAsync(sessionsMax);
         var circuit = isBrowser ? null : DisposeAfterTest(new BlazorPage(app.Services, "ann"));
         await (circuit?.ConnectAsync() ?? Task.CompletedTask);
         var page = DisposeAfterTest(

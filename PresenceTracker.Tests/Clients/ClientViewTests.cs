@@ -76,6 +76,26 @@ public sealed class ClientViewTests : EdgeTest
         Assert.Equal((PresenceSubscriptionStatus.Active, 0, 0), (room.Status, room.Count, self.Users.Count));
     }
 
+    [Fact]
+    public async Task A_replaced_client_stops_and_its_view_resumes_when_it_logs_in_again()
+    {
+        var app = await StartAsync(options =>
+            (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (1, ConnectionsPerKeyPolicy.CloseOldest)
+        );
+        var (first, second) = (Connect(app), Connect(app, usesMessagePack: true));
+        var room = new PresenceRoom(first, Room);
+        using var page = first.WatchPage(Room, offset: 0, limit: 5);
+        await room.TrackAsync("ann").InTime();
+
+        await new PresenceRoom(second, Room).TrackAsync("ann").InTime();
+        await Expect.UntilAsync(() => first.Status == PresenceConnectionStatus.Stopped, "the first client to stop");
+        Assert.Equal(PresenceErrorCodes.Replaced, page.Error?.GetErrorCode());
+
+        first.Start();
+        await Task.WhenAll(room.TrackAsync("ann"), page.WaitUntilActiveAsync()).InTime();
+        await Expect.UntilAsync(() => second.Status == PresenceConnectionStatus.Stopped, "the second client to stop");
+    }
+
     private async Task<HubApp> StartAsync(Action<PresenceHubOptions>? configure = null, IPresenceAuthorizer? authorizer = null) =>
         DisposeAfterTest(
             await HubApp.StartAsync(

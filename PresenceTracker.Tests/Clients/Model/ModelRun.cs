@@ -95,6 +95,10 @@ internal sealed class ModelRun
         // Denied friends stay denied for now: the others must be correct in spite of them.
         _server.StopFaults();
         _server.Denied = _server.Denied.Except(Topics);
+
+        // An old server accepts a new token only on a new connection. For denied friends the client tries four, about a minute apart.
+        if (IsLegacyServer && Friends.Overlaps(_server.Denied))
+            await _server.PassTimeAsync(TimeSpan.FromMinutes(4));
         await _server.ConvergeAsync(AssertConnected);
 
         // By design, a final error is retried only after a change.
