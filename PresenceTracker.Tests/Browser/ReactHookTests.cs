@@ -183,6 +183,80 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(ann, "connection", "reconnecting");
     }
 
+    [ForeignPageFact]
+    public async Task A_scrolled_page_always_shows_rows_at_their_own_offset_and_starts_empty_in_a_new_topic()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 32).Select(row => _app.PutAsync("lobby", $"{100 + row}")));
+        var page = await OpenAsync(_app, new { shown = "Page" });
+        await HasTextAsync(page, "page", "0 of 32: 100,101");
+
+        await page.EvaluateAsync("window.renderedPages = []");
+        for (var firstRow = 1; firstRow <= 30; firstRow++)
+            await ShowAsync(page, new { firstRow });
+        await HasTextAsync(page, "page", "30 of 32: 130,131");
+        var correctPages = Enumerable.Range(0, 31).Select(row => $"{row} of 32: {100 + row},{101 + row}");
+        Assert.Empty((await page.EvaluateAsync<string[]>("renderedPages")).Except(correctPages));
+
+        await ShowAsync(page, new { topic = "games" });
+        await HasTextAsync(page, "page", "30 of 0:");
+        Assert.Contains("loading", await page.EvaluateAsync<string[]>("renderedPages"));
+    }
+
+    [ForeignPageFact]
+    public async Task Rows_with_inline_arrays_share_one_view_and_only_the_changed_row_renders()
+    {
+        var keys = Enumerable.Range(0, 200).Select(row => $"{row}").Append("__proto__").ToArray();
+        await _app.PutAsync("lobby", "10", """{"status":"away"}""");
+        var page = await OpenAsync(_app, new { shown = "StatusRows Counts", keys });
+        await HasTextAsync(page, "statuses", "10 away");
+        await ShowAsync(page, new { shown = "StatusRows Counts Track", keys });
+        await HasTextAsync(page, "counts", "lobby 2, games 0");
+
+        await page.EvaluateAsync("() => { window.renderedRows = new Set(); }");
+        await _app.PutAsync("lobby", "9", """{"status":"busy"}""");
+
+        await HasTextAsync(page, "statuses", "9 busy 10 away");
+        Assert.Equal("9", await page.EvaluateAsync<string>("[...renderedRows].join()"));
+        Assert.Equal(2, CallsOf("WatchPresenceView"));
+    }
+
+    [ForeignPageFact]
+    public async Task Users_who_join_without_a_list_exchange_messages_and_typing_indicators()
+    {
+        var ann = await OpenAsync(_app, new { shown = "Track Chat Typing" });
+        var bob = await OpenAsync(_app, new { shown = "Track Chat Typing", user = "bob" });
+        await Expect(ann.Locator("input")).ToBeEnabledAsync();
+
+        await bob.FillAsync("input", "hello");
+        await HasTextAsync(ann, "typing", "bob");
+        await bob.ClickAsync("button");
+
+        await HasTextAsync(ann, "chat", "bob: hello");
+        await HasTextAsync(ann, "typing", "");
+        Assert.Equal(0, CallsOf("Join"));
+    }
+
+    [ForeignPageFact]
+    public async Task A_user_is_away_when_idle_and_back_after_a_keystroke()
+    {
+        var page = await OpenAsync(
+            _app,
+            new
+            {
+                shown = "Track StatusRows",
+                keys = (string[])["ann"],
+                idleMs = 200,
+            }
+        );
+        await HasTextAsync(page, "statuses", "ann away");
+
+        // Stops Date.now(), so that the user cannot become idle again.
+        await page.EvaluateAsync("() => { const now = Date.now(); Date.now = () => now; }");
+        await page.Keyboard.PressAsync("a");
+
+        await HasTextAsync(page, "statuses", "ann here");
+    }
+
     private static async Task<string> BuildBundleAsync()
     {
         await JavaScriptClient.BuiltAsync();
@@ -195,7 +269,8 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
 
     private static Task HasTextAsync(IPage page, string id, string text) => Expect(page.Locator($"#{id}")).ToHaveTextAsync(text);
 
-    private int CallsOf(string method) => _sentFrames.Count(frame => frame.Contains($"\"target\":\"{method}\"", StringComparison.Ordinal));
+    // SignalR can send several calls in one frame.
+    private int CallsOf(string method) => _sentFrames.Sum(frame => frame.AsSpan().Count($"\"target\":\"{method}\"".AsSpan()));
 
     private Task<HubApp> StartAppAsync(HubApp? first) =>
         HubApp.StartAsync(first: first, map: HubApp.SignInByQuery, authorizer: _authorizer);

@@ -26,6 +26,28 @@ public sealed class JavaScriptRecoveryTests(ITestOutputHelper output)
     [NodeFact]
     public Task A_token_renewal_loses_no_message_and_causes_no_leave() => RenewAsync(renewals: 1, tokenSeconds: 7, endpointSeconds: 0);
 
+    [NodeFact]
+    public Task Views_work_with_a_thousand_GUIDs_and_with_names_that_are_special_in_JavaScript() => RunOnCurrentHostAsync("longLists");
+
+    [NodeFact]
+    public async Task Adding_a_list_to_a_count_only_join_shows_other_users_no_leave()
+    {
+        // Batching could hide a leave that a join follows closely.
+        await using var host = await HostNode.StartAsync([.. HostArguments, "--hub-diff-window-per-connection", "0s"]);
+        await RunAsync(host.Hub, "addList");
+    }
+
+    [NodeFact]
+    public Task An_invisible_user_joins_updates_and_sends_without_appearing_in_their_own_list() => RunOnCurrentHostAsync("invisible");
+
+    [NodeFact]
+    public async Task A_client_stops_when_a_newer_login_replaces_it_and_can_be_started_again()
+    {
+        string[] oneSession = ["--hub-connections-per-key-max", "1", "--hub-connections-per-key-policy", "close-oldest"];
+        await using var host = await HostNode.StartAsync([.. HostArguments, .. oneSession]);
+        await RunAsync(host.Hub, "replaced");
+    }
+
     [LongFact]
     public Task Five_renewals_with_a_slow_token_endpoint_lose_no_message_and_cause_no_leave() =>
         RenewAsync(renewals: 5, tokenSeconds: 10, endpointSeconds: 4);

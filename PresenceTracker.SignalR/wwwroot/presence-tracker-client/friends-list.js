@@ -1,6 +1,6 @@
 import { KeySubscription } from "./key-subscription.js";
 import { Listeners } from "./listeners.js";
-import { isValidName, NAME_BYTES_MAX, splitNames } from "./names.js";
+import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
 import { RefusedError } from "./refused-error.js";
 /** Tracks which of a list of keys are online, in any topic. The list is subscribed again after each reconnect. */
 export class FriendsList {
@@ -81,11 +81,11 @@ export class FriendsList {
     /** The server would reject the whole list for one invalid key, without naming it. */
     #validKeys(keys) {
         return keys.filter(key => {
-            if (isValidName("key", key) && key !== "__proto__") {
+            if (isValidName("key", key) && key !== RESERVED_KEY) {
                 return true;
             }
             // Reported later, so that `onError` can still be set.
-            const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than __proto__.`;
+            const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than ${RESERVED_KEY}.`;
             const reason = `Invalid key "${String(key)}" (${typeof key}). ${expectation}`;
             queueMicrotask(() => this.#listeners.emit("error", new RefusedError(reason, { code: "InvalidRequest" })));
             return false;

@@ -3,6 +3,8 @@ export declare const NAME_BYTES_MAX: {
     readonly key: 256;
     readonly topic: 512;
 };
+/** No user can have this key, and the server rejects a call that names it. */
+export declare const RESERVED_KEY = "__proto__";
 export type NameKind = keyof typeof NAME_BYTES_MAX;
 export declare const isValidName: (kind: NameKind, name: unknown) => boolean;
 /**

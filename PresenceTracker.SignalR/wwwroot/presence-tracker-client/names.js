@@ -3,6 +3,8 @@ import { byteLength } from "./session.js";
 export const NAME_BYTES_MAX = { key: 256, topic: 512 };
 const PART_NAMES_MAX = 1000;
 const PART_BYTES_MAX = 15_000;
+/** No user can have this key, and the server rejects a call that names it. */
+export const RESERVED_KEY = "__proto__";
 // With the u flag, \p{Surrogate} matches only unpaired surrogates.
 export const isValidName = (kind, name) => typeof name === "string" && name !== "" && !/\p{Surrogate}/u.test(name) && byteLength(name) <= NAME_BYTES_MAX[kind];
 /**

@@ -1,5 +1,5 @@
 import { Listeners } from "./listeners.js";
-import { isValidName, NAME_BYTES_MAX, splitNames } from "./names.js";
+import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
 import { RefusedError } from "./refused-error.js";
 import { statusAfter } from "./retry.js";
 import { ViewSubscription } from "./view-subscription.js";
@@ -182,7 +182,11 @@ export class KeysView extends LookupView {
     }
     /** Replaces the keys. An invalid key is skipped, and reported in `error`. */
     setKeys(keys) {
-        this.setNames("key", keys, part => ({ topic: this.topic, keys: part }));
+        this.setNames("key", keys, part => ({ topic: this.topic, keys: part.filter(key => key !== RESERVED_KEY) }));
+    }
+    /** The reserved key is never sent, and is always offline. @internal */
+    hasLoaded(key) {
+        return key === RESERVED_KEY ? this.subscription.hasContent : super.hasLoaded(key);
     }
 }
 /** The sizes of several topics. Open it with `PresenceClient.watchCounts`. */

@@ -1,7 +1,7 @@
 import type { Connection } from "./connection.js";
 import { KeySubscription } from "./key-subscription.js";
 import { Listeners } from "./listeners.js";
-import { isValidName, NAME_BYTES_MAX, splitNames } from "./names.js";
+import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
 import type { Reconciler } from "./reconciler.js";
 import { RefusedError } from "./refused-error.js";
 import type { SubscriptionStatus } from "./types.js";
@@ -107,12 +107,12 @@ export class FriendsList {
   /** The server would reject the whole list for one invalid key, without naming it. */
   #validKeys(keys: readonly string[]): string[] {
     return keys.filter(key => {
-      if (isValidName("key", key) && key !== "__proto__") {
+      if (isValidName("key", key) && key !== RESERVED_KEY) {
         return true;
       }
 
       // Reported later, so that `onError` can still be set.
-      const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than __proto__.`;
+      const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than ${RESERVED_KEY}.`;
       const reason = `Invalid key "${String(key)}" (${typeof key}). ${expectation}`;
       queueMicrotask(() => this.#listeners.emit("error", new RefusedError(reason, { code: "InvalidRequest" })));
       return false;

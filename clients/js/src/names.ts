@@ -5,6 +5,9 @@ export const NAME_BYTES_MAX = { key: 256, topic: 512 } as const;
 const PART_NAMES_MAX = 1000;
 const PART_BYTES_MAX = 15_000;
 
+/** No user can have this key, and the server rejects a call that names it. */
+export const RESERVED_KEY = "__proto__";
+
 export type NameKind = keyof typeof NAME_BYTES_MAX;
 
 // With the u flag, \p{Surrogate} matches only unpaired surrogates.

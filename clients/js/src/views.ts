@@ -1,5 +1,5 @@
 import { Listeners } from "./listeners.js";
-import { isValidName, NAME_BYTES_MAX, type NameKind, splitNames } from "./names.js";
+import { isValidName, NAME_BYTES_MAX, type NameKind, RESERVED_KEY, splitNames } from "./names.js";
 import type { PresenceClient } from "./presence-client.js";
 import { RefusedError } from "./refused-error.js";
 import { statusAfter } from "./retry.js";
@@ -225,7 +225,12 @@ export class KeysView<TMeta extends object = AnyMeta> extends LookupView<Presenc
 
   /** Replaces the keys. An invalid key is skipped, and reported in `error`. */
   setKeys(keys: readonly string[]): void {
-    this.setNames("key", keys, part => ({ topic: this.topic, keys: part }));
+    this.setNames("key", keys, part => ({ topic: this.topic, keys: part.filter(key => key !== RESERVED_KEY) }));
+  }
+
+  /** The reserved key is never sent, and is always offline. @internal */
+  override hasLoaded(key: string): boolean {
+    return key === RESERVED_KEY ? this.subscription.hasContent : super.hasLoaded(key);
   }
 }
 

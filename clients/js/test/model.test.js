@@ -20,7 +20,7 @@ Error.stackTraceLimit = 2;
 
 async function convergence(folder) {
   const load = file => import(pathToFileURL(join(folder, file)));
-  const library = { ...(await load("index.js")), ...(await load("presence-store.js")) };
+  const library = { ...(await load("index.js")), ...(await load("presence-store.js")), ...(await load("hook-views.js")) };
   const jitters = fc.noShrink(fc.array(fc.integer({ min: 1, max: 99 }), { minLength: 7, maxLength: 7 }));
 
   // Most tokens outlast the history, because a renewal or an expiry would repair a client that has diverged.
@@ -77,6 +77,12 @@ const PLANTED_BUGS = [
     file: "key-subscription.js",
     replace: ["this.#confirmed.keys = new Set();", ""],
     symptom: /no friend is wrongly online/,
+  },
+  {
+    name: "a view keeps its users after the server has closed it",
+    file: "view-subscription.js",
+    replace: ["part.content = undefined;", ""],
+    symptom: /view shows/,
   },
 ];
 

@@ -5,7 +5,7 @@ import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { PresenceClient } from "../dist/index.js";
 import { PresenceStore } from "../dist/presence-store.js";
-import { usePresence } from "../dist/react.js";
+import { PresenceProvider, useIdle, usePresence, usePresenceCounts, usePresenceKeys, usePresencePage, useTyping } from "../dist/react.js";
 import { FakeHub } from "./support/fake-hub.js";
 import { App } from "./support/react-app.js";
 
@@ -22,6 +22,15 @@ function open(t) {
 
 test("server rendering creates no client and shows the loading state", () => {
   assert.match(renderToString(createElement(App)), /loading.*bob is offline/);
+});
+
+test("on the server, views are loading unless they have nothing to watch, and no user is idle or typing", () => {
+  function Sidebar() {
+    const views = [usePresencePage("room", { limit: 5 }), usePresenceKeys("room", ["bob"]), usePresenceCounts([])];
+    return `${views.map(view => view.isLoading)} ${useIdle()} ${useTyping("room").typingKeys.length}`;
+  }
+
+  assert.equal(renderToString(createElement(PresenceProvider, { url: "/hub" }, createElement(Sidebar))), "true,true,false false 0");
 });
 
 test("a hook outside a provider throws an error that names the provider", () => {

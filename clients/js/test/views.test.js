@@ -87,11 +87,11 @@ test("a view keeps its users during a reconnect, and is empty after close", asyn
   assert.throws(() => view.setKeys(["a"]), /closed/);
 });
 
-test("numeric keys and names of Object's members keep their order", async t => {
-  const keys = ["constructor", "9", "__proto__", "10"];
+test("numeric keys and names of Object's members keep their order, and __proto__ is offline", async t => {
+  const keys = ["constructor", "9", "10"];
   const { client, done } = await roomOf(t, keys);
-  const views = await done([client.watchKeys("room", [...keys, "toString"]), client.watchPage("room", { limit: 5 })]);
-  assert.deepEqual(views.map(keysOf), [keys, ["10", "9", "__proto__", "constructor"]]);
+  const views = await done([client.watchKeys("room", [...keys, "__proto__"]), client.watchPage("room", { limit: 5 })]);
+  assert.deepEqual(views.map(keysOf), [keys, ["10", "9", "constructor"]]);
 });
 
 test("the metas of a user are sorted by ref, and unchanged users keep their identity", async t => {

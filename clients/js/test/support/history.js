@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { HistoryViews } from "./history-views.js";
 import { Network, sleep } from "./network.js";
 
 const FINAL_CODES = ["InvalidRequest", "InvalidMeta", "InvalidPayload", "TooLarge", "ReservedName", "AlreadyJoined"];
@@ -15,14 +16,16 @@ export function histories({ isRealTime }) {
   const [index, flag, oneOf] = [fc.nat(1), fc.boolean(), fc.constantFrom];
   const command = (weight, name, ...args) => ({ weight, arbitrary: fc.tuple(fc.constant(name), ...args) });
   const any = fc.oneof(
-    command(12, "wait", isRealTime ? oneOf(0, 2, 20, 100) : oneOf(0, 1, 5, 50, 600, 5000, 20_000)),
-    command(5, "enter", index, flag, flag),
+    command(14, "wait", isRealTime ? oneOf(0, 2, 20, 100) : oneOf(0, 1, 5, 50, 600, 5000, 20_000)),
+    command(5, "enter", index, flag, oneOf("list", "count", "none")),
     command(3, "update", index),
     command(3, "leave", index, flag),
     command(2, "toggleListener", index, flag),
     command(1, "send", index),
-    command(5, "render", fc.nat(2), index, oneOf("join", "join", "joinCount", "watch", "watchCount", "listen")),
+    command(5, "render", fc.nat(2), index, oneOf("join", "join", "joinCount", "track", "watch", "watchCount", "listen")),
     command(2, "unmount", fc.nat(2)),
+    command(8, "showView", fc.nat(3), oneOf("page", "page", "keys", "counts"), oneOf(0, 0, 1), fc.nat(7)),
+    command(1, "closeView", fc.nat(3)),
     command(3, "toggleFriend", index),
     command(3, "movePeer", index, fc.nat(2)),
     command(1, "restart"),
@@ -61,6 +64,7 @@ export class History {
   #otherClients = [];
   #rooms;
   #peers;
+  #views;
   #hooks = new Map();
   #friends = new Set();
   #denied = new Set();
@@ -84,6 +88,7 @@ export class History {
     this.#client.start();
     this.#store = new library.PresenceStore(() => this.#client);
     this.#closeStore = this.#store.open();
+    this.#views = new HistoryViews({ library, client: this.#client, store: this.#store });
     this.#rooms = this.topics.flatMap(topic =>
       [false, true].map(isPresent => ({ topic, isPresent, presence: new library.Presence(this.#client, topic), received: 0 })));
     this.#peers = this.peerKeys.map(key => ({ key, client: this.#connect(key) }));
@@ -110,12 +115,18 @@ export class History {
     }
   }
 
-  enter(topic, isPresent, countOnly) {
+  /** A watch always has a feed, so "none" gives it the list. */
+  enter(topic, isPresent, feed) {
     const room = this.#room(topic, isPresent);
     if (!room.desired) {
       const n = this.#nextMeta++;
-      const desired = (room.desired = { countOnly, metas: [n] });
-      const call = isPresent ? room.presence.join(null, { n }, { countOnly }) : room.presence.watch({ countOnly });
+      const isTrackOnly = isPresent && feed === "none";
+      const countOnly = feed === "count";
+      const desired = (room.desired = { feed: isTrackOnly ? undefined : countOnly ? "count" : "list", metas: [n] });
+      const call =
+        isTrackOnly ? room.presence.track(null, { n })
+        : isPresent ? room.presence.join(null, { n }, { countOnly })
+        : room.presence.watch({ countOnly });
       this.#track("enter", call, () => room.desired === desired && delete room.desired);
     }
   }
@@ -155,6 +166,22 @@ export class History {
   unmount(component) {
     this.#hooks.get(component)?.remove();
     this.#hooks.delete(component);
+  }
+
+  /** @param bits Chooses the range, or the subset of the keys or topics. */
+  showView(slot, kind, topicIndex, bits) {
+    const topic = this.topics[topicIndex];
+    const subsetOf = names => names.filter((_, index) => bits & (1 << index));
+    const queries = {
+      page: { topic, offset: bits % 3, limit: 1 + (bits % 2) },
+      keys: { topic, keys: subsetOf([...this.peerKeys, this.user]) },
+      counts: { topics: subsetOf(this.topics) },
+    };
+    this.#views.show(slot, kind, queries[kind]);
+  }
+
+  closeView(slot) {
+    this.#views.close(slot);
   }
 
   toggleFriend(index) {
@@ -261,15 +288,15 @@ export class History {
   /** The rooms and hooks that use the topic: what each asked for, and what it shows. */
   #consumersOf(topic) {
     const rooms = this.#rooms.filter(room => room.topic === topic && room.desired).map(room => ({
-      feed: room.desired.countOnly ? "count" : "list",
+      feed: room.desired.feed,
       n: room.isPresent ? room.desired.metas.at(-1) : undefined,
       listens: Boolean(room.removeListener),
       received: room.received,
       shown: { status: room.presence.status, error: room.presence.error, count: room.presence.count, users: usersOf(room.presence) },
     }));
     const hooks = [...this.#hooks.values()].filter(hook => hook.topic === topic).map(({ mode, n, received }, at, all) => ({
-      feed: mode === "listen" ? undefined : mode.endsWith("Count") ? "count" : "list",
-      n: mode.startsWith("join") && at === all.findLastIndex(other => other.mode === mode) ? n : undefined,
+      feed: mode === "listen" || mode === "track" ? undefined : mode.endsWith("Count") ? "count" : "list",
+      n: /^(join|track)/.test(mode) && at === all.findLastIndex(other => other.mode === mode) ? n : undefined,
       listens: mode === "listen",
       received,
       shown: this.#store.snapshotOf(topic, mode),
@@ -308,12 +335,17 @@ export class History {
     });
     await wait(idleMs);
     assert.deepEqual(this.#network.calls.filter(([method]) => method !== "RenewPresenceToken"), [], "an idle client makes no calls");
+
+    this.#views.closeAll();
+    await eventually(() => assert.deepEqual(this.#network.openViewIds, new Set(), "closed views are unwatched"));
   }
 
   #assertState(references) {
     assert.equal(this.#client.status, "connected", "the client is connected");
     assert.deepEqual([...this.#unsettled], [], "every call has settled");
     references.forEach(reference => this.#assertTopic(reference));
+    const entriesOf = topic => (this.#denied.has(topic) ? undefined : references.find(room => room.topic === topic).state);
+    this.#views.assertEqualTo(entriesOf, this.#world.server);
 
     const { online, status } = this.#client.friends;
     const isAnyDenied = [...this.#friends].some(key => this.#denied.has(key));
@@ -352,7 +384,10 @@ export class History {
       consumers.some(({ listens }) => listens) && "presence_message",
     ];
     const received = this.#network.events.filter(event => event[1] === topic).map(([name]) => name);
-    assert.deepEqual(new Set(received), new Set(expected.filter(Boolean)));
+
+    // A 0.3 server sends every member a list or a count, even if it needs neither.
+    const hasUnwantedFeed = this.#world.server.isLegacy && !feeds.some(Boolean) && consumers.some(({ n }) => n !== undefined);
+    assert.deepEqual(new Set(received.filter(name => !hasUnwantedFeed || name === "presence_message")), new Set(expected.filter(Boolean)));
     assert.deepEqual(consumers.map(consumer => consumer.received), consumers.map(({ listens }) => Number(listens)));
   }
 }

@@ -181,6 +181,10 @@ class ModelConnection {
 
   WatchPresenceView(id, query) {
     this.#authorize([query.topic]);
+    if (query.keys?.includes("__proto__")) {
+      fail("InvalidRequest");
+    }
+
     const views = new Map(this.views).set(id, new ModelView(query));
     if (query.limit > 500 || [...views.values()].flatMap(view => view.query.keys ?? []).length > this.#server.viewKeysMax) {
       fail("LimitExceeded");

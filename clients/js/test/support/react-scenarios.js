@@ -11,6 +11,12 @@ const listOf = ({ users, isLoading, error }) => output("users", isLoading ? "loa
 
 const FriendRow = ({ id }) => (hooks.useOnline(id) ? `${id} ` : null);
 
+function StatusRow({ topic, id }) {
+  const user = hooks.usePresenceKeys(topic, [id]).users.get(id);
+  useEffect(() => void window.renderedRows?.add(id));
+  return user ? `${describe(user)} ` : null;
+}
+
 const components = {
   Room: ({ topic, user, status }) => listOf(hooks.usePresence(topic, { key: user, meta: { status } })),
   Count: ({ topic }) => output("count", hooks.usePresenceCount(topic).count),
@@ -20,6 +26,31 @@ const components = {
     output("friends", keys.map(id => h(FriendRow, { id, key: id }))),
     output("friends-status", hooks.useFriendsStatus().status),
   ],
+
+  StatusRows: ({ topic, keys }) => output("statuses", keys.map(id => h(StatusRow, { topic, id, key: id }))),
+
+  Track({ topic, status, idleMs }) {
+    const isIdle = hooks.useIdle(idleMs);
+    return output("track", hooks.useTrackPresence(topic, { meta: { status: isIdle ? "away" : status } }).status);
+  },
+
+  Counts() {
+    const { counts } = hooks.usePresenceCounts(["lobby", "games"]);
+    return output("counts", [...counts].map(([topic, { keys }]) => `${topic} ${keys}`).join(", "));
+  },
+
+  Page({ topic, firstRow }) {
+    const { users, offset, total, isLoading } = hooks.usePresencePage(topic, { offset: firstRow, limit: 2 });
+    const text = isLoading ? "loading" : `${offset} of ${total}: ${users.map(user => user.key)}`;
+    useEffect(() => void window.renderedPages?.push(text));
+    return output("page", text);
+  },
+
+  Typing({ topic }) {
+    const { typingKeys, notifyTyping, stopTyping, status } = hooks.useTyping(topic);
+    const input = h("input", { key: "input", disabled: status !== "active", onChange: notifyTyping, onBlur: stopTyping });
+    return [output("typing", typingKeys.join()), input];
+  },
 
   /** Its timestamp changes in every render, and its status changes only in renders that the hook causes. */
   Timestamped({ topic, user }) {

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import fc from "fast-check";
+import { snapshotOfView } from "../../dist/hook-views.js";
 import { Presence, PresenceClient } from "../../dist/index.js";
 import { PresenceStore } from "../../dist/presence-store.js";
 import { histories, History } from "./history.js";
@@ -13,8 +14,12 @@ import { decode, encode, signToken, sleep } from "./network.js";
 const WebSocket = createRequire(createRequire(import.meta.url).resolve("@microsoft/signalr"))("ws");
 const [url, secret, scenario, ...args] = process.argv.slice(2);
 
-const tokenOf = (sub, seconds = 3600, allowed = ["*"]) =>
-  signToken(secret, { sub, jti: randomUUID(), exp: Math.ceil(Date.now() / 1000 + seconds), presence: { join: allowed, friends: allowed } });
+const tokenOf = (sub, seconds = 3600, allowed = ["*"], claims = {}) => signToken(secret, {
+  sub, jti: randomUUID(), exp: Math.ceil(Date.now() / 1000 + seconds), presence: { join: allowed, friends: allowed, ...claims },
+});
+
+const connectAs = (user, claims) => PresenceClient.connect(url, () => tokenOf(user, 3600, ["*"], claims));
+const keysOf = view => [...view.users.values()].map(user => user.key);
 
 async function eventually(assertions) {
   for (const deadline = Date.now() + 60_000; Date.now() < deadline; await sleep(50)) {
@@ -56,7 +61,7 @@ const scenarios = {
     await Promise.all(fc.sample(histories({ isRealTime: true }), { seed, numRuns: 12, unbiased: true }).map(async (commands, index) => {
       const prefix = `run${index}-`;
       const world = { server: hostFor(prefix, version === "0.3.0"), prefix, wait: sleep, idleMs: 1000, eventually };
-      await new History({ Presence, PresenceClient, PresenceStore }, world).run(commands).catch(cause => {
+      await new History({ Presence, PresenceClient, PresenceStore, snapshotOfView }, world).run(commands).catch(cause => {
         throw new Error(`This history failed: ${JSON.stringify(commands)}`, { cause });
       });
     }));
@@ -85,6 +90,67 @@ const scenarios = {
 
     await eventually(() => assert.deepEqual(received, sent));
     console.log(`${expiries.length - 1} renewals, ${received.length} of ${sent.length} messages, ${problems.length} leaves or reconnects`);
+  },
+
+  async longLists() {
+    const guids = Array.from({ length: 1000 }, () => randomUUID());
+    const online = ["constructor", "9", "10", guids[999]];
+    await Promise.all(online.map(user => new Presence(connectAs(user), guids[0]).track()));
+    const client = connectAs("ann");
+    const friends = client.watchKeys(guids[0], ["__proto__", "toString", ...online.slice(0, 3), ...guids]);
+    const page = client.watchPage(guids[0], { limit: 10 });
+    const channels = client.watchCounts([...guids, "__proto__"]);
+    await eventually(() => {
+      assert.deepEqual([friends, page, channels].map(view => view.error ?? view.status), ["active", "active", "active"]);
+      assert.deepEqual([keysOf(friends), keysOf(page)], [online, [...online].sort()]);
+      assert.deepEqual([channels.counts.size, channels.counts.get(guids[0])], [1001, { keys: 4, metas: 4 }]);
+    });
+  },
+
+  /** Ann joins with only a count, and then adds and removes a list ten times. */
+  async addList() {
+    const ann = connectAs("ann");
+    const [member, list, observer] = [ann, ann, connectAs("bob")].map(client => new Presence(client, "room"));
+    const leaves = [];
+    observer.onLeave(key => leaves.push(key));
+    await Promise.all([member.join(null, {}, { countOnly: true }), observer.watch()]);
+    for (let round = 0; round < 10; round++) {
+      await list.watch();
+      await eventually(() => assert.deepEqual(Object.keys(list.state), ["ann"]));
+      await list.leave();
+    }
+
+    await member.update({ isLast: true });
+    await eventually(() => assert.ok(observer.state.ann.metas[0].isLast));
+    assert.deepEqual(leaves, []);
+  },
+
+  async invisible() {
+    const client = connectAs("ann", { invisible: true });
+    const [room, page] = [new Presence(client, "room"), client.watchPage("room", { limit: 10 })];
+    const senders = [];
+    room.on("chat", (_, sender) => senders.push(sender));
+    await room.join();
+    await room.update({ n: 1 });
+    await room.send("chat");
+    await new Presence(connectAs("bob"), "room").track();
+    await eventually(() => {
+      assert.deepEqual([room.status, senders], ["active", ["ann"]]);
+      assert.deepEqual([Object.keys(room.state), keysOf(page), page.total], [["bob"], ["bob"], 1]);
+    });
+  },
+
+  /** For a server that allows one session per account. */
+  async replaced() {
+    const [first, second] = [connectAs("ann"), connectAs("ann")];
+    const outcomes = () => [first, second].map(client => [client.status, client.error?.code]);
+    await new Presence(first, "room").track();
+    await new Presence(second, "room").track();
+    await eventually(() => assert.deepEqual(outcomes(), [["stopped", "Replaced"], ["connected", undefined]]));
+
+    first.start();
+    await new Presence(first, "room").track();
+    await eventually(() => assert.deepEqual(outcomes(), [["connected", undefined], ["stopped", "Replaced"]]));
   },
 
   /** For a server that cannot renew tokens. */
