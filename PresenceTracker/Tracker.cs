@@ -212,10 +212,10 @@ public sealed partial class Tracker
 
     /// <summary>
     /// For tests: waits until this node has processed all earlier calls and all timers that have fired. Reads then show their effects, and
-    /// subscriptions hold their diffs. With a <c>FakeTimeProvider</c>, call it before you advance the clock, so that leases and leave
+    /// topic subscriptions hold their diffs. With a <c>FakeTimeProvider</c>, call it before you advance the clock, so that leases and leave
     /// graces have started, and again before you assert.
     /// </summary>
-    /// <remarks>It does not wait for other nodes, clients or event handlers. A node under constant load may never be idle.</remarks>
+    /// <remarks>It does not wait for other nodes, clients, view subscriptions or event handlers. A busy node may never be idle.</remarks>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
     public Task WaitForIdleAsync(CancellationToken cancellationToken = default) => IdleProbe.WaitForIdleAsync(_runtime, cancellationToken);
 

@@ -102,18 +102,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await bot.AssertCleanExitAsync();
     }
 
-    private static async Task GameAsync(UserPrograms programs)
-    {
-        var port = $"{FreePorts.Take()}";
-        await using var ann = programs.Start("Game", "ann", "bob", port);
-        await using var bob = programs.Start("Game", "bob", "ann", $"{FreePorts.Take()}", $"127.0.0.1:{port}");
-        await bob.PrintsAsync("^match:1 begins: ann and bob$");
-
-        await bob.KillAsync();
-        string[] expected = ["ann is online", "bob is online", "match:1 begins: ann and bob", "bob has left, ann wins"];
-        Assert.Equal(expected, await LinesAsync(ann, expected.Length));
-        await ann.AssertCleanExitAsync();
-    }
+    private static Task GameAsync(UserPrograms programs) => Docs.GameTutorial.FollowAsync(arguments => programs.Start("Game", arguments));
 
     /// <summary>A user who has left a room can neither send nor receive its messages.</summary>
     private static async Task AssertLeaveEndsMessagesAsync(string url)
@@ -185,7 +174,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     {
         List<string> lines = [];
         while (lines.Count < count)
-            lines.Add((await program.PrintsAsync(@"^(ann|bob|phil|match)\b.*$")).Value);
+            lines.Add((await program.PrintsAsync(@"^(ann|bob|phil)\b.*$")).Value);
         return lines;
     }
 

@@ -16,6 +16,7 @@ internal sealed class DiffPublisher : ReceiveActor
     private readonly WatchedKeys _keys;
     private readonly NodeRuntime _runtime;
     private int? _shardDown;
+    private long _batchCount;
 
     public DiffPublisher(NodeRuntime runtime)
     {
@@ -31,8 +32,8 @@ internal sealed class DiffPublisher : ReceiveActor
         Receive<Unwatch>(message => End(message.Subscription));
         Receive<ShardStaysDown>(Fail);
 
-        // This actor sends nothing to the others, so it needs no count. Its reply shows that all earlier diffs are published.
-        Receive<IdleProbe>(probe => probe.Reply(handledCount: 0));
+        // Only batches are counted, because no other message causes work for another actor.
+        Receive<IdleProbe>(probe => probe.Reply(_batchCount));
     }
 
     private void Begin(Subscribed message)
@@ -83,6 +84,8 @@ internal sealed class DiffPublisher : ReceiveActor
 
     private void Publish(ShardBatch message)
     {
+        _batchCount++;
+
         // Raise Refreshed first, so that the application invalidates its caches before a subscriber sees the diff.
         _runtime.Events.RaiseRefreshed(message.Changes);
         _runtime.Events.RaiseRemovals(message.Changes);

@@ -7,6 +7,7 @@ namespace GameServer;
 internal sealed class LobbyActor : ReceiveActor, IWithTimers
 {
     private const int PlayersMax = 12;
+    private const int AccountCount = 30;
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
 
     public LobbyActor(Tracker tracker)
@@ -15,8 +16,9 @@ internal sealed class LobbyActor : ReceiveActor, IWithTimers
         {
             if (Context.GetChildren().Count() < PlayersMax)
             {
-                var name = $"player-{Guid.NewGuid().ToString("N")[..6]}";
-                Context.ActorOf(Props.Create(() => new PlayerActor(tracker)), name);
+                // The account may already be logged in, on this server or another.
+                var account = $"player-{Random.Shared.Next(AccountCount)}";
+                Context.ActorOf(Props.Create(() => new PlayerActor(tracker, account)));
             }
         });
     }

@@ -5,7 +5,7 @@ using PresenceTracker.Owners;
 namespace GameServer;
 
 /// <summary>
-/// A player's session. The actor owns its presence, so the player leaves the room automatically when the actor stops. This includes a
+/// A player's session. The actor owns its presences, so the player leaves the room automatically when the actor stops. This includes a
 /// crash, because the lobby does not restart it.
 /// </summary>
 internal sealed class PlayerActor : ReceiveActor, IWithTimers
@@ -14,40 +14,67 @@ internal sealed class PlayerActor : ReceiveActor, IWithTimers
 
     private readonly Tracker _tracker;
     private readonly Owner _owner;
+    private readonly string _account;
     private string _room = Room.Any();
-    private int _level = 1;
+    private PlayerMeta _meta = new(Level: 1, Activity.Exploring);
+    private bool _appearsOffline;
 
-    public PlayerActor(Tracker tracker)
+    public PlayerActor(Tracker tracker, string account)
     {
         _tracker = tracker;
+        _account = account;
         _owner = Owner.Actor(Self);
-        ReceiveAsync<Turn>(_ => PlayAsync());
+
+        // Replaces the account's older session, on any server. The login ends when this actor stops.
+        tracker.LogIn(account, _owner);
+        Receive<LoginReplaced>(_ =>
+        {
+            Console.WriteLine($"{account} logged in elsewhere");
+            Context.Stop(Self);
+        });
+        ReceiveAsync<Turn>(async _ =>
+        {
+            try
+            {
+                await PlayAsync();
+            }
+            catch (LoginReplacedException)
+            {
+                // The session was replaced during this turn. The LoginReplaced message follows.
+            }
+        });
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
-
-    private static string Name => Context.Self.Path.Name;
 
     protected override void PreStart() => Timers.StartPeriodicTimer("turn", new Turn(), TimeSpan.Zero, Tick);
 
     private async Task PlayAsync()
     {
+        // Tracks the player or updates the meta. An unchanged meta has no effect, and an invisible presence stays invisible.
+        await _tracker.TrackOrUpdateAsync(Friends.OnlineTopic, _account, _owner, _meta);
+        await _tracker.TrackOrUpdateAsync(_room, _account, _owner, _meta);
+
         switch (Random.Shared.Next(10))
         {
             case 0:
                 Context.Stop(Self);
-                return;
+                break;
             case 1 or 2:
-                await _tracker.UntrackAsync(_room, Name, _owner);
+                await _tracker.UntrackAsync(_room, _account, _owner);
                 _room = Room.Any();
+                _meta = _meta with { Activity = Activity.Exploring };
+                await _tracker.TrackAsync(_room, _account, _owner, _meta);
                 break;
             case 3 or 4:
-                _level++;
+                _meta = new PlayerMeta(_meta.Level + 1, Activity.Fighting);
+                break;
+            case 5:
+                // Only for friends lists. The other players in the room still see this player.
+                _appearsOffline = !_appearsOffline;
+                await _tracker.SetInvisibleAsync(Friends.OnlineTopic, _account, _owner, _appearsOffline);
                 break;
         }
-
-        // Tracks the player or updates the level. An unchanged meta has no effect.
-        await _tracker.TrackOrUpdateAsync(_room, Name, _owner, new PlayerMeta(_level));
     }
 
     private sealed record Turn;

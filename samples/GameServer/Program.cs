@@ -11,7 +11,11 @@ var config = ConfigurationFactory.ParseString($"presence.seeds = [{seeds}], akka
 // Set NODE_HOST to this machine's address so that other machines can connect.
 // Port 0 selects a free port, so that several game servers can run on one machine.
 var host = Environment.GetEnvironmentVariable("NODE_HOST") ?? "127.0.0.1";
-using var system = ActorSystem.Create("presence", PresenceConfig.ForNewSystem(new RemotingAddress(host, 0), config));
+var setup = BootstrapSetup
+    .Create()
+    .WithConfig(PresenceConfig.ForNewSystem(new RemotingAddress(host, 0), config))
+    .And(new PresenceJsonSetup(GameJson.Default.Options));
+using var system = ActorSystem.Create("presence", setup);
 var tracker = PresenceTrackerExtension.For(system).Tracker;
 await tracker.Ready;
 Console.WriteLine(
@@ -19,6 +23,8 @@ Console.WriteLine(
 );
 
 var reports = Room.Names.Select(room => Room.ReportAsync(tracker, room)).ToList();
+reports.Add(Room.ReportSizesAsync(tracker));
+reports.Add(Friends.ReportAsync(tracker, ["player-1", "player-2", "player-3"]));
 system.ActorOf(Props.Create(() => new LobbyActor(tracker)), "lobby");
 
 // On Ctrl+C or SIGTERM, Akka.NET leaves the cluster before the process exits, so all servers remove these players immediately.

@@ -24,9 +24,21 @@ internal static class Room
         }
     }
 
+    /// <summary>A match browser: prints the sizes of all rooms, at most once per second.</summary>
+    public static async Task ReportSizesAsync(Tracker tracker)
+    {
+        await using var view = await tracker.SubscribeViewAsync(ViewQuery.ForCounts(Names));
+        PrintSizes(view.Snapshot);
+        await foreach (var diff in view.Diffs())
+            PrintSizes(diff.After);
+    }
+
+    private static void PrintSizes(ViewSnapshot view) =>
+        Console.WriteLine($"Rooms: {string.Join(", ", Names.Select(room => $"{room} {view.Counts[room].Keys}"))}");
+
     private static string Describe(PresenceEvent e)
     {
-        var level = e.Presence.Meta.As<PlayerMeta>()!.Level;
+        var level = e.Presence.Meta.TryAs<PlayerMeta>(out var player) ? player.Level : 0;
         return e.Kind switch
         {
             PresenceEventKind.Joined => $"+ {e.Presence.Key} joined at level {level}",

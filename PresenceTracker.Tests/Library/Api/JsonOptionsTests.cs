@@ -36,6 +36,21 @@ public sealed class JsonOptionsTests : EdgeTest
     }
 
     [Fact]
+    public async Task Invisible_presences_and_views_use_the_options()
+    {
+        var tracker = Start(GameJson.Default.Options).Tracker;
+        await using var friends = await tracker.SubscribeViewAsync(ViewQuery.ForKeys(Room, ["ann"])).InTime();
+
+        await tracker.TrackInvisibleAsync(Room, "ann", Connection, Gamer.Ranked);
+        var invisible = Assert.Single(tracker.ListInvisible(Room)).Meta;
+        Assert.Equal((Gamer.RankedJson, Gamer.Ranked), ($"{invisible}", invisible.As<Gamer>()));
+
+        await tracker.SetInvisibleAsync(Room, "ann", Connection, isInvisible: false);
+        var diff = await friends.Diffs().FirstAsync().AsTask().InTime();
+        Assert.Equal(Gamer.Ranked, Assert.Single(Assert.Single(diff.After.Entries).Presences.OfMeta<Gamer>()).Meta);
+    }
+
+    [Fact]
     public async Task A_tracker_without_options_keeps_the_default_JSON_beside_one_with_options()
     {
         var (custom, plain) = (Start(GameJson.Default.Options).Tracker, Start(json: null).Tracker);

@@ -70,6 +70,24 @@ public sealed class WaitForIdleTests : EdgeTest
     }
 
     [Fact]
+    public async Task A_session_in_another_topic_is_replaced_after_one_second()
+    {
+        for (var attempt = 0; attempt < Attempts; attempt++)
+        {
+            var (key, laptop, phone) = ($"user{attempt}", Owner.Connection("laptop"), Owner.Connection("phone"));
+            using var older = _tracker.LogIn(key, laptop);
+            await _tracker.TrackAsync("match", key, laptop);
+            using var newer = _tracker.LogIn(key, phone);
+            await _tracker.TrackAsync("lobby", key, phone);
+
+            await AdvanceAsync(TimeSpan.FromSeconds(1));
+
+            Assert.True(older.Replaced.IsCompleted);
+            Assert.Equal(["lobby"], _tracker.TopicsOf(key));
+        }
+    }
+
+    [Fact]
     public async Task Waiting_on_a_stopped_tracker_throws()
     {
         await _tracker.Ready.InTime();
