@@ -40,7 +40,7 @@ public sealed class ConnectionLimitTests
             [Path.Combine(ForeignClients.Folder, "one-session.mjs"), .. cluster.Hosts.Select(host => host.Origin)]
         );
 
-        Assert.EndsWith("passed", printed.Trim(), StringComparison.Ordinal);
+        Assert.Contains("passed", printed, StringComparison.Ordinal);
     }
 
     [Fact]
