@@ -1,5 +1,3 @@
-using PresenceTracker.Protocol.Leases;
-
 namespace PresenceTracker;
 
 // Notifies all nodes that a user's permissions have changed. The client endpoints then check them again.
@@ -21,18 +19,16 @@ public sealed partial class Tracker
     /// </summary>
     /// <remarks>
     /// The authorizer sees the claims that each connection already has, so the change must be visible in data that it looks up. Nodes that
-    /// are down, and nodes that run version 0.2, do not act on the request.
+    /// are unreachable receive the request when they return, unless this node has stopped or removed them. Version 0.2 ignores it.
     /// </remarks>
     /// <returns>
-    /// Completes when the nodes have received the request; the subscriptions end shortly afterwards. Repeat the call if
-    /// <see cref="HoldersResult.Unanswered"/> is not empty. The count is always zero.
+    /// Completes when the nodes have received the request; the subscriptions end shortly afterwards. The nodes in
+    /// <see cref="HoldersResult.Unanswered"/> are retried in the background. The count is always zero.
     /// </returns>
     /// <exception cref="LimitExceededException">The id is empty or too long, or too many calls are waiting for other nodes.</exception>
     public Task<HoldersResult> ReauthorizeAsync(string userId, CancellationToken cancellationToken = default)
     {
         Settings.CheckKey(userId);
-        var nodes = Directory.Nodes.Where(node => node.State is MemberState.Up or MemberState.Suspect).Select(node => node.Record.Node);
-        var requests = nodes.Append(Self).Select(node => UserConnections.ToReauthorize(node, userId));
-        return _leases.OrderAsync(HolderAction.Disconnect, requests, text: "", cancellationToken);
+        return _reauthorizations.SendAsync(userId, cancellationToken);
     }
 }

@@ -21,6 +21,7 @@ public sealed partial class Tracker
     private readonly IActorRef _supervisor;
     private readonly ShardCalls _shards;
     private readonly LeaseForwarding _leases;
+    private readonly ReauthorizationRequests _reauthorizations;
     private readonly RequestCheck _check;
     private bool _isLeaving;
 
@@ -32,6 +33,7 @@ public sealed partial class Tracker
         _supervisor = supervisor;
         _shards = new ShardCalls(runtime);
         _leases = new LeaseForwarding(runtime, _shards);
+        _reauthorizations = new ReauthorizationRequests(runtime, _leases);
         _check = new RequestCheck(runtime.Settings);
     }
 

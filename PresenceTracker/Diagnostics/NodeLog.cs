@@ -255,6 +255,13 @@ internal static partial class NodeLog
     )]
     public static partial void HeldMessagesAbandoned(this ILogger log, int count);
 
+    [LoggerMessage(
+        1069,
+        LogLevel.Warning,
+        "Node {Node} has missed ReauthorizeAsync for {Count} users. It will not receive further requests that it misses."
+    )]
+    public static partial void ReauthorizationBacklogFull(this ILogger log, string node, int count);
+
     [LoggerMessage(1080, LogLevel.Error, "The background task {Task} failed with an unexpected exception.")]
     public static partial void BackgroundTaskFailed(this ILogger log, Exception error, string task);
 }

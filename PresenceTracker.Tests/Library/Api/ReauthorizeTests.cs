@@ -1,0 +1,30 @@
+using PresenceTracker.Tests.Cluster.Network;
+
+namespace PresenceTracker.Tests.Library.Api;
+
+[Trait(Suite.Name, Suite.Integration)]
+public sealed class ReauthorizeTests : EdgeTest
+{
+    [Fact]
+    public async Task Requests_made_during_a_partition_reach_the_other_node_after_it_heals()
+    {
+        var network = DisposeAfterTest(new ProxyNetwork());
+        var (callerPort, otherPort) = (FreePorts.Take(), FreePorts.Take());
+        var caller = DisposeAfterTest(await HubApp.StartAsync(network.Serve(callerPort), add: EdgeServer.UseDefaultAnswerWait));
+        var other = DisposeAfterTest(await HubApp.StartAsync(network.Serve(otherPort), caller));
+        ConcurrentQueue<string> received = [];
+        other.Tracker.ReauthorizationRequested += received.Enqueue;
+        await Expect.UntilAsync(() => caller.Tracker.Nodes.Count == 2, "the nodes to know each other");
+
+        // Ann's request is sent and gets no response. Bob's is not sent, because the other node is known to be down.
+        network.Partition(otherPort, [callerPort], PartitionKind.Reset);
+        var unanswered = caller.Tracker.ReauthorizeAsync("ann");
+        await Expect.UntilAsync(() => caller.Tracker.Nodes.Any(node => node.State == NodeState.Down), "failure detection");
+        await unanswered;
+        await caller.Tracker.ReauthorizeAsync("bob");
+        Assert.DoesNotContain("bob", received);
+        network.Heal();
+
+        await Expect.UntilAsync(() => received.Contains("ann") && received.Contains("bob"), "both requests to arrive");
+    }
+}

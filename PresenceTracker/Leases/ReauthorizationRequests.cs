@@ -1,0 +1,103 @@
+using PresenceTracker.Actors;
+using PresenceTracker.Diagnostics;
+using PresenceTracker.Protocol.Leases;
+
+namespace PresenceTracker.Leases;
+
+/// <summary>
+/// Asks every node to authorize a user again. A request for an unreachable node is kept until that node acknowledges it or is removed, so
+/// that a block made during a network partition applies after it. Repeating a request is harmless. Thread-safe.
+/// </summary>
+internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwarding forwarding)
+{
+    private const int PendingUsersPerNodeMax = 100_000;
+
+    // Each request makes the other node call the application's authorizer, so a long backlog is spread over time.
+    private const int UsersPerRetry = 200;
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    // Each entry has one running retry loop, which removes the entry when it ends.
+    private readonly Dictionary<string, HashSet<string>> _pendingUsersByAddress = [];
+
+    public async Task<HoldersResult> SendAsync(string userId, CancellationToken cancellationToken)
+    {
+        var nodesByIsDown = runtime.Directory.Nodes.ToLookup(node => node.State == MemberState.Down, node => node.Record.Node);
+        foreach (var node in nodesByIsDown[true])
+            KeepForRetry(node.Address, userId);
+
+        var requests = nodesByIsDown[false].Append(runtime.Directory.Self).Select(node => UserConnections.ToReauthorize(node, userId));
+        var result = await forwarding.OrderAsync(HolderAction.Disconnect, requests, text: "", cancellationToken).ConfigureAwait(false);
+        foreach (var node in result.Unanswered)
+            KeepForRetry(node.Address, userId);
+        return result;
+    }
+
+    private void KeepForRetry(string address, string userId)
+    {
+        lock (_pendingUsersByAddress)
+        {
+            if (!_pendingUsersByAddress.TryGetValue(address, out var users))
+            {
+                _pendingUsersByAddress[address] = users = [];
+                runtime.Background.StartLoop(nameof(ReauthorizationRequests), () => RetryAsync(address));
+            }
+
+            if (users.Count < PendingUsersPerNodeMax && users.Add(userId) && users.Count == PendingUsersPerNodeMax)
+                runtime.Events.Log.ReauthorizationBacklogFull(address, PendingUsersPerNodeMax);
+        }
+    }
+
+    private async Task RetryAsync(string address)
+    {
+        while (!runtime.Stopped.IsCompleted)
+        {
+            await Task.Delay(RetryInterval, runtime.Clock);
+            var member = FindMember(address);
+            if (member?.State == MemberState.Down)
+                continue;
+
+            string[] batch;
+            lock (_pendingUsersByAddress)
+            {
+                var users = _pendingUsersByAddress[address];
+                if (member is null || users.Count == 0)
+                {
+                    _pendingUsersByAddress.Remove(address);
+                    return;
+                }
+
+                // Removed before sending, so that a newer request for the same user is not lost with this one's acknowledgement.
+                batch = [.. users.Take(UsersPerRetry)];
+                users.ExceptWith(batch);
+            }
+
+            if (!await TrySendAsync(member.Value.Node, batch))
+                Array.ForEach(batch, userId => KeepForRetry(address, userId));
+        }
+    }
+
+    private (NodeId Node, MemberState State)? FindMember(string address)
+    {
+        foreach (var (record, state) in runtime.Directory.Nodes)
+        {
+            if (record.Node.Address == address)
+                return (record.Node, state);
+        }
+
+        return address == runtime.Directory.Self.Address ? (runtime.Directory.Self, MemberState.Up) : null;
+    }
+
+    private async Task<bool> TrySendAsync(NodeId node, string[] userIds)
+    {
+        try
+        {
+            var requests = userIds.Select(userId => UserConnections.ToReauthorize(node, userId));
+            return await forwarding.OrderAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None) is { Unanswered: [] };
+        }
+        catch (PresenceException)
+        {
+            // Too many calls are waiting for other nodes, or this node is stopping.
+            return false;
+        }
+    }
+}
