@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Http.Connections.Client;
 using Microsoft.AspNetCore.SignalR.Client;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
-using PresenceTracker;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Client;
 
