@@ -17,6 +17,7 @@ public sealed class DocumentationTests
                 Directory
                     .EnumerateDirectories(Root)
                     .Append(Path.Combine(Root, "clients", "js"))
+                    .Append(Path.Combine(Root, "samples", "TeamChat"))
                     .Select(folder => Path.Combine(folder, "README.md"))
                     .Where(File.Exists)
             )

@@ -147,6 +147,31 @@ internal sealed partial class UserPrograms
         await BuildAsync(["Online/Online"]);
     }
 
+    /// <summary>Copies the TeamChat sample and builds it from the NuGet packages and the npm package, as its README describes.</summary>
+    public async Task AddTeamChatAsync()
+    {
+        CopySources(new DirectoryInfo(Path.Combine(Repository.Root, "samples", "TeamChat")), _folder);
+        UsePackageReferences(Path.Combine(_folder, "Server", "Server.csproj"));
+        const string usePackedClient = """cd "$0/Web" && npm install --package-lock-only "./$(npm pack --silent "$1")" --prefer-offline""";
+        await ConsoleProcess.ExecuteAsync("bash", "-c", usePackedClient, _folder, Repository.Root);
+        await BuildAsync(["Server", "Launcher"]);
+    }
+
+    private static void CopySources(DirectoryInfo source, string target)
+    {
+        Directory.CreateDirectory(target);
+        foreach (var file in source.GetFiles())
+            file.CopyTo(Path.Combine(target, file.Name));
+        foreach (var folder in source.GetDirectories().Where(folder => folder.Name is not ("bin" or "obj" or "dist" or "node_modules")))
+            CopySources(folder, Path.Combine(target, folder.Name));
+    }
+
+    private void UsePackageReferences(string project) =>
+        File.WriteAllText(
+            project,
+            ReferenceToProject().Replace(File.ReadAllText(project), reference => _referenceTo(reference.Groups[1].Value))
+        );
+
     /// <returns>The folders of the projects.</returns>
     private List<string> Create()
     {
@@ -255,10 +280,7 @@ internal sealed partial class UserPrograms
         );
         foreach (var project in Directory.GetFiles(folder, "*.csproj", SearchOption.AllDirectories))
         {
-            File.WriteAllText(
-                project,
-                ReferenceToProject().Replace(File.ReadAllText(project), reference => _referenceTo(reference.Groups[1].Value))
-            );
+            UsePackageReferences(project);
             yield return Path.GetRelativePath(_folder, Path.GetDirectoryName(project)!);
         }
     }

@@ -1,0 +1,97 @@
+using System.Security.Claims;
+using PresenceTracker;
+
+namespace TeamChat;
+
+/// <summary>Reads and writes stored data. After each write, a topic message makes the affected pages load the data again.</summary>
+internal static class ChatApi
+{
+    private const int MessageLengthMax = 2_000;
+
+    public static RouteGroupBuilder MapChatApi(this WebApplication app)
+    {
+        var api = app.MapGroup("/api");
+        api.MapGet("/me", GetProfileAsync);
+        api.MapPut("/me/status", SetStatusAsync);
+        api.MapPut("/me/contacts/{contactId}", SetRelationAsync);
+        api.MapGet("/channels/{name}/messages", GetMessagesAsync);
+        api.MapPost("/channels/{name}/messages", SendMessageAsync);
+        return api;
+    }
+
+    private static async Task<object> GetProfileAsync(ClaimsPrincipal user, ChatDatabase database, IConfiguration configuration) =>
+        new
+        {
+            User = await database.FindUserAsync(user.Id()),
+            Contacts = await database.GetContactsAsync(user.Id()),
+            Channels = Channel.All,
+            IdleSeconds = configuration.GetValue<int>("IdleSeconds"),
+        };
+
+    private static async Task<IResult> SetStatusAsync(StatusRequest request, ClaimsPrincipal user, ChatDatabase database, Tracker tracker)
+    {
+        if (request.Status is not ("online" or "doNotDisturb" or "invisible"))
+            return Results.Problem($"Invalid status '{request.Status}'. Expected online, doNotDisturb or invisible.", statusCode: 400);
+
+        await database.SetStatusAsync(user.Id(), request.Status);
+
+        // Every node calls IsInvisibleAsync again for the user's open connections.
+        await tracker.ReauthorizeAsync(user.Id());
+        await tracker.PublishChangedAsync(Topics.OfUser(user.Id()));
+        return Results.NoContent();
+    }
+
+    private static async Task<IResult> SetRelationAsync(
+        string contactId,
+        RelationRequest request,
+        ClaimsPrincipal user,
+        ChatDatabase database,
+        Tracker tracker
+    )
+    {
+        if (request.Relation is not ("friend" or "blocked" or null))
+            return Results.Problem($"Invalid relation '{request.Relation}'. Expected friend, blocked or null.", statusCode: 400);
+        if (contactId == user.Id() || await database.FindUserAsync(contactId) is null)
+            return Results.Problem($"No other user has the ID '{contactId}'.", statusCode: 404);
+
+        await database.SetRelationAsync(user.Id(), contactId, request.Relation);
+
+        // A block hides each user from the other, so GetHiddenKeysAsync must run again for both.
+        await Task.WhenAll(tracker.ReauthorizeAsync(user.Id()), tracker.ReauthorizeAsync(contactId));
+        await tracker.PublishChangedAsync(Topics.OfUser(user.Id()));
+        return Results.NoContent();
+    }
+
+    private static async Task<IResult> GetMessagesAsync(string name, ChatDatabase database) =>
+        Channel.Find(name) is null ? UnknownChannel(name) : Results.Ok(await database.GetMessagesAsync(name));
+
+    private static async Task<IResult> SendMessageAsync(
+        string name,
+        MessageRequest request,
+        ClaimsPrincipal user,
+        ChatDatabase database,
+        Tracker tracker
+    )
+    {
+        if (Channel.Find(name) is not { } channel)
+            return UnknownChannel(name);
+        if (request.Text?.Trim() is not { Length: > 0 and <= MessageLengthMax } text)
+            return Results.Problem($"A message must have 1 to {MessageLengthMax} characters.", statusCode: 400);
+
+        await database.AddMessageAsync(name, user.Id(), text);
+        await tracker.PublishChangedAsync(channel.Topic);
+        return Results.NoContent();
+    }
+
+    private static IResult UnknownChannel(string name) => Results.Problem($"The channel '{name}' does not exist.", statusCode: 404);
+
+    private static Task PublishChangedAsync(this Tracker tracker, string topic) => tracker.PublishAsync(topic, "changed", new { });
+
+    private static string Id(this ClaimsPrincipal user) => user.FindFirstValue(ClaimTypes.NameIdentifier)!;
+
+    private sealed record StatusRequest(string? Status);
+
+    private sealed record RelationRequest(string? Relation);
+
+    private sealed record MessageRequest(string? Text);
+}

@@ -1,0 +1,100 @@
+using Dapper;
+using Microsoft.Data.Sqlite;
+
+namespace TeamChat;
+
+/// <summary>Stores what must outlive a connection: users, their settings, and messages. All nodes share one database.</summary>
+internal sealed class ChatDatabase(string connectionString)
+{
+    public static async Task<ChatDatabase> OpenAsync(string file)
+    {
+        var database = new ChatDatabase(new SqliteConnectionStringBuilder { DataSource = file }.ConnectionString);
+        await database.ExecuteAsync(
+            """
+            PRAGMA journal_mode = WAL;
+            CREATE TABLE IF NOT EXISTS Users (Id TEXT PRIMARY KEY, Name TEXT, Status TEXT);
+            CREATE TABLE IF NOT EXISTS Contacts (UserId TEXT, ContactId TEXT, Relation TEXT, PRIMARY KEY (UserId, ContactId));
+            CREATE TABLE IF NOT EXISTS Messages (Id INTEGER PRIMARY KEY, Channel TEXT, AuthorId TEXT, Text TEXT, SentAt INTEGER);
+            CREATE INDEX IF NOT EXISTS ContactsByContact ON Contacts (ContactId);
+            CREATE INDEX IF NOT EXISTS MessagesByChannel ON Messages (Channel);
+            """
+        );
+        return database;
+    }
+
+    public async Task<User> GetOrAddUserAsync(string id, string name)
+    {
+        await ExecuteAsync("INSERT OR IGNORE INTO Users VALUES (@id, @name, 'online')", new { id, name });
+        return (await FindUserAsync(id))!;
+    }
+
+    public async Task<User?> FindUserAsync(string id) =>
+        (await QueryAsync<User>("SELECT Id, Name, Status FROM Users WHERE Id = @id", new { id })).SingleOrDefault();
+
+    public Task SetStatusAsync(string id, string status) =>
+        ExecuteAsync("UPDATE Users SET Status = @status WHERE Id = @id", new { id, status });
+
+    public Task<List<Contact>> GetContactsAsync(string userId) =>
+        QueryAsync<Contact>(
+            "SELECT Id, Name, Relation FROM Contacts JOIN Users ON Id = ContactId WHERE UserId = @userId ORDER BY Name COLLATE NOCASE",
+            new { userId }
+        );
+
+    /// <param name="relation">Null removes the contact.</param>
+    public Task SetRelationAsync(string userId, string contactId, string? relation) =>
+        ExecuteAsync(
+            relation is null
+                ? "DELETE FROM Contacts WHERE UserId = @userId AND ContactId = @contactId"
+                : "REPLACE INTO Contacts VALUES (@userId, @contactId, @relation)",
+            new
+            {
+                userId,
+                contactId,
+                relation,
+            }
+        );
+
+    public Task<List<string>> GetBlockedOrBlockingIdsAsync(string userId) =>
+        QueryAsync<string>(
+            """
+            SELECT ContactId FROM Contacts WHERE UserId = @userId AND Relation = 'blocked'
+            UNION SELECT UserId FROM Contacts WHERE ContactId = @userId AND Relation = 'blocked'
+            """,
+            new { userId }
+        );
+
+    public Task AddMessageAsync(string channel, string authorId, string text) =>
+        ExecuteAsync(
+            "INSERT INTO Messages VALUES (NULL, @channel, @authorId, @text, unixepoch() * 1000)",
+            new
+            {
+                channel,
+                authorId,
+                text,
+            }
+        );
+
+    /// <summary>Returns the latest 50 messages, oldest first.</summary>
+    public Task<List<Message>> GetMessagesAsync(string channel) =>
+        QueryAsync<Message>(
+            """
+            SELECT * FROM (
+                SELECT Messages.Id, AuthorId, Name AS AuthorName, Text, SentAt FROM Messages JOIN Users ON Users.Id = AuthorId
+                WHERE Channel = @channel ORDER BY Messages.Id DESC LIMIT 50
+            ) ORDER BY Id
+            """,
+            new { channel }
+        );
+
+    private async Task ExecuteAsync(string sql, object? parameters = null)
+    {
+        await using var connection = new SqliteConnection(connectionString);
+        await connection.ExecuteAsync(sql, parameters);
+    }
+
+    private async Task<List<T>> QueryAsync<T>(string sql, object parameters)
+    {
+        await using var connection = new SqliteConnection(connectionString);
+        return [.. await connection.QueryAsync<T>(sql, parameters)];
+    }
+}

@@ -1,0 +1,43 @@
+namespace TeamChat;
+
+/// <param name="Status">The status that the user chose: online, doNotDisturb or invisible.</param>
+internal sealed record User(string Id, string Name, string Status);
+
+/// <summary>Another user, on this user's friends list or block list.</summary>
+/// <param name="Relation">Either friend or blocked.</param>
+internal sealed record Contact(string Id, string Name, string Relation);
+
+/// <param name="SentAt">Unix time in milliseconds.</param>
+internal sealed record Message(long Id, string AuthorId, string AuthorName, string Text, long SentAt);
+
+/// <summary>What other users see of one browser tab.</summary>
+internal sealed record MemberMeta(string Name, bool Idle, bool DoNotDisturb, bool Simulated);
+
+internal sealed record Channel(string Name, string Description)
+{
+    public static readonly Channel Community = new("community", "An open channel with 100,000 simulated members");
+
+    public static readonly Channel[] All =
+    [
+        new("general", "News and questions for the whole team"),
+        Community,
+        new("engineering", "Builds, bugs and code reviews"),
+        new("random", "Everything else"),
+    ];
+
+    /// <summary>The topic of the users who have this channel open.</summary>
+    public string Topic => $"channel:{Name}";
+
+    public static Channel? Find(string name) => Array.Find(All, channel => channel.Name == name);
+}
+
+internal static class Topics
+{
+    /// <summary>Every open tab joins this topic, so friends see its status whichever channel it shows.</summary>
+    public const string Team = "team";
+
+    /// <summary>A private topic that notifies a user's tabs when their settings change.</summary>
+    public static string OfUser(string userId) => $"user:{userId}";
+
+    public static bool IsPublic(string topic) => topic == Team || Channel.All.Any(channel => channel.Topic == topic);
+}

@@ -1,0 +1,19 @@
+using PresenceTracker.SignalR.Access;
+using TeamChat;
+
+// One node of the chat. The launcher starts two, and gives them their ports, seeds, database and signing key.
+var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
+builder.Services.AddSignalR().AddPresence(options => options.SortBy = "name");
+builder.Services.AddSingleton<IPresenceAuthorizer, ChatAuthorizer>();
+builder.Services.AddSingleton(await ChatDatabase.OpenAsync(builder.Configuration.GetRequiredSection("Database").Value!));
+builder.Services.AddHostedService<SimulatedMembers>();
+builder.Services.AddHealthChecks().AddPresenceTracker();
+builder.AddDemoSignIn();
+
+var app = builder.Build();
+app.UseFileServer();
+app.MapPresenceHub().RequireAuthorization();
+app.MapChatApi().RequireAuthorization();
+app.MapDemoSignIn();
+app.MapHealthChecks("/health/ready");
+app.Run();

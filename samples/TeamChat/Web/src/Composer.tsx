@@ -1,0 +1,61 @@
+import { usePresenceKeys, useTyping } from "presence-tracker-client/react";
+import { useState } from "react";
+import { callApi } from "./api";
+import { useAction } from "./hooks";
+import type { Channel, MemberMeta } from "./model";
+import { useProfile } from "./ProfileProvider";
+import { ErrorText, IconButton } from "./widgets";
+
+// On a touch screen, focusing the input would cover the messages with the on-screen keyboard.
+const IS_TOUCH_SCREEN = matchMedia("(pointer: coarse)").matches;
+
+export function Composer({ channel }: { channel: Channel }) {
+  const { user } = useProfile();
+  const [text, setText] = useState("");
+  const { run, error } = useAction();
+  const { typingKeys, notifyTyping, stopTyping } = useTyping(channel.topic);
+
+  // Looks up the names. Blocked users appear offline, so the result leaves them out.
+  const typing = usePresenceKeys<MemberMeta>(channel.topic, typingKeys.filter(key => key !== user.id));
+
+  function edit(value: string): void {
+    setText(value);
+    if (value && user.status !== "invisible") notifyTyping();
+    else stopTyping();
+  }
+
+  async function send(): Promise<void> {
+    edit("");
+    try {
+      await callApi("POST", `channels/${channel.name}/messages`, { text });
+    } catch (failure) {
+      setText(typedSince => text + typedSince);
+      throw failure;
+    }
+  }
+
+  return (
+    <form className="composer" onSubmit={event => { event.preventDefault(); run(send); }}>
+      <ErrorText error={error} />
+      <div className="field">
+        <input
+          aria-label="Message"
+          placeholder={`Message #${channel.name}`}
+          value={text}
+          onChange={event => edit(event.target.value)}
+          autoComplete="off"
+          autoFocus={!IS_TOUCH_SCREEN}
+          enterKeyHint="send"
+        />
+        <IconButton icon="send" label="Send" disabled={!text.trim()} />
+      </div>
+      <p className="typing truncate" aria-live="polite">{describeTyping([...typing.users.values()].map(({ metas }) => metas[0]!.name))}</p>
+    </form>
+  );
+}
+
+function describeTyping(names: string[]): string {
+  if (names.length === 0) return "";
+  if (names.length > 2) return "Several people are typing…";
+  return `${names.join(" and ")} ${names.length === 1 ? "is" : "are"} typing…`;
+}
