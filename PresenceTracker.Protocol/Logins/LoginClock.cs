@@ -1,24 +1,40 @@
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>
-/// Issues the stamps that order logins. It is a hybrid logical clock (Kulkarni et al., 2014) in a single number: a stamp is above every
-/// stamp that this node has seen, so the wall clock orders only logins whose nodes had not yet seen each other's login. Not thread-safe.
+/// Issues the stamps that order logins. A stamp is above every stamp that this node has seen, plus the time that has passed since
+/// (Lamport, 1978, "Physical clocks"). A node with a slow wall clock thus keeps pace with the others, even during a network partition.
+/// Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoginClock
 {
     private long _highest;
+    private MonotonicTime? _advancedAt;
 
-    public void Observe(long stamp) => _highest = Math.Max(_highest, stamp);
+    public void Observe(long stamp, MonotonicTime now)
+    {
+        AdvanceTo(now);
+        _highest = Math.Max(_highest, stamp);
+    }
 
     /// <param name="listed">The key's presences. Readers can see one before it is passed to <see cref="Observe"/>.</param>
-    public long Next(long utcTicks, IEnumerable<Presence> listed)
+    public long Next(long utcTicks, MonotonicTime now, IEnumerable<Presence> listed)
     {
+        AdvanceTo(now);
         foreach (var presence in listed)
-            Observe(presence.LoginStamp);
+            Observe(presence.LoginStamp, now);
 
-        // Real stamps never reach the maximum. The check prevents an overflow if a peer sends it.
-        var successor = _highest == long.MaxValue ? _highest : _highest + 1;
+        var successor = SaturatingAdd(_highest, 1);
         return _highest = Math.Max(utcTicks, successor);
     }
+
+    private void AdvanceTo(MonotonicTime now)
+    {
+        if (_advancedAt is { } previous && now > previous)
+            _highest = SaturatingAdd(_highest, (now - previous).Ticks);
+        _advancedAt = now;
+    }
+
+    // Real stamps never reach the maximum. This prevents an overflow if a peer sends it.
+    private static long SaturatingAdd(long stamp, long ticks) => stamp + Math.Min(ticks, long.MaxValue - stamp);
 }

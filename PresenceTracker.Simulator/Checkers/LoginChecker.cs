@@ -42,10 +42,10 @@ internal sealed class LoginChecker : Checker
         var peak = newer
             .Select(session => session.BeganAt)
             .Append(beganAt)
-            .Where(time => time >= beganAt)
+            .Where(time => time >= beganAt && !HasEndedBefore(client, time))
             .Max(time => newer.Count(session => session.BeganAt <= time && !HasEndedBefore(session.Client, time)));
         if (peak < login.SessionsMax)
-            throw Violation($"{client.Node} replaced {login}, although at most {peak} newer sessions were open at a time");
+            throw Violation($"{client.Node} replaced {login}, although at most {peak} newer sessions were open together with it");
     }
 
     private bool HasEndedBefore(Client client, MonotonicTime time) =>

@@ -16,7 +16,7 @@ internal sealed class SimulatedLogins : SimulatedPart, ILoginSource
     /// <summary>Starts a connection that logs in and joins the topic.</summary>
     public Client LogIn(string topic, string key, int sessionsMax, TimeSpan leaveGrace)
     {
-        var stamp = _clock.Next(Node.Cluster.WallClockOf(Node.Slot).Ticks, PresencesOf(key));
+        var stamp = _clock.Next(Node.Cluster.WallClockOf(Node.Slot).Ticks, Now, PresencesOf(key));
         var owner = new SimulatedOwner(OwnerKind.Connection, $"Login:{Node}-{_clients.Count}", Lease: TimeSpan.Zero);
         var client = new Client(Node, owner, [new PresenceId(topic, key, owner.Id)], leaveGrace)
         {
@@ -32,7 +32,7 @@ internal sealed class SimulatedLogins : SimulatedPart, ILoginSource
     {
         foreach (var change in batch.AllDiffs.SelectMany(diff => diff.Events).Where(LoginsPart.AffectsLogins))
         {
-            _clock.Observe(change.Presence.LoginStamp);
+            _clock.Observe(change.Presence.LoginStamp, Now);
             Tell(Name, new LoginInput.KeyChanged(change.Presence.Key));
         }
     }

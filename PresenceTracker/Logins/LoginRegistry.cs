@@ -2,6 +2,7 @@ using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
+using PresenceTracker.Protocol.Time;
 
 namespace PresenceTracker.Logins;
 
@@ -20,6 +21,8 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
     // Keeps the lock out of the track calls of an application that has no logins.
     private volatile bool _isUsed;
 
+    private MonotonicTime Now => new(node.Clock.GetElapsedTime(startingTimestamp: 0).Ticks);
+
     /// <summary>Returns the owner's login of the key, and begins one if there is none.</summary>
     public PresenceLogin GetOrAdd(string key, Owner owner, int sessionsMax)
     {
@@ -31,7 +34,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
 
             // The presences of a restarted actor outlive the login that it has disposed, and the session continues.
             var stamp = TrackedBy(owner.Id, key).FirstOrDefault(presence => presence.LoginStamp != 0)?.LoginStamp
-                ?? _clock.Next(node.Clock.GetUtcNow().UtcTicks, presencesOf(key));
+                ?? _clock.Next(node.Clock.GetUtcNow().UtcTicks, Now, presencesOf(key));
             var state = new Login(key, new LoginId(stamp, node.StartedAs.Incarnation.ProcessId), sessionsMax);
             var login = new PresenceLogin(this, state, (owner as Owner.ActorOwner)?.Ref);
             if (!_byKey.TryGetValue(key, out var logins))
@@ -141,7 +144,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
 
             lock (_gate)
             {
-                _clock.Observe(change.Presence.LoginStamp);
+                _clock.Observe(change.Presence.LoginStamp, Now);
                 if (_byKey.ContainsKey(change.Presence.Key))
                     NotifyChanged(change.Presence.Key);
             }

@@ -83,6 +83,23 @@ public sealed class LoginClusterTests
         Assert.Equal((true, false), (old.IsEnded, newer.IsEnded));
     }
 
+    [Fact]
+    public void The_later_login_during_a_partition_wins_despite_its_slow_clock()
+    {
+        _cluster.SetWallClock(0, TimeSpan.FromMinutes(1));
+        _nodes[0].Logins.LogIn("lobby", "bob", sessionsMax: 1, TimeSpan.Zero);
+        Pass(seconds: 1);
+        IsolateLastNode();
+        var old = LogIn(node: 0);
+        Pass(seconds: 1);
+        var newer = LogIn(node: 2);
+
+        _cluster.Network.StopFaults();
+        Pass(seconds: 30);
+
+        Assert.Equal((true, false), (old.IsEnded, newer.IsEnded));
+    }
+
     [Theory]
     [InlineData(2)]
     [InlineData(5)]
@@ -91,12 +108,7 @@ public sealed class LoginClusterTests
     [InlineData(200)]
     public void Every_node_lists_the_account_throughout_the_healing_of_a_partition(int partitionSeconds)
     {
-        foreach (var slot in new[] { 0, 1 })
-        {
-            _cluster.Network.Block(slot, 2, FaultKind.Partition);
-            _cluster.Network.Block(2, slot, FaultKind.Partition);
-        }
-
+        IsolateLastNode();
         var (old, newer) = (LogIn(node: 0), LogIn(node: 2));
         Pass(partitionSeconds);
         Assert.False(old.IsEnded);
@@ -117,6 +129,15 @@ public sealed class LoginClusterTests
         var session = _nodes[node].Logins.LogIn($"topic{node}", "ann", sessionsMax, leaveGrace: TimeSpan.FromSeconds(10));
         Pass(seconds: 0.2);
         return session;
+    }
+
+    private void IsolateLastNode()
+    {
+        foreach (var slot in new[] { 0, 1 })
+        {
+            _cluster.Network.Block(slot, 2, FaultKind.Partition);
+            _cluster.Network.Block(2, slot, FaultKind.Partition);
+        }
     }
 
     private void Pass(double seconds) => _cluster.Events.Advance(TimeSpan.FromSeconds(seconds));
