@@ -1,11 +1,15 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 
 namespace PresenceTracker;
 
 /// <summary>Creates a <c>Meta</c>, the JSON object attached to a presence, from a .NET object or from JSON text.</summary>
 public static class Metas
 {
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> OptionsWritingAllFields = [];
+
     /// <summary>
     /// Serializes a value to a meta with the System.Text.Json web defaults. To support types that keep their data in fields, public fields
     /// are also serialized if the type has no settable properties.
@@ -24,7 +28,8 @@ public static class Metas
 
     /// <summary>
     /// Returns a copy of the meta with the fields of an object added, for example <c>meta.With(new { role = "host" })</c>. Existing fields
-    /// with the same names, ignoring case, are replaced. The JSON options of the tracker that the meta came from apply.
+    /// with the same names, ignoring case, are replaced. The JSON options of the tracker that the meta came from apply, except that
+    /// null, default and read-only values are always written.
     /// </summary>
     /// <exception cref="InvalidMetaException">
     /// The value does not serialize to a JSON object, or the merged result is not a valid meta.
@@ -32,7 +37,8 @@ public static class Metas
     public static Meta With<TFields>(this Meta meta, TFields fields)
     {
         var all = JsonNode.Parse(meta.Utf8.Span)!.AsObject();
-        var added = JsonNode.Parse(From(fields, meta.JsonOptions, nameof(fields)).Utf8.Span)!.AsObject();
+        var options = meta.JsonOptions is null ? null : OptionsWritingAllFields.GetValue(meta.JsonOptions, CopyWritingAllFields);
+        var added = JsonNode.Parse(From(fields, options, nameof(fields)).Utf8.Span)!.AsObject();
 
         // Readers that ignore case, as System.Text.Json does on the web, could otherwise pick a client's "NAME" over the server's "name".
         var names = added.Select(member => member.Key).ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -65,6 +71,15 @@ public static class Metas
     /// <param name="parameter">The name of the public method's parameter that received the value, for the error message.</param>
     internal static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options, string parameter) =>
         value as Meta ?? Parse(Serialize(value, options ?? ApplicationJson.Options, parameter), parameter);
+
+    // If the options omitted the authorizer's "isAdmin = false", a client's "isAdmin": true would stay in the meta.
+    private static JsonSerializerOptions CopyWritingAllFields(JsonSerializerOptions options) =>
+        new(options)
+        {
+            DefaultIgnoreCondition = JsonIgnoreCondition.Never,
+            IgnoreReadOnlyProperties = false,
+            IgnoreReadOnlyFields = false,
+        };
 
     private static Meta Parse(ReadOnlySpan<byte> utf8, string parameter) =>
         Meta.TryParse(utf8, out var fault) ?? throw new InvalidMetaException(Excerpt.Of(utf8), fault!, parameter);

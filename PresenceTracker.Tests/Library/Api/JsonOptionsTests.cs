@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Akka.Hosting;
 using Microsoft.Extensions.Hosting;
 using PresenceTracker.AkkaCluster;
@@ -13,6 +14,21 @@ public sealed class JsonOptionsTests : EdgeTest
     private const string Quiet = "akka { loglevel = OFF, stdout-loglevel = OFF }";
 
     private static readonly Owner Connection = Owner.Connection("c1");
+
+    [Fact]
+    public void With_overwrites_fields_even_if_the_options_omit_default_and_read_only_values()
+    {
+        var json = new JsonSerializerOptions
+        {
+            DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
+            IgnoreReadOnlyProperties = true,
+        };
+        var fromClient = Start(json).Tracker.CreateMeta(Metas.Parse("""{"isAdmin":true,"role":"owner"}"""));
+
+        var stamped = fromClient.With(new { isAdmin = false, role = (string?)null });
+
+        Assert.Equal("""{"isAdmin":false,"role":null}""", $"{stamped}");
+    }
 
     [Fact]
     public async Task Metas_round_trip_through_lists_diffs_and_update_functions()
