@@ -86,6 +86,11 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
             IsInvisible = await IsInvisibleAsync(joined, CancellationToken.None).ConfigureAwait(false),
         };
         var session = Open() ?? throw Refusal.ConnectionClosed.ToException();
+
+        // An update that was in progress must not log in again. It would replace the newer session just before this page is removed.
+        if (joined.IsReplaced)
+            throw ClientSession.Replaced.ToException();
+
         await sessions.Connections.TrackAsync(session, request, CancellationToken.None).ConfigureAwait(false);
     }
 
@@ -113,6 +118,8 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
         {
             _session?.Dispose();
             _session = null;
+            foreach (var joined in _grants.Keys.OfType<CircuitTopic>())
+                joined.IsReplaced |= reason.Code == PresenceErrorCode.Replaced;
             CloseViews(reason);
         }
 

@@ -146,7 +146,7 @@ public sealed partial class CircuitPresence
             {
                 // The kick may not have been reported for the old connection id yet, and must not remove the page again.
                 joined.RenewConnectionId();
-                joined.IsRemoved = joined.IsUntracked = false;
+                joined.IsRemoved = joined.IsUntracked = joined.IsReplaced = false;
             }
 
             joined.Holders.Add(holder);

@@ -21,6 +21,9 @@ internal sealed class CircuitTopic(string topic, string key)
     /// <summary>Whether the page was kicked or denied access. It stays out until it is explicitly joined again.</summary>
     public bool IsRemoved { get; set; }
 
+    /// <summary>Whether a newer login has replaced the page. Set immediately, whereas the removal waits for the page's calls.</summary>
+    public bool IsReplaced { get; set; }
+
     /// <summary>The error code of the last removal.</summary>
     public PresenceErrorCode RemovalCode { get; set; }
 

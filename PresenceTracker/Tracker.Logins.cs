@@ -16,6 +16,7 @@ public sealed partial class Tracker
     /// <para>A session counts while it has a presence and its connection is not lost. When it is replaced, its presences leave,
     /// <see cref="PresenceLogin.Replaced"/> completes, and an owning actor receives <see cref="LoginReplaced"/>. Further track calls throw
     /// <see cref="LoginReplacedException"/> until the login is disposed.</para>
+    /// <para>Await <see cref="Ready"/> first. Until then, a login can lose to an older one on a node whose clock is ahead.</para>
     /// <para>This is not a lock. Sessions overlap briefly, and each side of a network partition can have its own.</para>
     /// </remarks>
     /// <param name="owner">A connection or an actor. The login of an actor is disposed when the actor stops.</param>

@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Sessions;
 // With the policy CloseOldest, the session has a login for each of its keys, and closes when one of them is replaced.
 internal sealed partial class ClientSession
 {
-    private static readonly Refusal Replaced = new(PresenceErrorCode.Replaced, LoginReplacedException.Text);
+    public static readonly Refusal Replaced = new(PresenceErrorCode.Replaced, LoginReplacedException.Text);
 
     private List<PresenceLogin>? _logins;
 

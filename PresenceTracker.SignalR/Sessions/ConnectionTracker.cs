@@ -34,7 +34,11 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     {
         var (topic, key, owner, _, _) = request;
         if (ClosesOldest)
+        {
+            // A login is certain to be newer only than the sessions that this node has seen.
+            await tracker.Synced.WaitAsync(cancellationToken).ConfigureAwait(false);
             session.LogIn(tracker, key, owner, options.ConnectionsPerKeyMax!.Value);
+        }
 
         string tracked;
         try

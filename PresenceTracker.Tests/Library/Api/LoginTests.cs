@@ -229,9 +229,4 @@ public sealed class LoginTests : EdgeTest
         await tracker.Ready.InTime();
         return tracker;
     }
-
-    private sealed class SkewedClock(TimeSpan ahead) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + ahead;
-    }
 }

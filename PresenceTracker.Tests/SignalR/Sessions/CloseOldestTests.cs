@@ -1,9 +1,11 @@
 using System.Net.WebSockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Blazor;
+using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.SignalR.Sessions;
 
@@ -133,6 +135,58 @@ public sealed class CloseOldestTests : EdgeTest
     }
 
     [Fact]
+    public async Task A_Blazor_page_that_is_replaced_during_an_update_does_not_log_in_again()
+    {
+        var authorizer = new PausingAuthorizer();
+        var app = await StartAsync(authorizer: authorizer);
+        await using var page = new BlazorPage(app.Services, "ann");
+        await page.ConnectAsync();
+        await page.Presence.JoinAsync(Room);
+        var resume = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        authorizer.Pause = resume.Task;
+        var update = page.Presence.JoinAsync(Room, "ann", new { status = "away" });
+        using var newer = app.Tracker.LogIn("ann", Owner.Connection("phone"));
+        await app.Tracker.TrackAsync(Room, "ann", Owner.Connection("phone"));
+        await Expect.UntilAsync(() => app.Tracker.Logins.Find("ann").Count == 1, "the page's login to end");
+
+        resume.SetResult();
+        await update.InTime();
+
+        Assert.Equal([newer], app.Tracker.Logins.Find("ann"));
+        Assert.Equal(["phone"], app.Tracker.GetConnectionIds(Room, "ann"));
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public async Task A_login_on_a_starting_node_replaces_a_session_on_a_node_with_a_fast_clock()
+    {
+        var network = DisposeAfterTest(new ProxyNetwork());
+        var (fastPort, startingPort) = (FreePorts.Take(), FreePorts.Take());
+        var options = new PresenceTrackerOptions
+        {
+            NodePort = 0,
+            Hocon = $"akka.loglevel = OFF\n{network.Serve(fastPort)}",
+            TimeProvider = new SkewedClock(TimeSpan.FromMinutes(1)),
+        };
+        var fast = DisposeAfterTest(PresenceNode.Start(options)).Tracker;
+        using var old = fast.LogIn("ann", Owner.Connection("laptop"));
+        await fast.TrackAsync(Room, "ann", Owner.Connection("laptop"));
+        network.Partition(startingPort, [fastPort], PartitionKind.Reset);
+        var listening = new TaskCompletionSource<IServiceProvider>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var hocon = $"presence.seeds = [\"{fast.Self.Address}\"]\n{network.Serve(startingPort)}";
+        var starting = StartAsync(hocon: hocon, onListening: listening.SetResult);
+        await using var page = new BlazorPage(await listening.Task.InTime(), "ann");
+        await page.ConnectAsync();
+
+        var join = page.Presence.JoinAsync(Room);
+        Assert.False(starting.IsCompleted);
+        network.Heal();
+
+        await Task.WhenAll(starting, join, old.Replaced).InTime();
+        Assert.Equal((await starting).Tracker.Self, Assert.Single(fast.List(Room)).Node);
+    }
+
+    [Fact]
     public async Task A_connection_keeps_no_logins_of_former_keys_and_none_after_it_closes()
     {
         var app = await StartAsync();
@@ -188,10 +242,16 @@ public sealed class CloseOldestTests : EdgeTest
         });
     }
 
-    private async Task<HubApp> StartAsync(HubApp? first = null, Action<PresenceHubOptions>? configure = null) =>
+    private async Task<HubApp> StartAsync(
+        HubApp? first = null,
+        Action<PresenceHubOptions>? configure = null,
+        IPresenceAuthorizer? authorizer = null,
+        string hocon = "",
+        Action<IServiceProvider>? onListening = null
+    ) =>
         DisposeAfterTest(
             await HubApp.StartAsync(
-                "presence.leave-grace = 0 s",
+                $"presence.leave-grace = 0 s\n{hocon}",
                 first,
                 add: services =>
                 {
@@ -200,6 +260,7 @@ public sealed class CloseOldestTests : EdgeTest
                 },
                 map: app =>
                 {
+                    app.Lifetime.ApplicationStarted.Register(() => onListening?.Invoke(app.Services));
                     UsersHub.Map(app);
                     app.MapPresenceHub("/stateful", options => options.AllowStatefulReconnects = true);
                 },
@@ -207,7 +268,8 @@ public sealed class CloseOldestTests : EdgeTest
                 {
                     (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (1, ConnectionsPerKeyPolicy.CloseOldest);
                     configure?.Invoke(options);
-                }
+                },
+                authorizer: authorizer
             )
         );
 
@@ -218,5 +280,16 @@ public sealed class CloseOldestTests : EdgeTest
         var client = await ConnectAsync(app);
         await client.JoinAsync(topic, "ann");
         return client;
+    }
+
+    private sealed class PausingAuthorizer : OpenAuthorizer, IPresenceAuthorizer
+    {
+        public Task Pause { get; set; } = Task.CompletedTask;
+
+        public async ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken)
+        {
+            await Pause.WaitAsync(cancellationToken);
+            return false;
+        }
     }
 }
