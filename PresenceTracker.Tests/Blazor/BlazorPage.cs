@@ -43,12 +43,12 @@ internal sealed class BlazorPage : IAsyncDisposable
 
     public Task ConnectAsync() => _circuit.OnConnectionUpAsync(null!, CancellationToken.None);
 
-    public Task LoseAsync() => _circuit.OnConnectionDownAsync(null!, CancellationToken.None);
+    public Task LoseConnectionAsync() => _circuit.OnConnectionDownAsync(null!, CancellationToken.None);
 
     /// <summary>Raises the circuit events that occur when the browser closes the page.</summary>
     public async Task CloseAsync()
     {
-        await LoseAsync();
+        await LoseConnectionAsync();
         await _circuit.OnCircuitClosedAsync(null!, CancellationToken.None);
     }
 

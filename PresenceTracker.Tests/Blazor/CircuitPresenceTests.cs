@@ -25,7 +25,7 @@ public sealed class CircuitPresenceTests : EdgeTest
 
         await page.ConnectAsync();
         Assert.Equal(PresenceEventKind.Joined, (await room.NextEventAsync()).Kind);
-        await page.LoseAsync();
+        await page.LoseConnectionAsync();
         Assert.Equal(PresenceEventKind.Left, (await room.NextEventAsync()).Kind);
         await page.ConnectAsync();
         var back = await room.NextEventAsync();
@@ -51,7 +51,7 @@ public sealed class CircuitPresenceTests : EdgeTest
         Assert.Equal((Room, "please read the rules"), await removals.Reader.ReadAsync().AsTask().InTime());
 
         // A reconnect does not restore the kicked presence.
-        await page.LoseAsync();
+        await page.LoseConnectionAsync();
         await page.ConnectAsync();
         await page.Presence.JoinAsync("room:2");
         Assert.Equal(["room:2"], _node.Tracker.TopicsOf("ann"));
@@ -112,7 +112,7 @@ public sealed class CircuitPresenceTests : EdgeTest
         for (var i = 0; i < 20; i++)
         {
             // Reconnect immediately, while the disconnect is still being processed.
-            await page.LoseAsync();
+            await page.LoseConnectionAsync();
             await page.ConnectAsync();
         }
 

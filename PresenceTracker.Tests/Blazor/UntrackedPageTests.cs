@@ -14,7 +14,7 @@ public sealed class UntrackedPageTests
         await node.Tracker.UntrackKeyAsync("room", "ann");
         await room.NextAsync();
 
-        await page.LoseAsync();
+        await page.LoseConnectionAsync();
         await page.ConnectAsync();
 
         // Calls run in order, so this one waits for the reconnect.

@@ -19,7 +19,7 @@ internal class BrowserFactAttribute : FactAttribute
 
 /// <summary>A browser test that also needs npm, to install a client library.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class ForeignPageFactAttribute : BrowserFactAttribute
+internal sealed class BrowserAndNpmFactAttribute : BrowserFactAttribute
 {
-    public ForeignPageFactAttribute() => Skip ??= new NodeFactAttribute().Skip;
+    public BrowserAndNpmFactAttribute() => Skip ??= new NodeFactAttribute().Skip;
 }

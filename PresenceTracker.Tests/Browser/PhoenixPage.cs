@@ -14,9 +14,9 @@ internal sealed class PhoenixPage
     /// <summary>An init script that makes the page a background tab.</summary>
     public const string Hidden = "Object.defineProperty(document, 'visibilityState', { get: () => 'hidden' })";
 
-    private readonly ForeignPage _page;
+    private readonly ThirdPartyClientPage _page;
 
-    private PhoenixPage(ForeignPage page, string key) => (_page, Key) = (page, key);
+    private PhoenixPage(ThirdPartyClientPage page, string key) => (_page, Key) = (page, key);
 
     public string Key { get; }
 
@@ -31,7 +31,7 @@ internal sealed class PhoenixPage
         string? initScript = null
     ) =>
         new(
-            await ForeignPage.OpenAsync(
+            await ThirdPartyClientPage.OpenAsync(
                 chromium,
                 host,
                 "phoenix-page.js",

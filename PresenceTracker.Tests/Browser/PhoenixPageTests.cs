@@ -14,7 +14,7 @@ public sealed class PhoenixPageTests(Chromium chromium) : IClassFixture<Chromium
     // Longer than a page reload or a node restart takes on a busy machine.
     private const string Settings = "presence.leave-grace = 30 s";
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task Pages_match_the_Hosts_at_each_step_and_get_the_same_callbacks_as_from_Phoenix()
     {
         using var folder = new TestFolder();
@@ -68,7 +68,7 @@ public sealed class PhoenixPageTests(Chromium chromium) : IClassFixture<Chromium
     }
 
     /// <summary>By default, phoenix.js reconnects only when its tab is visible.</summary>
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_background_tab_reconnects_after_a_Host_restart()
     {
         using var folder = new TestFolder();
@@ -84,7 +84,7 @@ public sealed class PhoenixPageTests(Chromium chromium) : IClassFixture<Chromium
     }
 
     /// <summary>Generated Phoenix applications enable this fallback.</summary>
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_client_that_cannot_open_a_WebSocket_falls_back_to_long_polling()
     {
         await using var cluster = await HostCluster.StartAsync(1);

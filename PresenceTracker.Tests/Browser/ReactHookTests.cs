@@ -27,7 +27,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         Assert.Empty(_pageErrors);
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_hook_recovers_with_its_latest_meta_when_the_authorizer_throws_at_a_join_or_rejoin()
     {
         _authorizer.ThrowsOnJoin = true;
@@ -44,7 +44,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(page, "users", "ann busy");
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_friend_sees_no_change_when_the_user_switches_rooms()
     {
         var page = await OpenAsync(_app, new { shown = "Room", topic = "room:0" });
@@ -65,7 +65,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         Assert.Equal(["marker"], firstChange.CameOnline.Concat(firstChange.WentOffline));
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_timestamp_in_the_meta_causes_no_update_and_a_real_change_next_to_it_is_published()
     {
         const string IsIdle = "() => performance.now() - renderedAt > 500";
@@ -80,7 +80,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         Assert.Equal(1, CallsOf("Update"));
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_forbidden_room_is_joined_on_the_same_connection_when_a_prop_brings_a_token_that_allows_it()
     {
         await using var host = await HostNode.StartAsync("--jwt-secret", TestJwts.Secret);
@@ -94,7 +94,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await page.CloseAsync();
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task Open_and_new_pages_agree_on_the_order_of_devices_on_two_nodes()
     {
         await using var second = await StartAppAsync(_app);
@@ -116,7 +116,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         }
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_thousand_rows_with_GUID_keys_show_who_is_online()
     {
         var keys = Enumerable.Range(0, 1000).Select(_ => Guid.NewGuid().ToString()).ToArray();
@@ -129,7 +129,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(page, "friends", $"{keys[0]} {keys[^1]}");
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_friend_who_may_no_longer_be_watched_goes_offline_and_the_other_stays_correct()
     {
         string[] keys = ["bob", "cat"];
@@ -146,7 +146,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(page, "friends", "");
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task Components_that_count_a_topic_keep_working_while_another_joins_and_leaves_it()
     {
         await _app.PutAsync("lobby", "bob", """{"status":"away"}""");
@@ -163,7 +163,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         Task CountIsAsync(string count) => Task.WhenAll(HasTextAsync(page, "count", count), HasTextAsync(page, "own-count", count));
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_chat_shows_messages_gaps_last_seen_and_the_connection_status()
     {
         var ann = await OpenAsync(_app, new { shown = "Room Chat LastSeen Connection" });
@@ -183,7 +183,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(ann, "connection", "reconnecting");
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_scrolled_page_always_shows_rows_at_their_own_offset_and_starts_empty_in_a_new_topic()
     {
         await Task.WhenAll(Enumerable.Range(0, 32).Select(row => _app.PutAsync("lobby", $"{100 + row}")));
@@ -202,7 +202,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         Assert.Contains("loading", await page.EvaluateAsync<string[]>("renderedPages"));
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task Rows_with_inline_arrays_share_one_view_and_only_the_changed_row_renders()
     {
         var keys = Enumerable.Range(0, 200).Select(row => $"{row}").Append("__proto__").ToArray();
@@ -220,7 +220,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         Assert.Equal(2, CallsOf("WatchPresenceView"));
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task Users_who_join_without_a_list_exchange_messages_and_typing_indicators()
     {
         var ann = await OpenAsync(_app, new { shown = "Track Chat Typing" });
@@ -236,7 +236,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         Assert.Equal(0, CallsOf("Join"));
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_user_is_away_when_idle_and_back_after_a_keystroke()
     {
         var page = await OpenAsync(

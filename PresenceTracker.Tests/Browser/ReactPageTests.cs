@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Browser;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ReactPageTests(Chromium chromium) : IClassFixture<Chromium>
 {
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_page_connects_and_joins_once_and_follows_its_props()
     {
         await JavaScriptClient.BuiltAsync();

@@ -7,14 +7,14 @@ public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromiu
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task Users_on_two_Hosts_share_presences_and_broadcasts_but_not_with_a_private_channel()
     {
         await using var cluster = await HostCluster.StartAsync(2);
         var ann = await OpenAsync(cluster.Hosts[0], "lobby", "ann");
         var bob = await OpenAsync(cluster.Hosts[1], "lobby", "42");
         var eve = await OpenAsync(cluster.Hosts[1], "lobby", "eve", "&private=true");
-        foreach (var page in (ForeignPage[])[ann, bob, eve])
+        foreach (var page in (ThirdPartyClientPage[])[ann, bob, eve])
         {
             await page.InvokeAsync("subscribe");
             Assert.Equal("ok", (string?)await page.InvokeAsync("track", "online"));
@@ -31,7 +31,7 @@ public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromiu
         await ExpectResultAsync(eve, "heard", "[]");
     }
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public async Task A_background_tab_reconnects_after_a_Host_restart()
     {
         await using var cluster = await HostCluster.StartAsync(1);
@@ -52,8 +52,14 @@ public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromiu
         await ExpectResultAsync(ann, "list", """{"ann":["back"]}""");
     }
 
-    private Task<ForeignPage> OpenAsync(HostProcess host, string room, string key, string extraQuery = "", string? initScript = null) =>
-        ForeignPage.OpenAsync(
+    private Task<ThirdPartyClientPage> OpenAsync(
+        HostProcess host,
+        string room,
+        string key,
+        string extraQuery = "",
+        string? initScript = null
+    ) =>
+        ThirdPartyClientPage.OpenAsync(
             chromium,
             host,
             "supabase-page.js",
@@ -62,7 +68,7 @@ public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromiu
             initScript
         );
 
-    private static Task ExpectResultAsync(ForeignPage page, string command, string expected) =>
+    private static Task ExpectResultAsync(ThirdPartyClientPage page, string command, string expected) =>
         Eventually.HoldsAsync(expected, WaitTimeout, async () =>
         {
             var seen = await page.InvokeAsync(command);

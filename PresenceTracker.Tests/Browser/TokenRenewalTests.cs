@@ -14,20 +14,20 @@ namespace PresenceTracker.Tests.Browser;
 public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper output) : IClassFixture<Chromium>
 {
     private const string Topic = "realtime:room";
-    private const string Short = "2";
-    private const string Long = "600";
+    private const string ShortTokenSeconds = "2";
+    private const string LongTokenSeconds = "600";
 
     private static readonly string[] Everyone = ["dotnet", "ours", "phoenix", "supabase"];
 
-    [ForeignPageFact]
+    [BrowserAndNpmFact]
     public Task Users_get_only_their_rooms_and_names_and_stay_listed_through_renewals_a_key_rotation_and_an_issuer_outage() =>
         MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(1), RunAsync);
 
     private static async Task CheckAccessAsync(User user)
     {
-        await user.JoinAsync("own", $"realtime:own-{user.Id}", user.Id, Long);
-        await user.JoinAsync("foreign", "realtime:own-dotnet", user.Id, Long);
-        await user.JoinAsync("impostor", Topic, "dotnet", Long);
+        await user.JoinAsync("own", $"realtime:own-{user.Id}", user.Id, LongTokenSeconds);
+        await user.JoinAsync("foreign", "realtime:own-dotnet", user.Id, LongTokenSeconds);
+        await user.JoinAsync("impostor", Topic, "dotnet", LongTokenSeconds);
 
         await user.ListsAsync("own", [user.Id]);
         await user.ReportsAsync("foreign", "Forbidden");
@@ -46,7 +46,7 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         await user.ReportsAsync("own", "missed");
 
         // Only watches, because the connection of a user who is present would be closed instead.
-        await user.JoinAsync("watcher", Topic, key: "", Long);
+        await user.JoinAsync("watcher", Topic, key: "", LongTokenSeconds);
         await user.ReportsAsync("watcher", "joined");
         await tracker.BanAsync("ours", TimeSpan.FromHours(1), "spam", Topic);
         await user.ReportsAsync("watcher", "Banned");
@@ -73,7 +73,7 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
 
     private async Task RunAsync()
     {
-        await using var program = new ConsoleProcess("node", Path.Combine(ForeignClients.Folder, "token-backend.mjs"));
+        await using var program = new ConsoleProcess("node", Path.Combine(ThirdPartyClients.Folder, "token-backend.mjs"));
         var issuer = (await program.PrintsAsync("^issuer (.*)$")).Groups[1].Value;
         string[] options = ["--jwt-issuer", issuer, "--jwt-audience", "presence", "--hub-connection-queue-bytes-max", "65536"];
         await using var first = await HostNode.StartAsync(options);
@@ -89,7 +89,9 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         using var backend = new HttpClient { BaseAddress = new Uri(issuer) };
         await using var dotnet = new PresenceHubClient(
             new HubConnectionBuilder()
-                .WithUrl(first.Hub, http => http.AccessTokenProvider = () => backend.GetStringAsync($"/token?user=dotnet&seconds={Short}")!)
+                .WithUrl(first.Hub, http =>
+                    http.AccessTokenProvider = () => backend.GetStringAsync($"/token?user=dotnet&seconds={ShortTokenSeconds}")!
+                )
                 .Build()
         );
         ConcurrentQueue<string?> closeCodes = [];
@@ -100,14 +102,14 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         var leaves = Task.WhenAll(LeavesAsync(onFirst, end.Token), LeavesAsync(onSecond, end.Token));
         await dotnet.StartAsync().InTime();
         await new PresenceRoom(dotnet, Topic).JoinAsync().InTime();
-        await Task.WhenAll(users.Select(user => user.JoinAsync("room", Topic, user.Id, Short)));
+        await Task.WhenAll(users.Select(user => user.JoinAsync("room", Topic, user.Id, ShortTokenSeconds)));
 
         // Two expiries after each step, because a client may already hold the token for its next connection.
-        await ExpireAsync(1);
+        await WaitForTokenExpiriesAsync(1);
         (await backend.PostAsync("/rotate", null)).EnsureSuccessStatusCode();
-        await ExpireAsync(2);
+        await WaitForTokenExpiriesAsync(2);
         (await backend.PostAsync("/outage", null)).EnsureSuccessStatusCode();
-        await ExpireAsync(2);
+        await WaitForTokenExpiriesAsync(2);
 
         await Task.WhenAll(users.Select(user => user.ListsAsync("room", Everyone)));
         await end.CancelAsync();
@@ -120,14 +122,15 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         await CheckNoticesAsync(ours, first.Tracker);
 
         async Task<User> OpenAsync(HostNode host, string id, string library) =>
-            new(id, await ForeignPage.OpenAsync(chromium, host.Url, "token-page.js", library, $"user={id}&backend={issuer}"));
+            new(id, await ThirdPartyClientPage.OpenAsync(chromium, host.Url, "token-page.js", library, $"user={id}&backend={issuer}"));
 
         // All tokens have the same lifetime, and these two clients rejoin at each expiry.
-        Task ExpireAsync(int times) => Task.WhenAll(phoenix.RejoinsAsync("room", times), supabase.RejoinsAsync("room", times));
+        Task WaitForTokenExpiriesAsync(int times) =>
+            Task.WhenAll(phoenix.RejoinsAsync("room", times), supabase.RejoinsAsync("room", times));
     }
 
     /// <summary>A page of <c>token-page.js</c>. Each of its connections has a name.</summary>
-    private sealed record User(string Id, ForeignPage Page) : IAsyncDisposable
+    private sealed record User(string Id, ThirdPartyClientPage Page) : IAsyncDisposable
     {
         public Task JoinAsync(string name, string topic, string key, string seconds) => Page.InvokeAsync("join", name, topic, key, seconds);
 

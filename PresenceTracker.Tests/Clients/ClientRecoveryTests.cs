@@ -14,10 +14,10 @@ public sealed class ClientRecoveryTests
         server.TokenFaults.Enqueue(new TaskCompletionSource<string?>().Task);
 
         server.DropConnection();
-        server.Time.Advance(14);
+        server.Time.Advance(seconds: 14);
         Assert.Equal((PresenceConnectionStatus.Reconnecting, Pending), (client.Status, room.Status));
 
-        server.Time.Advance(3);
+        server.Time.Advance(seconds: 3);
         Assert.Equal((PresenceConnectionStatus.Connected, Active), (client.Status, room.Status));
     }
 
@@ -27,10 +27,10 @@ public sealed class ClientRecoveryTests
         var (server, client, room) = Join(new());
         server.TokenFaults.Enqueue(new TaskCompletionSource<string?>().Task);
         server.DropConnection();
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         var disposed = client.DisposeAsync().AsTask();
-        server.Time.Advance(2);
+        server.Time.Advance(seconds: 2);
 
         Assert.True(disposed.IsCompletedSuccessfully);
         Assert.Equal((PresenceConnectionStatus.Stopped, Ended, Ended), (client.Status, room.Status, client.Friends.Status));
@@ -46,7 +46,7 @@ public sealed class ClientRecoveryTests
         server.DropConnection();
         server.Errors.Enqueue(PresenceErrorCodes.InternalError);
         var updated = room.UpdateAsync(new { n = 2 });
-        server.Time.Advance(5);
+        server.Time.Advance(seconds: 5);
 
         await updated.InTime();
         server.AssertTopic("lobby", new("list", """me {"n":2}"""));
@@ -63,7 +63,7 @@ public sealed class ClientRecoveryTests
         server.DelayNextReply(TimeSpan.FromHours(1));
 
         var updated = room.UpdateAsync(new { n = 2 });
-        server.Time.Advance(32);
+        server.Time.Advance(seconds: 32);
 
         await updated.InTime();
         Assert.IsType<TimeoutException>(Assert.Single(causes));
@@ -79,7 +79,7 @@ public sealed class ClientRecoveryTests
         next.Said += _ => { };
 
         var switched = Task.WhenAll(next.JoinAsync("me"), room.LeaveAsync());
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         await switched.InTime();
         Assert.Equal(calls.Split(' '), server.Calls.Select(call => call.Split('[')[0]));
@@ -91,11 +91,11 @@ public sealed class ClientRecoveryTests
         var (server, _, room) = Join(new() { IsLegacy = true });
         server.DropConnection();
         server.Errors.Enqueue(PresenceErrorCodes.TooLarge);
-        server.Time.Advance(600);
+        server.Time.Advance(seconds: 600);
         Assert.Equal((Failed, PresenceErrorCodes.TooLarge), (room.Status, room.Error?.GetErrorCode()));
 
         _ = room.UpdateAsync(new { n = 2 });
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         Assert.Equal(Active, room.Status);
     }
@@ -106,7 +106,7 @@ public sealed class ClientRecoveryTests
         var (server, _, _) = Join(new() { TokenLifetime = TimeSpan.FromSeconds(10), TokenDelay = TimeSpan.FromSeconds(4) });
         var connection = Assert.Single(server.Connections);
 
-        server.Time.Advance(60);
+        server.Time.Advance(seconds: 60);
 
         Assert.Same(connection, Assert.Single(server.Connections));
         Assert.InRange(server.TokensIssued, 7, 10);
@@ -123,7 +123,7 @@ public sealed class ClientRecoveryTests
         server.TokenFaults.Enqueue(new TaskCompletionSource<string?>().Task);
         server.Errors.Enqueue(PresenceErrorCodes.Unavailable);
 
-        server.Time.Advance(400);
+        server.Time.Advance(seconds: 400);
 
         Assert.Equal([typeof(IOException), typeof(TimeoutException), typeof(HubException)], failures);
         Assert.Same(connection, Assert.Single(server.Connections));
@@ -136,7 +136,7 @@ public sealed class ClientRecoveryTests
         List<TimeSpan> times = [];
         client.StatusChanged += _ => times.Add(server.Time.Now);
 
-        server.Time.Advance(10);
+        server.Time.Advance(seconds: 10);
 
         Assert.Single(times.Distinct());
         Assert.Equal(PresenceConnectionStatus.Connected, client.Status);
@@ -151,7 +151,7 @@ public sealed class ClientRecoveryTests
         server.Denied = ["lobby"];
 
         server.DropConnection();
-        server.Time.Advance(1000);
+        server.Time.Advance(seconds: 1000);
 
         // The first connection and the reconnect each took one token.
         Assert.Equal((2 + 4, Retrying), (server.TokensIssued, room.Status));
@@ -164,13 +164,13 @@ public sealed class ClientRecoveryTests
         server.Denied = ["admin", "root"];
 
         client.Friends.Add("admin", "ann", "root");
-        server.Time.Advance(5);
+        server.Time.Advance(seconds: 5);
         Assert.Equal(["admin ann root", "ann root", "ann", "admin ann", "ann", "ann root"], SentLists().Take(6));
         Assert.Equal(["admin", "root"], client.Friends.Rejected);
 
         server.Calls.Clear();
         server.DropConnection();
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         Assert.Equal("admin ann root", SentLists().First());
 
         IEnumerable<string> SentLists() =>
@@ -184,15 +184,15 @@ public sealed class ClientRecoveryTests
     {
         var (server, client, _) = Join(new() { IsLegacy = true });
         client.Friends.Add("ann");
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         server.Denied = ["cat"];
         client.Friends.Add("cat");
         client.Friends.Remove("cat");
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         server.Denied = [];
         client.Friends.Add("cat");
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         Assert.Equal(["ann", "cat"], Assert.Single(server.Connections).WatchedKeys);
     }
@@ -206,7 +206,7 @@ public sealed class ClientRecoveryTests
         _ = room.UpdateAsync(new { n = 2 });
         room.Said += message => received.Add(message.Name);
         _ = room.SendAsync("hello");
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         Assert.Equal(["hello"], received);
     }
@@ -221,7 +221,7 @@ public sealed class ClientRecoveryTests
         _ = room.LeaveAsync();
         Assert.Empty(events);
 
-        server.Time.Advance(0);
+        server.Time.Advance(seconds: 0);
         Assert.Equal([(Ended, Environment.CurrentManagedThreadId)], events);
     }
 
@@ -239,7 +239,7 @@ public sealed class ClientRecoveryTests
         if (isClosedBeforeNotice)
             server.DropConnection();
         connection.DeliverClosingNotice(PresenceErrorCodes.Replaced);
-        server.Time.Advance(600);
+        server.Time.Advance(seconds: 600);
 
         Assert.Empty(server.Connections);
         Assert.Equal((PresenceConnectionStatus.Stopped, Failed, Failed), (client.Status, room.Status, counts.Status));
@@ -249,7 +249,7 @@ public sealed class ClientRecoveryTests
 
         client.Start();
         _ = room.JoinAsync("me");
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         Assert.Equal((Active, Active, 1), (room.Status, counts.Status, counts.Counts["lobby"].Keys));
     }
 
@@ -259,7 +259,7 @@ public sealed class ClientRecoveryTests
         var room = new PresenceRoom(client, "lobby");
         client.Start();
         _ = room.JoinAsync("me", new { n = 1 });
-        server.Time.Advance(5);
+        server.Time.Advance(seconds: 5);
         Assert.Equal(Active, room.Status);
         server.Calls.Clear();
         return (server, client, room);

@@ -6,14 +6,16 @@ namespace PresenceTracker.Tests.Clients;
 /// <summary>A gateway session on a node. The test plays the client.</summary>
 public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscriber-queue = 4")
 {
+    private const int SessionId = 7;
+
     private static readonly Owner Backend = Owner.Lease(TimeSpan.FromHours(1));
 
     [Fact]
     public async Task A_client_that_does_not_acknowledge_gets_one_window_and_later_catches_up()
     {
         var (session, client) = StartSession();
-        session.Tell(new ClientMessage.Follow(7, 1, Room));
-        var messages = await ReceiveAsync(client, 1);
+        session.Tell(new ClientMessage.Follow(SessionId, 1, Room));
+        var messages = await ReceiveAsync(client, atLeast: 1);
         Assert.Equal(NewsKind.EndOfState, Assert.Single(messages).Kind);
 
         const int changes = 200;
@@ -23,16 +25,16 @@ public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscr
 
             // Fills the window one change at a time, because changes are merged if the session falls behind.
             if (messages.Count < (int)ClientSessionActor.Window)
-                messages.AddRange(await ReceiveAsync(client, 1));
+                messages.AddRange(await ReceiveAsync(client, atLeast: 1));
         }
 
         // A new subscription starts only after all earlier changes have been offered to the session.
         await using var barrier = await Tracker.SubscribeAsync(Room);
-        session.Tell(new ClientMessage.Heard(7, ClientSessionActor.Window));
+        session.Tell(new ClientMessage.Heard(SessionId, ClientSessionActor.Window));
         var view = TopicView.Empty(Room);
         while (view.MetaCount < changes)
         {
-            messages.AddRange(await ReceiveAsync(client, 1));
+            messages.AddRange(await ReceiveAsync(client, atLeast: 1));
             view = messages.Aggregate(TopicView.Empty(Room), (seen, message) => seen.After(message.Events)!);
         }
 
@@ -46,8 +48,8 @@ public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscr
         var (session, client) = StartSession();
         var watcher = CreateTestProbe();
         watcher.Watch(session);
-        session.Tell(new ClientMessage.Heard(7, 0));
-        Assert.Empty(Assert.Single(await ReceiveAsync(client, 1)).Events);
+        session.Tell(new ClientMessage.Heard(SessionId, 0));
+        Assert.Empty(Assert.Single(await ReceiveAsync(client, atLeast: 1)).Events);
 
         await session.Ask<ActorIdentity>(new Identify(null)).InTime();
         await AdvanceAsync(TimeSpan.FromSeconds(11));
@@ -60,14 +62,14 @@ public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscr
         var (session, client) = StartSession();
         for (var id = 1; id <= ClientSessionActor.SubscriptionsMax + 1; id++)
         {
-            session.Tell(new ClientMessage.Follow(7, (ulong)id, $"room:{id}"));
+            session.Tell(new ClientMessage.Follow(SessionId, (ulong)id, $"room:{id}"));
         }
 
         List<ClientMessage.News> messages = [];
         while (messages.Count <= ClientSessionActor.SubscriptionsMax)
         {
-            messages.AddRange(await ReceiveAsync(client, 1));
-            session.Tell(new ClientMessage.Heard(7, messages[^1].Number));
+            messages.AddRange(await ReceiveAsync(client, atLeast: 1));
+            session.Tell(new ClientMessage.Heard(SessionId, messages[^1].Number));
         }
 
         var refused = Assert.Single(messages, message => message.Refusal is not null);
@@ -80,7 +82,7 @@ public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscr
     private (IActorRef Session, Recorder Client) StartSession()
     {
         var client = new Recorder(Sys, "client");
-        return (Sys.ActorOf(Props.Create(() => new ClientSessionActor(Tracker, client, 7))), client);
+        return (Sys.ActorOf(Props.Create(() => new ClientSessionActor(Tracker, client, SessionId))), client);
     }
 
     private static async Task<List<ClientMessage.News>> ReceiveAsync(Recorder client, int atLeast)

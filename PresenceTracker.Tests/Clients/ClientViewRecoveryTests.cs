@@ -14,17 +14,17 @@ public sealed class ClientViewRecoveryTests
     {
         var (server, client) = Connect(new());
         using var page = client.WatchPage("lobby", offset: 0, limit: 1);
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         server.Calls.Clear();
 
         for (var scrollEvent = 0; scrollEvent < 300; scrollEvent++)
         {
             page.SetRange(scrollEvent % 3, limit: 1);
-            server.Time.Advance(0.01);
+            server.Time.Advance(seconds: 0.01);
             Assert.Equal(Users[page.Offset], Assert.Single(page.Users).Key);
         }
 
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         Assert.Equal((2, Active), (page.Offset, page.Status));
         Assert.InRange(server.Calls.Count, 10, 31);
     }
@@ -37,13 +37,13 @@ public sealed class ClientViewRecoveryTests
         server.SetPresence("lobby", "device", keys[^1]);
 
         var rows = keys.ConvertAll(key => client.WatchKeys("lobby", [key]));
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         Assert.Equal([keys[^1]], rows.SelectMany(row => row.Users.Keys));
         Assert.All(rows, row => Assert.Equal(Active, row.Status));
         Assert.Equal(3, server.Connections[0].Views.Count);
         rows.ForEach(row => row.Dispose());
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         Assert.Empty(server.Connections[0].Views);
     }
 
@@ -53,14 +53,14 @@ public sealed class ClientViewRecoveryTests
         var (server, client) = Connect(new());
         using var changed = client.WatchKeys("lobby", ["ann", "eve"]);
         using var other = client.WatchKeys("lobby", ["bob"]);
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         server.Errors.Enqueue(PresenceErrorCodes.TooLarge);
         changed.SetKeys(["ann", "cat", "eve"]);
         var waiting = changed.WaitUntilActiveAsync();
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         server.SetPresence("lobby", "device", "eve");
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         Assert.Same(changed.Error, await Assert.ThrowsAsync<HubException>(() => waiting));
         Assert.Equal((Failed, Active), (changed.Status, other.Status));
@@ -74,18 +74,18 @@ public sealed class ClientViewRecoveryTests
     {
         var (server, client) = Connect(new());
         using var page = client.WatchPage("lobby", offset: 0, limit: 2);
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
 
         server.Denied = ["lobby"];
         if (isDeniedDuringReconnect)
             server.DropConnection();
         Assert.Equal(2, page.Users.Length);
         await server.ReauthorizeAsync();
-        server.Time.Advance(5);
+        server.Time.Advance(seconds: 5);
         Assert.Equal((Retrying, 0, 0), (page.Status, page.Users.Length, page.Total));
 
         server.Denied = [];
-        server.Time.Advance(11);
+        server.Time.Advance(seconds: 11);
         Assert.Equal((Active, 2, 4), (page.Status, page.Users.Length, page.Total));
     }
 
@@ -94,13 +94,13 @@ public sealed class ClientViewRecoveryTests
     {
         var (server, client) = Connect(new() { IsLegacy = true });
         using var counts = client.WatchCounts(["lobby"]);
-        server.Time.Advance(60);
+        server.Time.Advance(seconds: 60);
         Assert.Equal((Failed, false), (counts.Status, counts.IsLoading));
         Assert.Contains("does not support views", counts.Error?.Message, StringComparison.Ordinal);
 
         server.IsLegacy = false;
         server.DropConnection();
-        server.Time.Advance(2);
+        server.Time.Advance(seconds: 2);
 
         Assert.Equal(new RoomCount(Keys: 4, Metas: 4), counts.Counts["lobby"]);
     }
@@ -111,12 +111,12 @@ public sealed class ClientViewRecoveryTests
         var (server, client) = Connect(new());
         using var friends = client.WatchKeys("lobby", ["ann"]);
         Assert.True(friends.IsLoading);
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         List<int> threads = [];
 
         friends.Changed += () => threads.Add(Environment.CurrentManagedThreadId);
         Assert.Empty(threads);
-        server.Time.Advance(0);
+        server.Time.Advance(seconds: 0);
 
         Assert.Equal([Environment.CurrentManagedThreadId], threads);
     }
@@ -152,7 +152,7 @@ public sealed class ClientViewRecoveryTests
             server.SetPresence("lobby", owner: user, user);
         var client = server.CreateClient();
         client.Start();
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         server.Calls.Clear();
         return (server, client);
     }

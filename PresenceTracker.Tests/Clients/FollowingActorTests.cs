@@ -12,8 +12,8 @@ public sealed class FollowingActorTests : VirtualTimeTest
     private readonly IActorRef _following;
     private ulong _session;
     private ulong _subscriptionId;
-    private ulong _lastNumber;
-    private ulong _lastDot;
+    private ulong _lastSequenceNumber;
+    private ulong _lastPresenceNumber;
 
     public FollowingActorTests()
     {
@@ -43,7 +43,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
     public async Task A_gap_or_an_inconsistent_change_starts_a_new_session_and_yields_one_diff()
     {
         await using var subscription = await FollowAsync(NewPresence("alice"));
-        _lastNumber++;
+        _lastSequenceNumber++;
         Tell(NewsKind.Change, PresenceEvent.Joined(NewPresence("bob")));
 
         await ExpectNewSessionAsync();
@@ -124,14 +124,14 @@ public sealed class FollowingActorTests : VirtualTimeTest
 
         // The queue overflows only if nothing is read until the actor has handled all changes.
         await SettleAsync(_following);
-        var fold = new Cluster.Processes.TopicFold(slow.Snapshot);
-        while (fold.Presences < 9)
+        var checker = new Cluster.Processes.TopicDiffChecker(slow.Snapshot);
+        while (checker.Presences < 9)
         {
-            fold.Apply(await slow.NextAsync());
+            checker.Apply(await slow.NextAsync());
         }
 
-        Assert.Empty(fold.Errors);
-        Assert.InRange(fold.Diffs, 5, 6);
+        Assert.Empty(checker.Errors);
+        Assert.InRange(checker.Diffs, 5, 6);
         await slow.DisposeAsync();
         Assert.Equal(new ClientMessage.Unfollow(_session, _subscriptionId), Assert.Single(await TakeSentAsync<ClientMessage.Unfollow>()));
     }
@@ -142,7 +142,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
         var subscribing = SubscribeAsync();
         await ExpectNewSessionAsync();
         _following.Tell(
-            new ClientEnvelope(new ClientMessage.News(_session, ++_lastNumber, _subscriptionId, NewsKind.Change, [], "too many"))
+            new ClientEnvelope(new ClientMessage.News(_session, ++_lastSequenceNumber, _subscriptionId, NewsKind.Change, [], "too many"))
         );
 
         Assert.Equal("too many", (await Assert.ThrowsAsync<RefusedByClusterException>(() => subscribing.InTime())).Reason);
@@ -173,11 +173,11 @@ public sealed class FollowingActorTests : VirtualTimeTest
         var follow = Assert.Single(await TakeSentAsync<ClientMessage.Follow>());
         Assert.Equal(Room, follow.Topic);
         Assert.NotEqual(_session, follow.Session);
-        (_session, _subscriptionId, _lastNumber) = (follow.Session, follow.SubscriptionId, 0);
+        (_session, _subscriptionId, _lastSequenceNumber) = (follow.Session, follow.SubscriptionId, 0);
     }
 
     private void Tell(NewsKind kind, params ImmutableArray<PresenceEvent> events) =>
-        _following.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_lastNumber, _subscriptionId, kind, events)));
+        _following.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_lastSequenceNumber, _subscriptionId, kind, events)));
 
     private async Task<List<TMessage>> TakeSentAsync<TMessage>()
     {
@@ -189,9 +189,9 @@ public sealed class FollowingActorTests : VirtualTimeTest
     private Presence NewPresence(string key) =>
         new(
             new ReplicaId(new NodeId("127.0.0.1:1", new Incarnation(1, 1)), 0, 0),
-            ++_lastDot,
+            ++_lastPresenceNumber,
             new PresenceId(Room, key, "lease:http"),
-            $"ref-{_lastDot}",
+            $"ref-{_lastPresenceNumber}",
             Meta.Empty,
             TimeSpan.Zero
         );

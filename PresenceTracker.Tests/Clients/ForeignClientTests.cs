@@ -29,7 +29,7 @@ public sealed class ForeignClientTests(ITestOutputHelper output)
 
     private async Task RunScriptAsync(string program, params string[] arguments)
     {
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         await using var cluster = await HostCluster.StartAsync(2);
         try
         {
@@ -45,7 +45,7 @@ public sealed class ForeignClientTests(ITestOutputHelper output)
     {
         await using var client = new ConsoleProcess(
             "node",
-            [Path.Combine(ForeignClients.Folder, program), .. cluster.Hosts.Select(host => host.Origin), .. arguments]
+            [Path.Combine(ThirdPartyClients.Folder, program), .. cluster.Hosts.Select(host => host.Origin), .. arguments]
         );
         while (await client.PrintsAsync("^(?:RESTART (\\d)|passed)$", WaitTimeout) is { Groups: [_, { Success: true } number] })
         {

@@ -28,7 +28,7 @@ internal static class JavaScriptClient
 }
 
 /// <summary>Third-party clients from npm, installed in this folder by the first test that needs them.</summary>
-internal static class ForeignClients
+internal static class ThirdPartyClients
 {
     private static readonly Lazy<Task> Installed = new(InstallAsync);
 

@@ -58,16 +58,18 @@ public sealed class ReceptionistRoleTests
     public async Task Another_actor_system_logs_the_missing_setting(string line, int count)
     {
         using var system = ActorSystem.Create("mine", ConfigurationFactory.ParseString($"{InCluster}\n{line}"));
-        var told = new ConcurrentQueue<string>();
-        var ear = system.ActorOf(dsl => dsl.Receive<Warning>((warning, _) => told.Enqueue($"{warning.Message}")));
-        system.EventStream.Subscribe(ear, typeof(Warning));
+        var warnings = new ConcurrentQueue<string>();
+        var listener = system.ActorOf(dsl => dsl.Receive<Warning>((warning, _) => warnings.Enqueue($"{warning.Message}")));
+        system.EventStream.Subscribe(listener, typeof(Warning));
 
         _ = PresenceTrackerExtension.For(system);
 
-        await ear.GracefulStop(Expect.WaitTimeout);
+        await listener.GracefulStop(Expect.WaitTimeout);
         Assert.Equal(
             count,
-            told.Count(said => said.EndsWith($"Add this line to the HOCON of the actor system: {Key} = \"chat\"", StringComparison.Ordinal))
+            warnings.Count(text =>
+                text.EndsWith($"Add this line to the HOCON of the actor system: {Key} = \"chat\"", StringComparison.Ordinal)
+            )
         );
         Assert.Equal(count == 0 ? "chat" : "", RoleIn(system));
     }

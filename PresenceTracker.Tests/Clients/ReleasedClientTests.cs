@@ -31,13 +31,13 @@ public sealed class ReleasedClientTests : IAsyncLifetime
     [NodeFact]
     public async Task Released_JavaScript_clients_join_rejoin_and_classify_refusals()
     {
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         foreach (var release in Releases.All)
         {
             var printed = await ConsoleProcess.ExecuteAsync(
                 Expect.WaitTimeout,
                 "node",
-                Path.Combine(ForeignClients.Folder, "released-client.mjs"),
+                Path.Combine(ThirdPartyClients.Folder, "released-client.mjs"),
                 Path.Combine(_folder.FullName, release),
                 release,
                 _app.Hub.ToString()
@@ -68,7 +68,7 @@ public sealed class ReleasedClientTests : IAsyncLifetime
 
         // How 0.2.0 and 0.3.0 decide whether to reconnect for a new token. 0.1.0 never does.
         if (release != "0.1.0")
-            Assert.Equal([true, false, false], new[] { forbidden, banned, tooLarge }.Select(MayHelp));
+            Assert.Equal([true, false, false], new[] { forbidden, banned, tooLarge }.Select(WouldRequestNewToken));
 
         await connection.StopAsync();
         await ((Task)room.UpdateAsync((object)new { n = 2 })).InTime();
@@ -80,7 +80,7 @@ public sealed class ReleasedClientTests : IAsyncLifetime
         Task<HubException> RefusalAsync(string topic, string key, object? meta) =>
             Assert.ThrowsAsync<HubException>(() => ((Task)((dynamic)New("PresenceRoom", client, topic)).JoinAsync(key, meta)).InTime());
 
-        bool MayHelp(HubException refused)
+        bool WouldRequestNewToken(HubException refused)
         {
             var signIns = New("SignIns");
             return (bool)signIns.GetType().GetMethod("MayHelp")!.Invoke(signIns, [refused, CancellationToken.None])!;

@@ -17,7 +17,7 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         await victim.AskAsync(it => it.TrackFromOutside(contacts, Topic, "victim", TimeSpan.FromSeconds(2)));
         await client.TrackOrUpdateAsync(Topic, "client", new { from = "outside" }).InTime();
         await using var subscription = await client.SubscribeAsync(Topic).InTime();
-        var fold = new TopicFold(subscription.Snapshot);
+        var checker = new TopicDiffChecker(subscription.Snapshot);
 
         await victim.KillAsync();
         var killed = Stopwatch.GetTimestamp();
@@ -67,14 +67,14 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
         );
         Assert.Equal(["client", "later"], (await client.ListAsync(Topic).InTime()).Keys);
         Assert.Equal(new TopicCount(2, 2), await client.CountAsync(Topic).InTime());
-        Assert.Empty(fold.Errors);
+        Assert.Empty(checker.Errors);
 
         async Task UntilAsync(Func<TopicDiff, bool> condition)
         {
             using var timeout = new CancellationTokenSource(Expect.WaitTimeout);
             await foreach (var diff in subscription.Diffs(timeout.Token))
             {
-                fold.Apply(diff);
+                checker.Apply(diff);
                 if (condition(diff))
                 {
                     return;

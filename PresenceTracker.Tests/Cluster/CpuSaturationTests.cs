@@ -21,12 +21,12 @@ public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesT
             "each node to list all",
             () => string.Join(", ", Nodes.Select(node => node.Tracker.Count(Topic)))
         );
-        var folds = await Task.WhenAll(Nodes.Select(node => FoldedTopic.SubscribeAsync(node.Tracker, Topic)));
+        var subscriptions = await Task.WhenAll(Nodes.Select(node => CheckedSubscription.SubscribeAsync(node.Tracker, Topic)));
         var used = Environment.CpuUsage.TotalTime;
         var began = Stopwatch.GetTimestamp();
 
         // Use a dedicated thread, because the nodes need the thread pool to receive messages.
-        var (samples, suspected) = await Task.Factory.StartNew(BurnAndWatch, TaskCreationOptions.LongRunning);
+        var (samples, suspected) = await Task.Factory.StartNew(SaturateCpuAndSample, TaskCreationOptions.LongRunning);
         var cores = (Environment.CpuUsage.TotalTime - used) / Stopwatch.GetElapsedTime(began);
 
         Figures.Print(
@@ -35,18 +35,18 @@ public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesT
                 + $"{suspected} of {samples} samples saw a suspect"
         );
         Assert.True(samples > 0);
-        foreach (var (node, fold) in Nodes.Zip(folds))
+        foreach (var (node, subscription) in Nodes.Zip(subscriptions))
         {
             // If a node had been marked down even briefly, subscribers would have seen its presence leave.
-            Assert.DoesNotContain(fold.Events, seen => seen.Kind == "Left");
+            Assert.DoesNotContain(subscription.Events, seen => seen.Kind == "Left");
             Assert.Equal(Count, node.Tracker.Count(Topic).Keys);
-            await fold.DisposeAsync();
+            await subscription.DisposeAsync();
         }
     }
 
     /// <summary>Runs two spinning threads per core, at normal priority.</summary>
     /// <returns>The number of samples, and how many of them found a suspected node.</returns>
-    private (int Samples, int Suspected) BurnAndWatch()
+    private (int Samples, int Suspected) SaturateCpuAndSample()
     {
         using var stop = new ManualResetEventSlim();
         var burning = Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(_ => new Thread(() => Burn(stop))).ToList();

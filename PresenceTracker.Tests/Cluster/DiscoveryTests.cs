@@ -54,7 +54,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
                 .ToList();
             _nodes.AddRange(await Task.WhenAll(starts).InTime());
             var listening = Stopwatch.GetTimestamp();
-            await OneClusterAsync(JoinTimeout);
+            await WaitForOneClusterAsync(JoinTimeout);
             took.Add(Stopwatch.GetElapsedTime(listening));
             await Task.WhenAll(_nodes.Select(node => node.Tracker.Ready)).InTime();
             await StopAsync();
@@ -83,10 +83,10 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         {
             _nodes.Add(Start(port, settings));
             await _nodes[^1].Tracker.TrackAsync(Room, $"user-{port}", Owner.Connection("c1")).InTime();
-            await OneClusterAsync(JoinTimeout);
+            await WaitForOneClusterAsync(JoinTimeout);
         }
 
-        await SameListAsync(ports.Length);
+        await WaitForPresenceCountAsync(ports.Length);
     }
 
     [Fact]
@@ -103,8 +103,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         // Give the left cluster the address of one node of the right cluster.
         await File.AppendAllTextAsync(PathOf("left"), $"\n{Address(ports[3])}");
 
-        await OneClusterAsync(JoinTimeout);
-        await SameListAsync(ports.Length);
+        await WaitForOneClusterAsync(JoinTimeout);
+        await WaitForPresenceCountAsync(ports.Length);
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         await File.WriteAllTextAsync(PathOf("file"), $"{Address(ports[1])}");
         _nodes.Add(Start(ports[1], settings));
 
-        await OneClusterAsync(JoinTimeout);
+        await WaitForOneClusterAsync(JoinTimeout);
     }
 
     private static int[] Ports(int count) => [.. Enumerable.Range(0, count).Select(_ => FreePorts.Take())];
@@ -167,7 +167,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 
     private string PathOf(string name) => Path.Combine(_folder.FullName, name);
 
-    private async Task OneClusterAsync(TimeSpan timeout) =>
+    private async Task WaitForOneClusterAsync(TimeSpan timeout) =>
         await Eventually.HoldsAsync($"{_nodes.Count} nodes up everywhere", timeout, () =>
             Task.FromResult(
                 _nodes.All(node => node.Tracker.Nodes.Count(seen => seen.State == NodeState.Up) == _nodes.Count)
@@ -176,7 +176,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
             )
         );
 
-    private async Task SameListAsync(int count) =>
+    private async Task WaitForPresenceCountAsync(int count) =>
         await Eventually.HoldsAsync($"{count} presences everywhere", Expect.WaitTimeout, () =>
             Task.FromResult(
                 _nodes.All(node => node.Tracker.List(Room).Count() == count)

@@ -14,7 +14,11 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
     public async Task Every_node_lists_the_expected_users_after_each_day_of_the_trace()
     {
         Tracker[] nodes = [.. Nodes.Select(node => node.Tracker)];
-        var folds = await Task.WhenAll(from node in nodes from room in Rooms2014.Rooms select FoldedTopic.SubscribeAsync(node, room));
+        var subscriptions = await Task.WhenAll(
+            from node in nodes
+            from room in Rooms2014.Rooms
+            select CheckedSubscription.SubscribeAsync(node, room)
+        );
         var expected = new ExpectedRooms();
         var began = Stopwatch.GetTimestamp();
         var (events, days, convergenceTime) = (0, 0, TimeSpan.Zero);
@@ -28,7 +32,11 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
             days++;
             day.ForEach(expected.Apply);
             AssertLists(nodes, expected, day[0].Day);
-            Assert.Empty((await Task.WhenAll(folds.Select(fold => fold.ErrorsAsync(WaitTimeout)))).SelectMany(errors => errors));
+            Assert.Empty(
+                (await Task.WhenAll(subscriptions.Select(subscription => subscription.ErrorsAsync(WaitTimeout)))).SelectMany(errors =>
+                    errors
+                )
+            );
         }
 
         var took = Stopwatch.GetElapsedTime(began);
@@ -40,7 +48,7 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
         );
         Assert.Equal((171_169, 365), (events, days));
         Assert.Equal([39, 366, 219, 48, 334, 39, 41], Rooms2014.Rooms.Select(room => A.Count(room).Keys));
-        await Task.WhenAll(folds.Select(fold => fold.DisposeAsync().AsTask()));
+        await Task.WhenAll(subscriptions.Select(subscription => subscription.DisposeAsync().AsTask()));
     }
 
     /// <summary>Applies a day's events. Each user always uses the same node, which keeps their events in order.</summary>

@@ -34,12 +34,12 @@ public sealed class ManualScriptTests : IDisposable
     public async Task JavaScript_examples_run_and_print_the_documented_output()
     {
         await JavaScriptClient.BuiltAsync();
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         Link("@microsoft", JavaScriptClient.Folder, "node_modules", "@microsoft");
         Link("presence-tracker-client", JavaScriptClient.Folder);
         foreach (var package in new[] { "phoenix", "@supabase", "ws" })
         {
-            Link(package, ForeignClients.Folder, "node_modules", package);
+            Link(package, ThirdPartyClients.Folder, "node_modules", package);
         }
 
         _folder.Write("browser.mjs", BrowserShims);

@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Host;
 public sealed class BigRoomTests(ITestOutputHelper output)
 {
     private const int Megabyte = 1024 * 1024;
-    private const int GrownMegabytesMax = 60;
+    private const int WorkingSetGrowthMegabytesMax = 60;
 
     // Heap growth that is allowed after the room has emptied: first-use caches, grown hash tables and the change log. Leaking 2,000
     // connections would take several times as much.
@@ -66,7 +66,7 @@ public sealed class BigRoomTests(ITestOutputHelper output)
                 + $"{feeds.Lagged} connections fell behind; the Host was busy for {cpuTime.TotalSeconds:F1} s, and had "
                 + $"{memory / Megabyte} MB and {grown} MB more at the end"
         );
-        Assert.True(grown <= GrownMegabytesMax, $"{grown} MB more");
+        Assert.True(grown <= WorkingSetGrowthMegabytesMax, $"{grown} MB more");
         Assert.InRange(subscriptionQueue, 0, QueueDiffsMax - 1);
 
         // Each client has at most one call in flight.

@@ -13,7 +13,7 @@ public sealed class ConnectionLimitTests
         await using var cluster = await HostCluster.StartAsync(2, "--hub-connections-per-key-max", "1");
         var (a, b) = (cluster.Hosts[0], cluster.Hosts[1]);
         await using var tab = await HubTab.OpenAsync(a.Url, Room, "ann");
-        await HostCluster.ListAsync([b], Room, "ann");
+        await HostCluster.WaitForKeysAsync([b], Room, "ann");
         await Assert.ThrowsAsync<HubException>(() => HubTab.OpenAsync(b.Url, Room, "ann"));
 
         await a.KillAsync();
@@ -26,7 +26,7 @@ public sealed class ConnectionLimitTests
     [NodeFact]
     public async Task Replaced_JavaScript_Phoenix_and_Supabase_clients_do_not_log_in_again()
     {
-        await Task.WhenAll(ForeignClients.InstalledAsync(), JavaScriptClient.BuiltAsync());
+        await Task.WhenAll(ThirdPartyClients.InstalledAsync(), JavaScriptClient.BuiltAsync());
         await using var cluster = await HostCluster.StartAsync(
             2,
             "--hub-connections-per-key-max",
@@ -37,7 +37,7 @@ public sealed class ConnectionLimitTests
 
         var printed = await ConsoleProcess.ExecuteAsync(
             "node",
-            [Path.Combine(ForeignClients.Folder, "one-session.mjs"), .. cluster.Hosts.Select(host => host.Origin)]
+            [Path.Combine(ThirdPartyClients.Folder, "one-session.mjs"), .. cluster.Hosts.Select(host => host.Origin)]
         );
 
         Assert.Contains("passed", printed, StringComparison.Ordinal);
@@ -55,12 +55,12 @@ public sealed class ConnectionLimitTests
         var owner = Owner.Connection("device");
         using var old = a.Tracker.LogIn("ann", owner);
         await a.Tracker.TrackAsync("lobby", "ann", owner);
-        await HostCluster.ListAsync(cluster.Hosts, "lobby", "ann");
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, "lobby", "ann");
 
         using var newer = b.Tracker.LogIn("ann", owner);
         await b.Tracker.TrackAsync("match", "ann", owner);
 
         await old.Replaced.InTime();
-        await HostCluster.ListAsync(cluster.Hosts, "match", "ann");
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, "match", "ann");
     }
 }

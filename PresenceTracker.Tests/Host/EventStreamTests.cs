@@ -13,7 +13,7 @@ public sealed class EventStreamTests(SharedHost shared)
     {
         await _node.PutAsync(_topic, "alice", """{"n":0}""");
         await using var events = await _node.WatchAsync(_topic);
-        var folded = PresenceFold.Of(await events.NextAsync("presence_state"));
+        var clientList = ClientPresenceList.Of(await events.NextAsync("presence_state"));
 
         await _node.PutAsync(_topic, "alice", """{"n":1}""");
         await _node.PutAsync(_topic, "alice", query: "?owner=desk");
@@ -22,11 +22,11 @@ public sealed class EventStreamTests(SharedHost shared)
 
         for (var i = 0; i < 4; i++)
         {
-            folded.Apply(await events.NextAsync("presence_diff"));
+            clientList.Apply(await events.NextAsync("presence_diff"));
         }
 
-        Assert.Equal(PresenceFold.RefsOf((await _node.GetAsync(HostNode.PathOf(_topic, "presences"))).AsObject()), folded.Refs);
-        Assert.Equal(2, folded.Refs.Count);
+        Assert.Equal(ClientPresenceList.RefsOf((await _node.GetAsync(HostNode.PathOf(_topic, "presences"))).AsObject()), clientList.Refs);
+        Assert.Equal(2, clientList.Refs.Count);
     }
 
     [Fact]

@@ -47,7 +47,7 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
             await Task.WhenAll(hosts.Select(WaitUntilListeningAsync));
 
             var listening = Stopwatch.GetTimestamp();
-            await HostCluster.UpAsync(hosts, Deadline);
+            await HostCluster.WaitUntilAllUpAsync(hosts, Deadline);
             var took = Stopwatch.GetElapsedTime(listening);
             await Task.WhenAll(hosts.Select(host => host.ReadyAsync()));
             Assert.All(hosts, host => Assert.DoesNotContain("secret", host.Log, StringComparison.Ordinal));

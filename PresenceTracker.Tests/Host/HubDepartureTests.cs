@@ -27,7 +27,7 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
         );
         var (a, b, c) = await hosts.ReadyAsync();
         var tabs = await OpenAsync(Keys, _ => a);
-        await HostCluster.CountAsync([a, b, c], _room, UserCount, WaitTimeout);
+        await HostCluster.WaitForCountAsync([a, b, c], _room, UserCount, WaitTimeout);
         await using var atB = await KeyWitness.OpenAsync(b, _room, Keys, Marker);
         await using var atC = await KeyWitness.OpenAsync(c, _room, Keys, Marker);
 
@@ -45,7 +45,7 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
         var detected = Stopwatch.GetElapsedTime(killed);
         tabs = [.. tabs, .. await OpenAsync(backWithinGrace, n => n % 2 == 0 ? b : c)];
         var late = Stopwatch.GetElapsedTime(killed) - detected;
-        await HostCluster.CountAsync([b, c], _room, UserCount - neverBack.Length, WaitTimeout);
+        await HostCluster.WaitForCountAsync([b, c], _room, UserCount - neverBack.Length, WaitTimeout);
         var gone = Stopwatch.GetElapsedTime(killed);
 
         Figures.Print(
@@ -77,13 +77,13 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
         await hosts.ReadyAsync();
         var cluster = hosts.Cluster;
         Uri[] urls = [.. cluster.Hosts.Select(host => host.Url)];
-        var users = new RovingTab[UserCount];
+        var users = new ReconnectingTab[UserCount];
 
         // The clients of a stopping Host split evenly between the other two.
         await Crowd.EachAsync(UserCount, async n =>
-            users[n] = await RovingTab.OpenAsync(urls, n % urls.Length, step: 1 + (n / urls.Length % 2), _room, Keys[n])
+            users[n] = await ReconnectingTab.OpenAsync(urls, n % urls.Length, step: 1 + (n / urls.Length % 2), _room, Keys[n])
         );
-        await HostCluster.CountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
+        await HostCluster.WaitForCountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
         for (var index = 0; index < urls.Length; index++)
         {
             var marker = $"last {index}";
@@ -106,7 +106,7 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
             await cluster.RestartAsync(cluster.Hosts[index]);
             await cluster.ReadyAsync();
             var restarted = Stopwatch.GetElapsedTime(began);
-            await HostCluster.CountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
+            await HostCluster.WaitForCountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
             await cluster.Hosts[index].PutAsync(_room, marker, lease: "10m");
             foreach (var witness in witnesses)
             {
@@ -117,7 +117,7 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
             }
 
             await cluster.Hosts[index].DeleteAsync(_room, marker);
-            await HostCluster.CountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
+            await HostCluster.WaitForCountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
             Figures.Print(
                 output,
                 $"SIGTERM of Host {index + 1} of 3, {connections} of {UserCount} hub connections on it: all were back elsewhere after "

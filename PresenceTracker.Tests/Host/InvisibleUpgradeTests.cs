@@ -22,20 +22,20 @@ public sealed class InvisibleUpgradeTests
         var older = cluster.Add(release.Program);
         await cluster.ReadyAsync();
         await older.PutAsync(Room, "cat", "10m");
-        await HostCluster.ListAsync(cluster.Hosts, Room, "bob", "cat");
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, "bob", "cat");
 
         // The older Host holds cat's lease. It cannot make that invisible, so it must give it up.
         await current.DeleteAsync(Room, "ann");
         await PutInvisibleAsync(current, Room, "bob");
         await PutInvisibleAsync(current, Room, "cat");
-        await HostCluster.ListAsync(cluster.Hosts, Room);
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room);
 
         Assert.Equal("""{"topics":[]}""", await older.Http.GetStringAsync("/api/topics"));
         var unknownUser = await older.Http.GetStringAsync("/api/keys/zoe");
         Assert.Equal(unknownUser.Replace("zoe", "ann"), await older.Http.GetStringAsync("/api/keys/ann"));
         await current.DeleteAsync(Room, "cat");
         await current.PutAsync(Room, "bob", "10m");
-        await HostCluster.ListAsync(cluster.Hosts, Room, "bob");
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, "bob");
     }
 
     private static async Task PutInvisibleAsync(HostProcess host, string topic, string key)

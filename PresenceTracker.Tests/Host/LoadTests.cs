@@ -20,10 +20,10 @@ public sealed class LoadTests(ITestOutputHelper output)
     private const int FloodChanges = 12_000;
     private const int QueueDiffsMax = 1_024;
     private const int ShortQueueDiffsMax = 64;
-    private const int GrownMegabytesMax = 60;
+    private const int WorkingSetGrowthMegabytesMax = 60;
 
     // A full short queue holds half a megabyte. The live heap is measured, because the working set depends on GC timing.
-    private const int UsedMegabytesMax = 4;
+    private const int HeapGrowthMegabytesMax = 4;
 
     private static readonly TimeSpan MedianLatencyMax = TimeSpan.FromMilliseconds(100);
 
@@ -96,7 +96,7 @@ public sealed class LoadTests(ITestOutputHelper output)
                 + $"of {FloodChanges}, and {grown} MB more"
         );
         Assert.True(Median(during) <= MedianLatencyMax, $"in the flood the median is {Median(during)}");
-        Assert.True(grown <= GrownMegabytesMax, $"{grown} MB more");
+        Assert.True(grown <= WorkingSetGrowthMegabytesMax, $"{grown} MB more");
     }
 
     /// <summary>Uses a short queue, so that it fills after only a few changes.</summary>
@@ -131,7 +131,7 @@ public sealed class LoadTests(ITestOutputHelper output)
         Assert.Equal(1, await host.MetricAsync("presence_subscriptions_lagged_total"));
         Assert.Equal(ShortQueueDiffsMax, await host.MetricAsync("presence_feeds_queued_max"));
         Assert.True(Median(after) <= 2 * Median(baseline), $"a median of {Median(after)}, and before of {Median(baseline)}");
-        Assert.True(grown <= UsedMegabytesMax, $"{grown} MB more");
+        Assert.True(grown <= HeapGrowthMegabytesMax, $"{grown} MB more");
 
         // Each burst ends with one extra change. The changes after the queue overflowed are merged into one diff.
         var published = changes + (changes / Burst) + baseline.Count + after.Count;

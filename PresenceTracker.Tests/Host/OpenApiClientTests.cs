@@ -8,7 +8,7 @@ public sealed class OpenApiClientTests
     [NodeFact]
     public async Task A_TypeScript_client_generated_from_the_OpenAPI_document_compiles_and_runs()
     {
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         await using var node = await HostNode.StartAsync("--api-key", "the-key");
         using var folder = new TestFolder();
         var document = await node.GetAsync("/openapi/v1.json");
@@ -28,7 +28,7 @@ public sealed class OpenApiClientTests
         Assert.Null(document["paths"]!["/health/ready"]!["get"]!["security"]);
     }
 
-    private static string PathOf(string file) => Path.Combine(ForeignClients.Folder, file);
+    private static string PathOf(string file) => Path.Combine(ThirdPartyClients.Folder, file);
 
     private static Task<string> RunAsync(string script, params string[] arguments) =>
         ConsoleProcess.ExecuteAsync("node", [PathOf(script), .. arguments]);

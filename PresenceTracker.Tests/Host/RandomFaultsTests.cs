@@ -57,10 +57,10 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
         }
 
         var end = clock.Elapsed;
-        var judgement = HistoryResult.Of(history, end);
-        violations.AddRange(judgement.Violations.Select(violation => $"{violation}"));
+        var result = HistoryResult.Of(history, end);
+        violations.AddRange(result.Violations.Select(violation => $"{violation}"));
         var acknowledged = history.Writes.Count(write => write.IsAcknowledged);
-        violations.AddRange(CoverageGaps(judgement, acknowledged / (double)Math.Max(1, history.Writes.Count)));
+        violations.AddRange(CoverageGaps(result, acknowledged / (double)Math.Max(1, history.Writes.Count)));
 
         Figures.Print(
             output,
@@ -68,8 +68,8 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
                 + $"({string.Join(", ", history.Disturbances.CountBy(one => one.Kind).Select(kind => $"{kind.Value} {kind.Key}"))}): "
                 + $"{acknowledged} of {history.Writes.Count} writes acknowledged, "
                 + $"{history.Sessions.Sum(session => session.Shown.Count)} joins and {history.Lists.Count} lists checked; "
-                + $"{judgement.Lost.CheckedFraction:P0} of the time checked for lost presences, "
-                + $"and {judgement.Ghosts.CheckedFraction:P0} for ghosts; "
+                + $"{result.Lost.CheckedFraction:P0} of the time checked for lost presences, "
+                + $"and {result.Ghosts.CheckedFraction:P0} for ghosts; "
                 + $"{violations.Count} violations, all equal {convergence?.TotalSeconds:F1} s after the last fault (seed {seed})"
         );
         if (violations.Count > 0)
@@ -87,12 +87,12 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     }
 
     /// <summary>Reports a run in which too little was checked to prove anything.</summary>
-    private static IEnumerable<string> CoverageGaps(HistoryResult judgement, double acknowledged)
+    private static IEnumerable<string> CoverageGaps(HistoryResult result, double acknowledged)
     {
         (string What, double Share)[] shares =
         [
-            ("of the time checked for lost presences", judgement.Lost.CheckedFraction),
-            ("of the time checked for ghosts", judgement.Ghosts.CheckedFraction),
+            ("of the time checked for lost presences", result.Lost.CheckedFraction),
+            ("of the time checked for ghosts", result.Ghosts.CheckedFraction),
             ("of the writes acknowledged", acknowledged),
         ];
         return shares

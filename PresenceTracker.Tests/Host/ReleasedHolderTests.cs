@@ -23,7 +23,7 @@ public sealed class ReleasedHolderTests
         await ghost.JoinAsync(Room, "ghost");
         await using var guest = await SignalRClient.ConnectAsync(current.Hub);
         await guest.JoinAsync(Room, "guest");
-        await HostCluster.ListAsync(cluster.Hosts, Room, "alice", "ben", "ghost", "guest");
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, "alice", "ben", "ghost", "guest");
 
         foreach (var key in new[] { "alice", "ben" })
         {
@@ -31,7 +31,7 @@ public sealed class ReleasedHolderTests
             Assert.Equal("""{"ended":1}""", await ended.Content.ReadAsStringAsync());
         }
 
-        await HostCluster.ListAsync(cluster.Hosts, Room, "ghost", "guest");
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, "ghost", "guest");
         var problem = await Problem.AssertAsync(
             await current.Http.DeleteAsync("/api/presences?key=ghost"),
             HttpStatusCode.ServiceUnavailable

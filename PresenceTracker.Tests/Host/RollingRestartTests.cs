@@ -18,7 +18,7 @@ public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper outp
     public async Task JavaScript_clients_stay_listed_during_a_rolling_restart()
     {
         await JavaScriptClient.BuiltAsync();
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("ours", balancer, UserCount));
     }
 
@@ -26,7 +26,7 @@ public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper outp
     public async Task Phoenix_clients_stay_listed_during_a_rolling_restart()
     {
         await JavaScriptClient.BuiltAsync();
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("phoenix", balancer, UserCount));
     }
 
@@ -35,7 +35,7 @@ public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper outp
         RestartAsync(balancer => DotnetCrowd.OpenAsync(balancer, UserCount));
 
     private Task RestartAsync(Func<Uri, Task<StayingCrowd>> openAsync) =>
-        MachineStalls.RetryAsync(output, StayingCrowd.DisturbingStall, () => RestartOnceAsync(openAsync));
+        MachineStalls.RetryAsync(output, StayingCrowd.StallThatCausesLeaves, () => RestartOnceAsync(openAsync));
 
     private async Task RestartOnceAsync(Func<Uri, Task<StayingCrowd>> openAsync)
     {

@@ -53,7 +53,7 @@ public sealed class SecretRotationTests : IAsyncLifetime
         // The third Host starts with both generations, as in a rolling restart, and joins Hosts that have only the old one.
         HostProcess[] hosts = [Launch("old", previous: null), Launch("old", previous: null), Launch("new", previous: "old")];
         await Task.WhenAll(hosts.Select(host => host.ReadyAsync()));
-        await HostCluster.UpAsync(hosts, WaitTimeout);
+        await HostCluster.WaitUntilAllUpAsync(hosts, WaitTimeout);
         using var end = new CancellationTokenSource();
         var traffic = TrackAsync(hosts, end.Token);
 
@@ -75,7 +75,7 @@ public sealed class SecretRotationTests : IAsyncLifetime
 
         var (newcomer, outdated) = (Launch("new", previous: null), Launch("old", previous: null));
         await newcomer.ReadyAsync();
-        await HostCluster.CountAsync([.. hosts, newcomer], Room, _tracked, WaitTimeout);
+        await HostCluster.WaitForCountAsync([.. hosts, newcomer], Room, _tracked, WaitTimeout);
         await Expect.UntilAsync(() => _events.Select(one => one.Key).Distinct().Count() == _tracked, "a webhook for each join");
         await Expect.UntilAsync(() => outdated.HasExited && outdated.Log.Contains("another value", StringComparison.Ordinal), "a refusal");
         foreach (var host in hosts)

@@ -47,12 +47,12 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         var (a, b, c) = await hosts.ReadyAsync();
         await a.PutAsync(_room, "alice", lease: "10m");
         await b.PutAsync(_room, "bob", lease: "10m");
-        await HostCluster.ListAsync([b, c], _room, "alice", "bob");
+        await HostCluster.WaitForKeysAsync([b, c], _room, "alice", "bob");
         await using var events = await EventStream.OpenAsync(c.Url, _room);
 
         var began = RunningTime.Now;
         await a.KillAsync();
-        await HostCluster.ListAsync([b, c], _room, "bob");
+        await HostCluster.WaitForKeysAsync([b, c], _room, "bob");
 
         var took = RunningTime.Between(began);
         Figures.Print(output, $"kill -9 of a Host: gone elsewhere after {took.TotalSeconds:F1} s");
@@ -63,7 +63,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         await a.PutAsync(_room, "carol");
         await events.JoinedAsync("carol");
         Assert.Equal(["bob", "carol"], events.Refs.Keys);
-        await HostCluster.ListAsync(hosts.Cluster.Hosts, _room, "bob", "carol");
+        await HostCluster.WaitForKeysAsync(hosts.Cluster.Hosts, _room, "bob", "carol");
     }
 
     [Fact]
@@ -76,12 +76,12 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         await using var onB = await EventStream.OpenAsync(b.Url, _room);
         await using var hubOfB = await SignalRClient.ConnectAsync(b.Hub);
         await hubOfB.JoinAndReadStateAsync(hubRoom, "carol");
-        await HostCluster.ListAsync([a, c], _room, "bob");
-        await HostCluster.ListAsync([a, c], hubRoom, "carol");
+        await HostCluster.WaitForKeysAsync([a, c], _room, "bob");
+        await HostCluster.WaitForKeysAsync([a, c], hubRoom, "carol");
 
         var began = RunningTime.Now;
         b.Terminate();
-        await HostCluster.ListAsync([a, c], _room);
+        await HostCluster.WaitForKeysAsync([a, c], _room);
         var gone = RunningTime.Between(began);
         var exitCode = await b.ExitedAsync();
         var ended = RunningTime.Between(began);
@@ -98,7 +98,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         await hubOfB.ClosedAsync();
 
         // The presences of connections stay for the leave grace.
-        await HostCluster.ListAsync([a, c], hubRoom);
+        await HostCluster.WaitForKeysAsync([a, c], hubRoom);
     }
 
     /// <summary>A pause of 2 s causes no leave. Longer pauses may, but all presences return afterwards.</summary>
@@ -107,7 +107,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
     {
         var (a, b, c) = await hosts.ReadyAsync();
         await a.PutAsync(_room, "alice", lease: "10m");
-        await HostCluster.ListAsync([b, c], _room, "alice");
+        await HostCluster.WaitForKeysAsync([b, c], _room, "alice");
         var alice = (await b.ListAsync(_room))["alice"];
         int[] pauses = LongTests.AreOn ? [2, 8, 30] : [2];
         foreach (var seconds in pauses)
@@ -157,7 +157,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         do
         {
             reference = await a.PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}""");
-            await HostCluster.ListAsync(hosts.Cluster.Hosts, _room, "alice");
+            await HostCluster.WaitForKeysAsync(hosts.Cluster.Hosts, _room, "alice");
             await ListsAgreeAsync(hosts.Cluster.Hosts);
             if (attempts == 0)
                 await events.JoinedAsync("alice");

@@ -31,7 +31,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     public Task No_user_leaves_during_a_rolling_upgrade_from_the_first_release_or_a_rollback() => UpgradeAsync(Releases.First);
 
     private Task UpgradeAsync(string version) =>
-        MachineStalls.RetryAsync(output, StayingCrowd.DisturbingStall, () => UpgradeOnceAsync(version));
+        MachineStalls.RetryAsync(output, StayingCrowd.StallThatCausesLeaves, () => UpgradeOnceAsync(version));
 
     private async Task UpgradeOnceAsync(string version)
     {
@@ -49,7 +49,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             for (var replaced = 0; replaced < cluster.Hosts.Count; replaced++)
             {
                 await cluster.ReplaceAsync(cluster.Hosts[replaced], program);
-                await HostCluster.ListAsync(cluster.Hosts, Room);
+                await HostCluster.WaitForKeysAsync(cluster.Hosts, Room);
                 await cluster.Hosts[(replaced + 1) % cluster.Hosts.Count].PutAsync(Room, LeasedKey, Lease);
                 await AssertLeasesWorkAcrossHostsAsync(cluster);
             }
@@ -64,7 +64,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     /// <summary>Each Host creates a lease, which all Hosts must list. The next Host then renews and ends it.</summary>
     private static async Task AssertLeasesWorkAcrossHostsAsync(HostCluster cluster)
     {
-        await HostCluster.ListAsync(cluster.Hosts, Room, LeasedKey);
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, LeasedKey);
         var keys = cluster.Hosts.Select(host => host.NodeAddress).ToArray();
         var next = cluster.Hosts.Skip(1).Append(cluster.Hosts[0]).ToArray();
         string[] refs,
@@ -75,12 +75,12 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         {
             began = RunningTime.Now;
             refs = await Task.WhenAll(cluster.Hosts.Select(host => host.PutAsync(Room, host.NodeAddress, Lease)));
-            await HostCluster.ListAsync(cluster.Hosts, Room, [.. keys, LeasedKey]);
+            await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, [.. keys, LeasedKey]);
             renewed = await Task.WhenAll(next.Zip(keys, (host, key) => host.PutAsync(Room, key, Lease)));
         } while (!refs.SequenceEqual(renewed) && RunningTime.LongestStall(began) >= AnswerWait / 2 && ++attempts < 5);
 
         Assert.Equal(refs, renewed);
         await Task.WhenAll(next.Zip(keys, (host, key) => host.DeleteAsync(Room, key)));
-        await HostCluster.ListAsync(cluster.Hosts, Room, LeasedKey);
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, LeasedKey);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class WebhookBackend : IAsyncDisposable
     public const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 
     private readonly WebApplication _app;
-    private readonly ReceiverFold _fold = new();
+    private readonly ReceiverFold _onlineKeys = new();
     private int _failures;
     private int _failureStatus;
     private int _bytesMax;
@@ -47,8 +47,8 @@ internal sealed class WebhookBackend : IAsyncDisposable
     {
         get
         {
-            lock (_fold)
-                return [.. _fold.Online];
+            lock (_onlineKeys)
+                return [.. _onlineKeys.Online];
         }
     }
 
@@ -107,23 +107,23 @@ internal sealed class WebhookBackend : IAsyncDisposable
 
         foreach (var change in JsonNode.Parse(body)!["data"]!["events"]!.AsArray())
         {
-            Fold(change!);
+            ApplyToOnlineKeys(change!);
             ((string)change!["event"]! == "reset" ? Resets : Events).Enqueue(change.AsObject());
         }
 
         return Results.Ok();
     }
 
-    private void Fold(JsonNode change)
+    private void ApplyToOnlineKeys(JsonNode change)
     {
         var (id, at) = ((string)change["id"]!, change["at"]!.GetValue<DateTimeOffset>().ToUnixTimeMilliseconds());
         var came = change["keyChange"] is { } keyChange ? (string)keyChange! == "came" : (bool?)null;
-        lock (_fold)
+        lock (_onlineKeys)
         {
             if ((string)change["event"]! == "reset")
-                _fold.Reset(id, at);
+                _onlineKeys.Reset(id, at);
             else
-                _fold.Apply(id, ReceiverFold.NameOf((string)change["topic"]!, (string)change["key"]!), came, at);
+                _onlineKeys.Apply(id, ReceiverFold.NameOf((string)change["topic"]!, (string)change["key"]!), came, at);
         }
     }
 }

@@ -19,7 +19,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
     private WebhookBackend _backend = null!;
     private HostCluster _cluster = null!;
     private MovingCrowd _crowd = null!;
-    private RovingModerator _moderator = null!;
+    private RandomModerator _moderator = null!;
 
     private string[] Arguments => [.. _backend.Arguments, "--api-key", ApiKey];
 
@@ -44,8 +44,8 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
             }));
         network.Heal();
 
-        await ConvergesAsync("partition");
-        await SettlesAsync();
+        await WaitForCorrectReceiverAsync("partition");
+        await WaitForIdleSendersAsync();
         Assert.Null(await DifferenceAsync());
         Assert.Equal(resets, backend.Resets.Count);
         Assert.True(HasDeclaredDown(cluster.Hosts[0].Log, cluster.Hosts[1]), cluster.Hosts[0].Log);
@@ -58,16 +58,16 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         await using var backend = _backend = await WebhookBackend.StartAsync(address: NamespaceNetwork.TestAddress);
         await using var cluster = _cluster = await HostCluster.StartAsync(network, Arguments);
         await using var crowd = await JoinAsync();
-        using var moderator = _moderator = new RovingModerator([.. cluster.Hosts.Select(host => host.Url)], ApiKey, Seed);
+        using var moderator = _moderator = new RandomModerator([.. cluster.Hosts.Select(host => host.Url)], ApiKey, Seed);
 
-        await SurvivesAsync("full partition", hasReset: false, () => PartitionAsync(network, 0, PartitionTime), victim: 0);
-        await SurvivesAsync(
+        await AssertRecoversFromAsync("full partition", hasReset: false, () => PartitionAsync(network, 0, PartitionTime), victim: 0);
+        await AssertRecoversFromAsync(
             "one-way partition",
             hasReset: false,
             () => PartitionAsync(network, 1, PartitionTime, isOneWay: true),
             victim: 1
         );
-        await SurvivesAsync(
+        await AssertRecoversFromAsync(
             "flapping partition",
             hasReset: false,
             async () =>
@@ -80,7 +80,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
             },
             victim: 2
         );
-        await SurvivesAsync(
+        await AssertRecoversFromAsync(
             "kill -9",
             hasReset: true,
             async () =>
@@ -92,7 +92,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
             victim: 0,
             isKilled: true
         );
-        await SurvivesAsync(
+        await AssertRecoversFromAsync(
             "kill -9 behind a partition",
             hasReset: true,
             async () =>
@@ -106,8 +106,8 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
             victim: 1,
             isKilled: true
         );
-        await SurvivesAsync("rolling restart", hasReset: false, () => crowd.MoveDuringAsync(ReplaceAllAsync()));
-        await SurvivesAsync("rolling restart while the receiver is down", hasReset: true, async () =>
+        await AssertRecoversFromAsync("rolling restart", hasReset: false, () => crowd.MoveDuringAsync(ReplaceAllAsync()));
+        await AssertRecoversFromAsync("rolling restart while the receiver is down", hasReset: true, async () =>
         {
             backend.IsDown = true;
             await crowd.MoveAsync(TimeSpan.FromSeconds(2));
@@ -130,10 +130,10 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         {
             await crowd.MoveDuringAsync(cluster.ReplaceAsync(host, HostProcessOptions.CurrentProgram));
             await crowd.MoveAsync(TimeSpan.FromSeconds(1));
-            await ConvergesAsync($"upgrade of {host.Name}");
+            await WaitForCorrectReceiverAsync($"upgrade of {host.Name}");
 
             // A Host that stops while it announces a backlog rightly causes a reset, and it withdraws the announcement a second late.
-            await SettlesAsync();
+            await WaitForIdleSendersAsync();
         }
 
         Assert.True(backend.Resets.Count == resets, string.Join('\n', ["The upgrade caused a reset.", .. cluster.Logs]));
@@ -150,12 +150,12 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
 
     private async Task<MovingCrowd> JoinAsync()
     {
-        await SettlesAsync();
+        await WaitForIdleSendersAsync();
         _crowd = new MovingCrowd([.. _cluster.Hosts.Select(host => host.Url)], ApiKey, Users, Seed);
         return await _crowd.StartedAsync(async crowd =>
         {
             await crowd.JoinAllAsync();
-            await ConvergesAsync("start");
+            await WaitForCorrectReceiverAsync("start");
         });
     }
 
@@ -173,17 +173,17 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
     }
 
     /// <param name="victim">The only Host that may be declared down by the others; null if none may.</param>
-    private async Task SurvivesAsync(string name, bool hasReset, Func<Task> fault, int? victim = null, bool isKilled = false)
+    private async Task AssertRecoversFromAsync(string name, bool hasReset, Func<Task> fault, int? victim = null, bool isKilled = false)
     {
         var healthy = _cluster.Hosts.Where((_, index) => index != victim).Select(host => (Host: host, Logged: host.Log.Length)).ToList();
         var resets = _backend.Resets.Count;
         await _crowd.MoveAsync(TimeSpan.FromSeconds(1));
         await _moderator.ModerateDuringAsync(fault(), avoided: isKilled ? victim : null);
         await _crowd.MoveDuringAsync(_cluster.ReadyAsync());
-        await ConvergesAsync(name);
+        await WaitForCorrectReceiverAsync(name);
 
         // The last corrections must not make the receiver wrong again.
-        await SettlesAsync();
+        await WaitForIdleSendersAsync();
         Assert.Null(await DifferenceAsync());
         await Eventually.HoldsAsync($"all Hosts to agree on last seen after: {name}", ConvergesWithin, LastSeenDifferenceAsync);
         await Eventually.HoldsAsync($"all Hosts to have the latest bans after: {name}", ConvergesWithin, _moderator.DifferenceAsync);
@@ -198,7 +198,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         );
     }
 
-    private async Task ConvergesAsync(string name)
+    private async Task WaitForCorrectReceiverAsync(string name)
     {
         var took = await Eventually.HoldsAsync($"the receiver to be correct after: {name}", ConvergesWithin, DifferenceAsync);
         Assert.Empty(_backend.ReusedIds);
@@ -209,7 +209,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
     }
 
     /// <summary>Waits until every Host lists every Host as a reporter that owes nothing.</summary>
-    private Task SettlesAsync() => Eventually.HoldsAsync("all reporters to have settled", ConvergesWithin, async () =>
+    private Task WaitForIdleSendersAsync() => Eventually.HoldsAsync("all reporters to have settled", ConvergesWithin, async () =>
         {
             var registries = await Task.WhenAll(
                 _cluster.Hosts.Select(host => Authorized(host).Http.GetStringAsync("api/presences?topic=presence%3Ahandlers"))

@@ -160,7 +160,7 @@ public sealed class WebhookTests(ITestOutputHelper output)
 
         // A Host may report its own joins before it has replicated them.
         for (var n = 0; n < Users; n += 3)
-            await HostCluster.ListAsync([b, c], $"room:{n}", $"user {n}");
+            await HostCluster.WaitForKeysAsync([b, c], $"room:{n}", $"user {n}");
         await a.KillAsync();
         var killed = DateTimeOffset.UtcNow;
 

@@ -25,9 +25,9 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
             await packages.PackedAsync()
         );
 
-        await Task.WhenAll(GameAsync(programs), PagesAsync(programs), ReadmeAsync(programs));
-        await ComponentsAsync(programs);
-        await BackendAsync(programs, Path.Combine(tools, "presence-tracker"));
+        await Task.WhenAll(CheckGameAsync(programs), CheckPagesAsync(programs), CheckReadmeAsync(programs));
+        await CheckComponentsAsync(programs);
+        await CheckBackendAsync(programs, Path.Combine(tools, "presence-tracker"));
     }
 
     [BrowserFact]
@@ -35,17 +35,17 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     {
         using var folder = new TestFolder();
         var programs = await UserPrograms.FromCloneAsync(folder.FullName);
-        await Task.WhenAll(GameAsync(programs), PagesAsync(programs));
+        await Task.WhenAll(CheckGameAsync(programs), CheckPagesAsync(programs));
     }
 
     // These run sequentially to limit the CPU load. The game can run in parallel, because it mostly waits.
-    private async Task PagesAsync(UserPrograms programs)
+    private async Task CheckPagesAsync(UserPrograms programs)
     {
-        await ChatAsync(programs);
-        await BlazorAsync(programs);
+        await CheckChatAsync(programs);
+        await CheckBlazorAsync(programs);
     }
 
-    private async Task ReadmeAsync(UserPrograms programs)
+    private async Task CheckReadmeAsync(UserPrograms programs)
     {
         var (server, url, _) = await programs.ServeAsync("Hello");
         await using var serverCleanup = server;
@@ -56,7 +56,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await Expect(ann.Locator("#users")).ToHaveTextAsync("ann");
     }
 
-    private async Task ChatAsync(UserPrograms programs)
+    private async Task CheckChatAsync(UserPrograms programs)
     {
         var (first, url, node) = await programs.ServeAsync("Chat");
         await using var firstCleanup = first;
@@ -102,7 +102,8 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await bot.AssertCleanExitAsync();
     }
 
-    private static Task GameAsync(UserPrograms programs) => Docs.GameTutorial.FollowAsync(arguments => programs.Start("Game", arguments));
+    private static Task CheckGameAsync(UserPrograms programs) =>
+        Docs.GameTutorial.FollowAsync(arguments => programs.Start("Game", arguments));
 
     /// <summary>A user who has left a room can neither send nor receive its messages.</summary>
     private static async Task AssertLeaveEndsMessagesAsync(string url)
@@ -133,7 +134,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         Task SendAsync(HubConnection sender, string text) => sender.InvokeAsync("SendToTopic", room, "new_msg", text).InTime();
     }
 
-    private async Task BlazorAsync(UserPrograms programs)
+    private async Task CheckBlazorAsync(UserPrograms programs)
     {
         var (first, url, node) = await programs.ServeAsync("Online");
         await using var firstCleanup = first;
@@ -148,7 +149,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     }
 
     /// <summary>Checks the manual's custom PresenceList template, and PresenceView.</summary>
-    private async Task ComponentsAsync(UserPrograms programs)
+    private async Task CheckComponentsAsync(UserPrograms programs)
     {
         var (server, url, _) = await programs.ServeAsync(UserPrograms.Components);
         await using var serverCleanup = server;
@@ -158,7 +159,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann busy", "ann"]);
     }
 
-    private static async Task BackendAsync(UserPrograms programs, string host)
+    private static async Task CheckBackendAsync(UserPrograms programs, string host)
     {
         var (port, url, otherUrl) = ($"{FreePorts.Take()}", $"http://127.0.0.1:{FreePorts.Take()}", $"http://127.0.0.1:{FreePorts.Take()}");
         await using var first = new ConsoleProcess(host, "--urls", url, "--node-port", port);

@@ -35,12 +35,12 @@ public sealed class ClientModelTests
 
         Assert.Equal(run.Friends, Assert.Single(server.Connections).WatchedKeys);
         server.Calls.Clear();
-        server.Time.Advance(3600);
+        server.Time.Advance(seconds: 3600);
         Assert.Empty(server.Calls);
 
         foreach (var view in run.Views)
             view.Dispose();
-        server.Time.Advance(1);
+        server.Time.Advance(seconds: 1);
         Assert.Empty(Assert.Single(server.Connections).Views);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
 
     public override Task ConvergeAsync(Action assert)
     {
-        Time.Advance(150);
+        Time.Advance(seconds: 150);
         assert();
         return Task.CompletedTask;
     }

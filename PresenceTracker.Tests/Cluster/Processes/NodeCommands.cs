@@ -1,18 +1,17 @@
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// The commands that a test can run in a node's process with <c>NodeProcess.AskAsync</c>. Times are Stopwatch timestamps. To fold a topic
-/// is to rebuild its list from its diffs, in order to check them.
+/// The commands that a test can run in a node's process with <c>NodeProcess.AskAsync</c>. Times are Stopwatch timestamps.
 /// </summary>
 internal sealed class NodeCommands : IAsyncDisposable
 {
     /// <summary>The owner of all presences. It outlasts the test, and has no leave grace.</summary>
     public static readonly Owner Owner = Owner.Lease(TimeSpan.FromHours(24), "test");
 
-    private static readonly TimeSpan FoldTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
 
-    // The subscriptions, by topic. Each checks its diffs by folding them (applying them in order) into a list.
-    private readonly Dictionary<string, FoldedTopic> _folds = new(StringComparer.Ordinal);
+    // The subscriptions, by topic. Each checks its diffs by applying them to a list.
+    private readonly Dictionary<string, CheckedSubscription> _subscriptions = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<NodeReply.SeenEvent> _news = [];
     private PresenceNode? _node;
     private PresenceClient? _client;
@@ -99,21 +98,26 @@ internal sealed class NodeCommands : IAsyncDisposable
     {
         foreach (var topic in topics)
         {
-            _folds.Add(topic, await FoldedTopic.SubscribeAsync(Tracker, topic));
+            _subscriptions.Add(topic, await CheckedSubscription.SubscribeAsync(Tracker, topic));
         }
 
         return true;
     }
 
     /// <summary>Waits for a matching event in a subscribed topic. An earlier event counts too.</summary>
-    public Task<NodeReply.SeenEvent> AwaitEvent(string topic, string kind, string key) => _folds[topic].AwaitEventAsync(kind, key);
+    public Task<NodeReply.SeenEvent> AwaitEvent(string topic, string kind, string key) => _subscriptions[topic].AwaitEventAsync(kind, key);
 
     /// <summary>Returns the events of all subscribed topics, oldest first.</summary>
-    public NodeReply.SeenEvent[] Events() => [.. _folds.Values.SelectMany(fold => fold.Events).OrderBy(seen => seen.At)];
+    public NodeReply.SeenEvent[] Events() =>
+        [.. _subscriptions.Values.SelectMany(subscription => subscription.Events).OrderBy(seen => seen.At)];
 
     /// <summary>Waits for the subscriptions to catch up, and returns the errors found in their diffs.</summary>
     public async Task<string[]> DiffErrors() =>
-        [.. (await Task.WhenAll(_folds.Values.Select(fold => fold.ErrorsAsync(FoldTimeout)))).SelectMany(errors => errors)];
+        [
+            .. (await Task.WhenAll(_subscriptions.Values.Select(subscription => subscription.ErrorsAsync(CatchUpTimeout)))).SelectMany(
+                errors => errors
+            ),
+        ];
 
     public ListDigest Digest(string[] topics) => ListDigest.Of(Tracker, topics);
 
@@ -177,9 +181,9 @@ internal sealed class NodeCommands : IAsyncDisposable
         }
 
         _reads?.Dispose();
-        foreach (var fold in _folds.Values)
+        foreach (var subscription in _subscriptions.Values)
         {
-            await fold.DisposeAsync();
+            await subscription.DisposeAsync();
         }
 
         if (_client is not null)

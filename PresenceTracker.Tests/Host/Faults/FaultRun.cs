@@ -101,7 +101,7 @@ internal sealed class FaultRun : IAsyncDisposable
             var (host, topic, began) = (prng.Next(_clients.Count), prng.Pick(Backend.Topics), _clock.Elapsed);
             try
             {
-                var list = PresenceFold.RefsOf(await HostProcess.StateAsync(_clients[host], topic));
+                var list = ClientPresenceList.RefsOf(await HostProcess.StateAsync(_clients[host], topic));
                 _history.Add(new ListRead(host, topic, began, _clock.Elapsed, WatchSession.Digest(list.Values.SelectMany(refs => refs))));
             }
             catch (Exception unanswered) when (unanswered is HttpRequestException or SocketException or OperationCanceledException)

@@ -98,7 +98,7 @@ internal sealed class HostWatch : IAsyncDisposable
             {
                 session.Diff(
                     ParsePresences(data["joins"]!.AsObject(), now),
-                    MetasOf(data["leaves"]!.AsObject()).Select(left => (left.Key, PresenceFold.RefOf(left.Meta))),
+                    MetasOf(data["leaves"]!.AsObject()).Select(left => (left.Key, ClientPresenceList.RefOf(left.Meta))),
                     now
                 );
             }
@@ -108,7 +108,7 @@ internal sealed class HostWatch : IAsyncDisposable
     private IEnumerable<ShownPresence> ParsePresences(JsonObject presences, TimeSpan now) =>
         from one in MetasOf(presences)
         let holder = _hosts.IndexOf(one.Meta["phx_node"]!.GetValue<string>())
-        select new ShownPresence(one.Key, PresenceFold.RefOf(one.Meta), one.Meta["n"]!.GetValue<int>(), holder, now);
+        select new ShownPresence(one.Key, ClientPresenceList.RefOf(one.Meta), one.Meta["n"]!.GetValue<int>(), holder, now);
 
     private static IEnumerable<(string Key, JsonNode Meta)> MetasOf(JsonObject presences) =>
         presences.SelectMany(presence => presence.Value!["metas"]!.AsArray(), (presence, meta) => (presence.Key, meta!));

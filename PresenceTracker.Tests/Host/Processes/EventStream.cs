@@ -16,7 +16,7 @@ internal sealed class EventStream : IAsyncDisposable
     private readonly CancellationTokenSource _end = new();
     private readonly Channel<(long At, JsonObject Diff)> _diffs = Channel.CreateUnbounded<(long, JsonObject)>();
     private readonly TaskCompletionSource _initialState = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly PresenceFold _fold = new();
+    private readonly ClientPresenceList _list = new();
     private readonly Lock _lock = new();
     private readonly Task _reading;
 
@@ -38,7 +38,7 @@ internal sealed class EventStream : IAsyncDisposable
         {
             lock (_lock)
             {
-                return _fold.Refs;
+                return _list.Refs;
             }
         }
     }
@@ -146,12 +146,12 @@ internal sealed class EventStream : IAsyncDisposable
         {
             if (kind == "presence_state")
             {
-                _fold.Replace(data);
+                _list.Replace(data);
                 _initialState.TrySetResult();
                 return;
             }
 
-            _fold.Apply(data);
+            _list.Apply(data);
         }
 
         _diffs.Writer.TryWrite((Stopwatch.GetTimestamp(), data));

@@ -101,11 +101,11 @@ internal sealed class HostCluster(ProxyNetwork? network, string[] arguments) : I
     public async Task ReadyAsync()
     {
         await Task.WhenAll(_hosts.Select(host => host.ReadyAsync()));
-        await UpAsync(_hosts, TimeSpan.FromSeconds(30));
+        await WaitUntilAllUpAsync(_hosts, TimeSpan.FromSeconds(30));
     }
 
     /// <summary>Waits until each of these Hosts sees all others as up.</summary>
-    public static Task UpAsync(IReadOnlyCollection<HostProcess> hosts, TimeSpan timeout) =>
+    public static Task WaitUntilAllUpAsync(IReadOnlyCollection<HostProcess> hosts, TimeSpan timeout) =>
         Eventually.HoldsAsync($"{hosts.Count} nodes up everywhere", timeout, async () =>
         {
             var states = await Task.WhenAll(hosts.Select(host => host.NodeStatesAsync()));
@@ -115,11 +115,11 @@ internal sealed class HostCluster(ProxyNetwork? network, string[] arguments) : I
         });
 
     /// <summary>Waits until each of these Hosts lists these keys in a topic, and no others.</summary>
-    public static Task ListAsync(IEnumerable<HostProcess> hosts, string topic, params IEnumerable<string> keys) =>
-        ListAsync(hosts, topic, TimeSpan.FromSeconds(30), keys);
+    public static Task WaitForKeysAsync(IEnumerable<HostProcess> hosts, string topic, params IEnumerable<string> keys) =>
+        WaitForKeysAsync(hosts, topic, TimeSpan.FromSeconds(30), keys);
 
     /// <summary>Waits up to the timeout until each of these Hosts lists exactly these keys in a topic.</summary>
-    public static Task ListAsync(IEnumerable<HostProcess> hosts, string topic, TimeSpan timeout, IEnumerable<string> keys)
+    public static Task WaitForKeysAsync(IEnumerable<HostProcess> hosts, string topic, TimeSpan timeout, IEnumerable<string> keys)
     {
         var expected = keys.Order(StringComparer.Ordinal).ToList();
         return Eventually.HoldsAsync($"[{string.Join(", ", expected)}] listed in {topic}", timeout, async () =>
@@ -134,7 +134,7 @@ internal sealed class HostCluster(ProxyNetwork? network, string[] arguments) : I
     /// <summary>
     /// Waits until each Host has this many keys in a topic, each with one meta, so that no broken connection is still listed.
     /// </summary>
-    public static Task CountAsync(IEnumerable<HostProcess> hosts, string topic, int keys, TimeSpan timeout) =>
+    public static Task WaitForCountAsync(IEnumerable<HostProcess> hosts, string topic, int keys, TimeSpan timeout) =>
         Eventually.HoldsAsync($"{keys} keys and as many metas in {topic}", timeout, async () =>
         {
             var counts = await Task.WhenAll(hosts.Select(host => host.CountAsync(topic)));

@@ -87,7 +87,7 @@ internal sealed class HostProcess : ChildProcess
     }
 
     /// <returns>The refs in the topic, by key.</returns>
-    public async Task<SortedDictionary<string, string[]>> ListAsync(string topic) => PresenceFold.RefsOf(await StateAsync(topic));
+    public async Task<SortedDictionary<string, string[]>> ListAsync(string topic) => ClientPresenceList.RefsOf(await StateAsync(topic));
 
     /// <returns>The topic in the shape of <c>presence_state</c>.</returns>
     public Task<JsonObject> StateAsync(string topic) => StateAsync(Http, topic);

@@ -12,14 +12,14 @@ internal sealed class KeyWitness : IAsyncDisposable
     private readonly EventStream _stream;
     private readonly SignalRClient _watcher;
     private readonly SignalRClient _friends;
-    private readonly KeyFold _fold;
-    private readonly KeyFold _watched;
+    private readonly KeyEventRecorder _streamEvents;
+    private readonly KeyEventRecorder _watcherEvents;
 
     private KeyWitness(EventStream stream, SignalRClient watcher, HubEvent state, SignalRClient friends)
     {
         (_stream, _watcher, _friends) = (stream, watcher, friends);
-        _fold = new KeyFold(stream.Refs);
-        _watched = new KeyFold(PresenceFold.RefsOf(ObjectOf(state)));
+        _streamEvents = new KeyEventRecorder(stream.Refs);
+        _watcherEvents = new KeyEventRecorder(ClientPresenceList.RefsOf(ObjectOf(state)));
     }
 
     /// <param name="marker">The key that <see cref="SeenAsync"/> waits for.</param>
@@ -38,23 +38,23 @@ internal sealed class KeyWitness : IAsyncDisposable
     /// <summary>Reads the event stream until the marker key joins, and returns all joins and leaves.</summary>
     public async Task<KeyEvents> SeenAsync(string marker)
     {
-        while (!_fold.Seen.Joined.Contains(marker))
+        while (!_streamEvents.Seen.Joined.Contains(marker))
         {
-            _fold.Apply((await _stream.NextAsync()).Diff);
+            _streamEvents.Apply((await _stream.NextAsync()).Diff);
         }
 
-        return _fold.Seen;
+        return _streamEvents.Seen;
     }
 
     /// <summary>Like <see cref="SeenAsync"/>, for the hub client that watches the room.</summary>
     public async Task<KeyEvents> WatcherSeenAsync(string marker)
     {
-        while (!_watched.Seen.Joined.Contains(marker))
+        while (!_watcherEvents.Seen.Joined.Contains(marker))
         {
-            _watched.Apply(ObjectOf(await _watcher.NextDiffAsync()));
+            _watcherEvents.Apply(ObjectOf(await _watcher.NextDiffAsync()));
         }
 
-        return _watched.Seen;
+        return _watcherEvents.Seen;
     }
 
     /// <summary>Like <see cref="SeenAsync"/>, for the friends list.</summary>

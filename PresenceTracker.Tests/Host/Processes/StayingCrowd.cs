@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.Host.Processes;
 internal abstract class StayingCrowd(string room) : IAsyncDisposable
 {
     /// <summary>A machine stall of this length can keep a client away for longer than the leave grace.</summary>
-    public static readonly TimeSpan DisturbingStall = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan StallThatCausesLeaves = TimeSpan.FromSeconds(1);
 
     private static int _rooms;
 
@@ -30,7 +30,7 @@ internal abstract class StayingCrowd(string room) : IAsyncDisposable
         ITestOutputHelper output
     )
     {
-        await HostCluster.CountAsync(hosts, Room, userCount, TimeSpan.FromSeconds(30));
+        await HostCluster.WaitForCountAsync(hosts, Room, userCount, TimeSpan.FromSeconds(30));
         var (gone, listed) = await SeenAsync();
         Figures.Print(
             output,
@@ -61,7 +61,7 @@ internal sealed class JavaScriptCrowd : StayingCrowd
         var room = NewRoom(client);
         var program = new ConsoleProcess(
             "node",
-            Path.Combine(ForeignClients.Folder, "crowd.mjs"),
+            Path.Combine(ThirdPartyClients.Folder, "crowd.mjs"),
             client,
             url.ToString(),
             room,

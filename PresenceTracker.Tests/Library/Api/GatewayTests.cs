@@ -173,7 +173,7 @@ public sealed class GatewayTests : TestKit
 
         Assert.Equal(QueuedMax, peakQueued);
         gate.Set();
-        var fold = await subscriber.Ask<TopicFold>($"user {3 * QueuedMax}", Expect.WaitTimeout);
+        var fold = await subscriber.Ask<TopicDiffChecker>($"user {3 * QueuedMax}", Expect.WaitTimeout);
         Assert.Null(fold.DifferenceFrom(_tracker.List(Room)));
         Assert.Empty(fold.Errors);
         Assert.InRange(fold.Diffs, QueuedMax, 2 * QueuedMax);
@@ -211,7 +211,7 @@ public sealed class GatewayTests : TestKit
     /// </summary>
     private sealed class BlockedSubscriber : ReceiveActor
     {
-        private TopicFold? _fold;
+        private TopicDiffChecker? _fold;
         private TopicView? _seen;
         private (string Key, IActorRef Asker)? _request;
 
@@ -219,7 +219,7 @@ public sealed class GatewayTests : TestKit
         {
             Receive<TopicView>(snapshot =>
             {
-                _fold = new TopicFold(snapshot);
+                _fold = new TopicDiffChecker(snapshot);
                 _seen = snapshot;
                 isBlocked.Set();
                 gate.Wait();

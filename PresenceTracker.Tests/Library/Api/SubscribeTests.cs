@@ -79,7 +79,7 @@ public sealed class SubscribeTests(SingleNode node)
     public async Task A_subscriber_can_fall_behind_again_and_again()
     {
         await using var subscription = await _tracker.SubscribeAsync(_topic);
-        var fold = new TopicFold(subscription.Snapshot);
+        var fold = new TopicDiffChecker(subscription.Snapshot);
         for (var round = 0; round < 20; round++)
         {
             for (var i = 0; i < 2 * QueueDiffs; i++)
@@ -119,7 +119,7 @@ public sealed class SubscribeTests(SingleNode node)
                 )
         );
 
-        var fold = new TopicFold(subscription.Snapshot);
+        var fold = new TopicDiffChecker(subscription.Snapshot);
         var reader = Task.Run(() => FoldUntilAsync(subscription, fold, "the end"));
 
         await writers.InTime();
@@ -157,7 +157,7 @@ public sealed class SubscribeTests(SingleNode node)
     }
 
     /// <summary>Applies diffs until the key is present, and checks the resulting state after each one.</summary>
-    private static async Task FoldUntilAsync(Subscription subscription, TopicFold fold, string key)
+    private static async Task FoldUntilAsync(Subscription subscription, TopicDiffChecker fold, string key)
     {
         TopicDiff diff;
         do

@@ -94,8 +94,8 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
     private async Task SubscribeAsync(Cell cell)
     {
         var (row, visitor) = (cell.Row, cell.Visitor);
-        await Moderator.TrackAsync(visitor.Topic, visitor.Mark(0), Owner.Connection("marks"));
-        await Expect.UntilAsync(() => cluster.Edge.Tracker.IsOnline(visitor.Mark(0)), "the topic to be known");
+        await Moderator.TrackAsync(visitor.Topic, visitor.MarkerKey(0), Owner.Connection("marks"));
+        await Expect.UntilAsync(() => cluster.Edge.Tracker.IsOnline(visitor.MarkerKey(0)), "the topic to be known");
         if (cell.State is AccessState.Anonymous or AccessState.Forbidden)
         {
             var refused = await cell.OpenAsync(visitor);
@@ -106,7 +106,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
                 refused,
                 cell
             );
-            Assert.DoesNotContain(visitor.Mark(0), refused.Received, StringComparison.Ordinal);
+            Assert.DoesNotContain(visitor.MarkerKey(0), refused.Received, StringComparison.Ordinal);
             Assert.False(cluster.Edge.Tracker.List(visitor.Topic).Contains(visitor.Key));
             return;
         }
@@ -144,7 +144,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
             AssertCode(ended, client, cell, hasEnded: true);
             await client.TrySendAsync(visitor, "too late");
             await StepAsync(cell, 2, [witness]);
-            Assert.DoesNotContain(cell.Evidence(2), client.Received, StringComparison.Ordinal);
+            Assert.DoesNotContain(cell.TextExpectedAtStep(2), client.Received, StringComparison.Ordinal);
             Assert.DoesNotContain("too late", witness.Received, StringComparison.Ordinal);
             AssertCode(null, witness, cell);
 
@@ -222,9 +222,9 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
     /// <summary>Causes a presence change and a message, and waits until these probes have received one of them.</summary>
     private async Task StepAsync(Cell cell, int step, IEnumerable<Probe> probes)
     {
-        await Moderator.TrackAsync(cell.Visitor.Topic, cell.Visitor.Mark(step), Owner.Connection("marks"));
-        await Moderator.PublishAsync(cell.Visitor.Topic, "said", cell.Visitor.Mark(step));
-        await Task.WhenAll(probes.Select(probe => probe.UntilAsync(cell.Evidence(step))));
+        await Moderator.TrackAsync(cell.Visitor.Topic, cell.Visitor.MarkerKey(step), Owner.Connection("marks"));
+        await Moderator.PublishAsync(cell.Visitor.Topic, "said", cell.Visitor.MarkerKey(step));
+        await Task.WhenAll(probes.Select(probe => probe.UntilAsync(cell.TextExpectedAtStep(step))));
     }
 
     /// <summary>One row in one state, with a user and a topic of its own.</summary>
@@ -244,7 +244,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
 
         public List<Probe> Probes { get; } = [];
 
-        public string Evidence(int step) => row.HubMethods is ["WatchCount"] ? $"\"keys\":{step + 1}" : Visitor.Mark(step);
+        public string TextExpectedAtStep(int step) => row.HubMethods is ["WatchCount"] ? $"\"keys\":{step + 1}" : Visitor.MarkerKey(step);
 
         public async Task<Probe> OpenAsync(Visitor visitor)
         {

@@ -57,7 +57,7 @@ public sealed class ApplicationAccessTableTests : AccessTableTests, IClassFixtur
     {
         var visitor = new Visitor(_cluster, "room:alias", "owner");
         _cluster.Members.Add("owner");
-        await _cluster.Edge.Tracker.TrackAsync(visitor.Topic, visitor.Mark(0), Owner.Connection("marks"));
+        await _cluster.Edge.Tracker.TrackAsync(visitor.Topic, visitor.MarkerKey(0), Owner.Connection("marks"));
         await using var page = new PageProbe(watchOnly: false, key: "alias");
         await page.OpenAsync(visitor);
         Assert.Null(page.Code);

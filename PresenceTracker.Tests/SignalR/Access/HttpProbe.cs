@@ -11,7 +11,7 @@ internal sealed class HttpProbe(string route, string query = "") : Probe
     public override async Task OpenAsync(Visitor visitor)
     {
         var (method, pattern) = (route.Split(' ')[0], route.Split(' ')[1]);
-        var path = (pattern + query).Replace("{topic}", visitor.Topic).Replace("{key}", visitor.Mark(0));
+        var path = (pattern + query).Replace("{topic}", visitor.Topic).Replace("{key}", visitor.MarkerKey(0));
         using var request = new HttpRequestMessage(new HttpMethod(method), path)
         {
             Content = method == "POST" ? new StringContent("1") : null,
@@ -38,7 +38,7 @@ internal sealed class HttpProbe(string route, string query = "") : Probe
         {
             // This stream leaves out the topics that the caller may not list.
             await UntilAsync("event: synced");
-            if (!Received.Contains(visitor.Mark(0), StringComparison.Ordinal))
+            if (!Received.Contains(visitor.MarkerKey(0), StringComparison.Ordinal))
                 RecordCode(NoCode);
         }
     }

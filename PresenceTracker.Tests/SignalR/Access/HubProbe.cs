@@ -57,7 +57,7 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
 
                 // Its outcome arrives in an event, which SignalR's client can handle after the reply.
                 if (method == "WatchPresenceKeys")
-                    await UntilAsync(() => Code is not null || Received.Contains(visitor.Mark(0), StringComparison.Ordinal));
+                    await UntilAsync(() => Code is not null || Received.Contains(visitor.MarkerKey(0), StringComparison.Ordinal));
             }
         }
         catch (HttpRequestException refused) when (refused.StatusCode == HttpStatusCode.Unauthorized)
@@ -89,11 +89,11 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
         {
             "EnablePresenceNotices" => [],
             "RenewPresenceToken" => [visitor.Token == "" ? null : visitor.Token],
-            "WatchPresenceKeys" => [visitor.Marks, 0, visitor.Marks.Length],
+            "WatchPresenceKeys" => [visitor.MarkerKeys, 0, visitor.MarkerKeys.Length],
             "WatchPresenceView" => ["page", new { topic = visitor.Topic, limit = 50 }],
             "Join" or "TrackPresence" => [visitor.Topic, visitor.Key, null],
             "SendToTopic" => [visitor.Topic, "said", 1],
-            "SubscribeKeys" or "IsOnline" or "SecondsSinceSeen" => [visitor.Marks],
+            "SubscribeKeys" or "IsOnline" or "SecondsSinceSeen" => [visitor.MarkerKeys],
             _ => [visitor.Topic],
         };
 

@@ -24,7 +24,7 @@ public sealed class HubTokenRenewalTests : EdgeTest
         await ConnectAsync(Token(firstLifetime));
         Assert.Equal(firstLifetime, await RenewAsync(null));
 
-        Assert.Equal(100, await RenewAsync(Token(100)));
+        Assert.Equal(100, await RenewAsync(Token(seconds: 100)));
         _time.Advance(TimeSpan.FromSeconds(99));
         Assert.Equal(1, await RenewAsync(null));
         _time.Advance(TimeSpan.FromSeconds(1));
@@ -39,7 +39,7 @@ public sealed class HubTokenRenewalTests : EdgeTest
     {
         await ConnectAsync(Token(firstLifetime), transport: HttpTransportType.LongPolling);
 
-        await RenewAsync(Token(100));
+        await RenewAsync(Token(seconds: 100));
 
         for (var poll = 0; poll < 3; poll++)
             Assert.Equal(100, await RenewAsync(null));
@@ -49,22 +49,22 @@ public sealed class HubTokenRenewalTests : EdgeTest
     public async Task A_rejected_token_leaves_the_previous_one_in_place()
     {
         // With two schemes there is no default one, so the scheme of the endpoint's policy must be used.
-        var apiKey = Token(500);
-        await ConnectAsync(Token(10), "/staff", services =>
+        var apiKey = Token(seconds: 500);
+        await ConnectAsync(Token(seconds: 10), "/staff", services =>
             services
                 .Configure<PresenceApiOptions>(api => api.ApiKey = apiKey)
                 .AddAuthentication(options => options.DefaultScheme = null)
                 .AddScheme<AuthenticationSchemeOptions, TestTokens>("other", null)
         );
 
-        Assert.Equal("Forbidden", await RejectionAsync(Token(100, role: "guest")));
-        Assert.Equal("Unauthenticated", await RejectionAsync(Token(-100)));
-        Assert.Equal("TokenExpired", await RejectionAsync(Token(-1)));
+        Assert.Equal("Forbidden", await RejectionAsync(Token(seconds: 100, role: "guest")));
+        Assert.Equal("Unauthenticated", await RejectionAsync(Token(seconds: -100)));
+        Assert.Equal("TokenExpired", await RejectionAsync(Token(seconds: -1)));
         Assert.Equal("Unavailable", await RejectionAsync("ann~makes-the-scheme-throw~staff"));
         Assert.Equal("InvalidRequest", await RejectionAsync(apiKey));
 
         Assert.Equal(10, await RenewAsync(null));
-        Assert.Equal(100, await RenewAsync(Token(100)));
+        Assert.Equal(100, await RenewAsync(Token(seconds: 100)));
     }
 
     [Theory]
@@ -73,10 +73,10 @@ public sealed class HubTokenRenewalTests : EdgeTest
     [InlineData(null, "")]
     public async Task A_token_with_another_user_id_closes_the_connection(string? firstUser, string firstRole)
     {
-        var first = firstUser is null ? null : Token(10, firstUser, firstRole);
+        var first = firstUser is null ? null : Token(seconds: 10, firstUser, firstRole);
         await ConnectAsync(first, add: services => services.AddSingleton<IUserIdProvider, RoleAsUserId>());
 
-        await Assert.ThrowsAnyAsync<Exception>(() => RenewAsync(Token(100)));
+        await Assert.ThrowsAnyAsync<Exception>(() => RenewAsync(Token(seconds: 100)));
 
         Assert.Contains("user has changed", (await _closed.Task.InTime())!.Message, StringComparison.Ordinal);
     }
@@ -86,27 +86,29 @@ public sealed class HubTokenRenewalTests : EdgeTest
     [InlineData("/expiring")]
     public async Task An_endpoint_whose_expiry_is_left_to_SignalR_cannot_renew(string path)
     {
-        await ConnectAsync(Token(10), path);
+        await ConnectAsync(Token(seconds: 10), path);
 
-        Assert.Equal("InvalidRequest", await RejectionAsync(Token(100)));
+        Assert.Equal("InvalidRequest", await RejectionAsync(Token(seconds: 100)));
     }
 
     [Fact]
     public async Task A_connection_with_an_identity_from_middleware_cannot_renew()
     {
-        await ConnectAsync(Token(10), "/hubs/presence?muted=true");
+        await ConnectAsync(Token(seconds: 10), "/hubs/presence?muted=true");
 
-        Assert.Equal("InvalidRequest", await RejectionAsync(Token(100)));
+        Assert.Equal("InvalidRequest", await RejectionAsync(Token(seconds: 100)));
         Assert.Equal(10, await RenewAsync(null));
     }
 
     [Fact]
     public async Task Renewals_are_rate_limited()
     {
-        await ConnectAsync(Token(10), add: services => services.PostConfigure<PresenceHubOptions>(options => options.CallsBurst = 1));
-        await RenewAsync(Token(100));
+        await ConnectAsync(Token(seconds: 10), add: services =>
+            services.PostConfigure<PresenceHubOptions>(options => options.CallsBurst = 1)
+        );
+        await RenewAsync(Token(seconds: 100));
 
-        Assert.Equal("RateLimited", await RejectionAsync(Token(200)));
+        Assert.Equal("RateLimited", await RejectionAsync(Token(seconds: 200)));
     }
 
     private static void MapHubs(WebApplication app)

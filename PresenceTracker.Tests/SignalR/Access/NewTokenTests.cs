@@ -137,7 +137,7 @@ public sealed class NewTokenTests : EdgeTest
         var app = await StartAsync();
         var client = await JoinAsync(app, TestTokens.For("ann", role: "staff"));
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _authorizer.Before = () =>
+        _authorizer.BeforeDecision = () =>
         {
             asked.SetResult();
             return hangs ? new TaskCompletionSource().Task : throw new InvalidOperationException("The database is down.");
@@ -156,7 +156,7 @@ public sealed class NewTokenTests : EdgeTest
     {
         var app = await StartAsync();
         var (asked, answer) = (new TaskCompletionSource(), new TaskCompletionSource());
-        _authorizer.Before = () =>
+        _authorizer.BeforeDecision = () =>
         {
             asked.TrySetResult();
             return answer.Task;
@@ -227,7 +227,7 @@ public sealed class NewTokenTests : EdgeTest
     {
         var app = await StartAsync();
         var client = DisposeAfterTest(await SignalRClient.ConnectAsync(new Uri(app.Hub, $"?access_token={TestTokens.For("bob")}")));
-        _authorizer.Before = () => app.Tracker.BanAsync("bob", TimeSpan.FromHours(1), topic: "lobby");
+        _authorizer.BeforeDecision = () => app.Tracker.BanAsync("bob", TimeSpan.FromHours(1), topic: "lobby");
 
         await client.AssertRejectedAsync("banned until", "List", "lobby");
     }
@@ -267,7 +267,7 @@ public sealed class NewTokenTests : EdgeTest
 
     private sealed class StaffOnly : OpenAuthorizer
     {
-        public Func<Task> Before { get; set; } = () => Task.CompletedTask;
+        public Func<Task> BeforeDecision { get; set; } = () => Task.CompletedTask;
 
         public override ValueTask<PresenceAccess> MayJoinAsync(
             PresenceCaller caller,
@@ -282,7 +282,7 @@ public sealed class NewTokenTests : EdgeTest
             CancellationToken cancellationToken
         )
         {
-            await Before();
+            await BeforeDecision();
             return topic != Staff || caller.User!.IsInRole("staff") ? PresenceAccess.Allowed : PresenceAccess.Refused("Staff only.");
         }
     }

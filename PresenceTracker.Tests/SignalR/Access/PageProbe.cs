@@ -34,7 +34,7 @@ internal sealed class PageProbe(bool watchOnly, string? key = null) : Probe
                 _renderer.BeginRenderingComponent(typeof(PresenceList), ParameterView.FromDictionary(parameters)).QuiescenceTask
             )
             .InTime();
-        await UntilAsync(() => Code is not null || Received.Contains(visitor.Mark(0), StringComparison.Ordinal));
+        await UntilAsync(() => Code is not null || Received.Contains(visitor.MarkerKey(0), StringComparison.Ordinal));
     }
 
     /// <summary>A revalidating provider does the same when the user's sign-in has expired.</summary>

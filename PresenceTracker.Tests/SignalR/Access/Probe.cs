@@ -85,7 +85,7 @@ internal sealed record Visitor(AccessCluster Cluster, string Topic, string? User
     /// <summary>
     /// The marker key that is tracked in a step, and the text of that step's message. Marker 0 is present from the start.
     /// </summary>
-    public string Mark(int step) => $"{Topic}-mark{step}";
+    public string MarkerKey(int step) => $"{Topic}-mark{step}";
 
-    public string[] Marks => [Mark(0), Mark(1), Mark(2)];
+    public string[] MarkerKeys => [MarkerKey(0), MarkerKey(1), MarkerKey(2)];
 }

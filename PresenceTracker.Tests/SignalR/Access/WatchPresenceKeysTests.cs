@@ -43,8 +43,8 @@ public sealed class WatchPresenceKeysTests : EdgeTest
     [Fact]
     public async Task Reauthorizing_removes_and_restores_single_keys_without_a_call_of_the_client()
     {
-        await WatchAsync(["ann", "bob"], 0, 3);
-        await WatchAsync(["cat"], 2, 3);
+        await WatchAsync(["ann", "bob"], offset: 0, total: 3);
+        await WatchAsync(["cat"], offset: 2, total: 3);
         await ExpectAsync("online ann bob cat");
 
         await ReauthorizeAsync(keys => !keys.Contains("ann"));
@@ -58,7 +58,7 @@ public sealed class WatchPresenceKeysTests : EdgeTest
     [Fact]
     public async Task A_reserved_key_is_rejected_and_the_others_are_served()
     {
-        await WatchAsync(["ann", PresenceBan.KeyPrefix + "bob"], 0, 2);
+        await WatchAsync(["ann", PresenceBan.KeyPrefix + "bob"], offset: 0, total: 2);
 
         await ExpectAsync($"rejected {PresenceBan.KeyPrefix}bob", "online ann");
     }
@@ -68,22 +68,22 @@ public sealed class WatchPresenceKeysTests : EdgeTest
     {
         _authorizer.Allows = keys => keys.Count <= 2;
 
-        Assert.Equal("Forbidden", await RejectionAsync(["ann", "bob", "cat"], 0, 3));
+        Assert.Equal("Forbidden", await RejectionAsync(["ann", "bob", "cat"], offset: 0, total: 3));
     }
 
     [Fact]
     public async Task Invalid_parts_are_rejected_and_do_not_affect_the_upload()
     {
-        await WatchAsync(["ann"], 0, 2);
+        await WatchAsync(["ann"], offset: 0, total: 2);
 
-        Assert.Equal("InvalidRequest", await RejectionAsync(["bob"], 2, 2));
-        Assert.Equal("InvalidRequest", await RejectionAsync(["bob"], 1, 3));
-        Assert.Equal("InvalidRequest", await RejectionAsync(["bob", "cat"], 1, 2));
-        Assert.Equal("InvalidRequest", await RejectionAsync([null], 1, 2));
-        Assert.Equal("InvalidRequest", await RejectionAsync([], 0, -1));
-        Assert.Equal("LimitExceeded", await RejectionAsync(["bob"], 0, int.MaxValue));
+        Assert.Equal("InvalidRequest", await RejectionAsync(["bob"], offset: 2, total: 2));
+        Assert.Equal("InvalidRequest", await RejectionAsync(["bob"], offset: 1, total: 3));
+        Assert.Equal("InvalidRequest", await RejectionAsync(["bob", "cat"], offset: 1, total: 2));
+        Assert.Equal("InvalidRequest", await RejectionAsync([null], offset: 1, total: 2));
+        Assert.Equal("InvalidRequest", await RejectionAsync([], offset: 0, total: -1));
+        Assert.Equal("LimitExceeded", await RejectionAsync(["bob"], offset: 0, total: int.MaxValue));
 
-        await WatchAsync(["cat"], 1, 2);
+        await WatchAsync(["cat"], offset: 1, total: 2);
         await ExpectAsync("online ann cat");
     }
 
@@ -98,10 +98,10 @@ public sealed class WatchPresenceKeysTests : EdgeTest
         };
 
         for (var retry = 0; retry < 10; retry++)
-            await WatchAsync(Keys("a"), 0, 1000);
-        await WatchAsync(Keys("b"), 0, 1000);
+            await WatchAsync(Keys("a"), offset: 0, total: 1000);
+        await WatchAsync(Keys("b"), offset: 0, total: 1000);
 
-        Assert.Equal("RateLimited", await RejectionAsync(Keys("c"), 0, 1000));
+        Assert.Equal("RateLimited", await RejectionAsync(Keys("c"), offset: 0, total: 1000));
         Assert.InRange(calls, 4000, 4250);
     }
 
@@ -109,15 +109,15 @@ public sealed class WatchPresenceKeysTests : EdgeTest
     public async Task Retries_finish_a_search_that_was_rate_limited()
     {
         _authorizer.Allows = _ => false;
-        await WatchAsync(Keys("a"), 0, 1000);
-        await WatchAsync(Keys("b"), 0, 1000);
-        Exception? error = await Assert.ThrowsAsync<HubException>(() => WatchAsync(Keys("c"), 0, 1000));
+        await WatchAsync(Keys("a"), offset: 0, total: 1000);
+        await WatchAsync(Keys("b"), offset: 0, total: 1000);
+        Exception? error = await Assert.ThrowsAsync<HubException>(() => WatchAsync(Keys("c"), offset: 0, total: 1000));
 
         // Each pause allows 200 of the 2,000 authorizer calls that the search needs.
         for (var retry = 0; retry < 15 && error is not null; retry++)
         {
             _time.Advance(TimeSpan.FromSeconds(10));
-            error = await Record.ExceptionAsync(() => WatchAsync(Keys("c"), 0, 1000));
+            error = await Record.ExceptionAsync(() => WatchAsync(Keys("c"), offset: 0, total: 1000));
         }
 
         Assert.Null(error);

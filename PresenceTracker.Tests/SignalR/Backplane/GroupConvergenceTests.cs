@@ -45,16 +45,20 @@ public sealed class GroupConvergenceTests
     {
         var pending = new PendingGroupChanges(bytesMax: 10_000);
         var now = default(MonotonicTime);
-        var kept = Enumerable.Range(0, 100).Count(n => pending.NotFound(new(Connection, $"{n}", false, 1), now, isNodeMissing: true));
+        var kept = Enumerable
+            .Range(0, 100)
+            .Count(n => pending.NotFound(new(Connection, $"{n}", IsRemoval: false, Stamp: 1), now, isNodeMissing: true));
         Assert.InRange(kept, 40, 50);
-        Assert.True(pending.NotFound(new(Connection, "0", IsRemoval: true, 2), now, isNodeMissing: true));
+        Assert.True(pending.NotFound(new(Connection, "0", IsRemoval: true, Stamp: 2), now, isNodeMissing: true));
 
         pending.Tick(now += TimeSpan.FromHours(1), isNodeMissing: true);
         Assert.InRange(pending.Bytes, 9_000, 10_000);
 
         pending.NodeReturned(now);
         Assert.Equal(5, Enumerable.Range(0, 400).Count(second => pending.Tick(now + TimeSpan.FromSeconds(second), false).Count == kept));
-        Assert.True(pending.NotFound(new(Connection, "ended", false, 3), now + TimeSpan.FromSeconds(400), isNodeMissing: false));
+        Assert.True(
+            pending.NotFound(new(Connection, "ended", IsRemoval: false, Stamp: 3), now + TimeSpan.FromSeconds(400), isNodeMissing: false)
+        );
         Assert.Equal(0, pending.Bytes);
     }
 

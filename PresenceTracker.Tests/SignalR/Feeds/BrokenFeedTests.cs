@@ -41,7 +41,7 @@ public sealed class BrokenFeedTests : IAsyncLifetime
     {
         await _presences.CloseAsync();
 
-        await SubscriptionsAsync(0);
+        await WaitForSubscriptionCountAsync(0);
         await Expect.UntilAsync(() => !_node.Tracker.IsOnline("alice"), "alice to leave");
     }
 
@@ -52,7 +52,7 @@ public sealed class BrokenFeedTests : IAsyncLifetime
 
         Assert.Equal(PresenceErrorCode.InternalError, rejected.Code);
         Assert.Empty(_node.Tracker.List("later"));
-        await SubscriptionsAsync(2);
+        await WaitForSubscriptionCountAsync(2);
     }
 
     [Fact]
@@ -62,11 +62,11 @@ public sealed class BrokenFeedTests : IAsyncLifetime
         var presences = _connections.Open(client);
         await presences.WatchAsync(["alice"]);
         await Expect.UntilAsync(() => client.IsAborted, "the connection is aborted");
-        await SubscriptionsAsync(3);
+        await WaitForSubscriptionCountAsync(3);
 
         await presences.CloseAsync();
 
-        await SubscriptionsAsync(2);
+        await WaitForSubscriptionCountAsync(2);
     }
 
     /// <param name="topic">Null for the events of a key subscription.</param>
@@ -74,7 +74,7 @@ public sealed class BrokenFeedTests : IAsyncLifetime
         new(message => message.Topic == topic ? throw new InvalidOperationException("it cannot be sent") : ValueTask.CompletedTask);
 
     /// <param name="expected">Excludes the node's own subscription to bans.</param>
-    private Task SubscriptionsAsync(int expected) =>
+    private Task WaitForSubscriptionCountAsync(int expected) =>
         Expect.UntilAsync(
             () => _probe.Read("presence.subscriptions") == expected + 1,
             $"{expected} subscriptions",

@@ -54,16 +54,16 @@ public sealed class LaggingFeedTests
         await app.Tracker.TrackAsync(Room, "last", owner);
         releaseLateState.SetResult();
 
-        var fold = new PresenceFold();
+        var clientList = new ClientPresenceList();
         var left = new List<HubEvent>();
-        while (!fold.Lists("last"))
+        while (!clientList.Lists("last"))
         {
             var message = await late.NextAsync();
-            fold.Apply(message);
+            clientList.Apply(message);
             left.AddRange(message.Name == HubEvent.Diff && message.Leaves.Any() ? [message] : []);
         }
 
-        fold.AssertEqualTo(app.Tracker.List(Room));
+        clientList.AssertEqualTo(app.Tracker.List(Room));
         var ghost = Assert.Single(left).Data.GetProperty("leaves").GetProperty("ghost");
         Assert.Equal("GHOST", ghost.GetProperty("name").GetString());
 

@@ -90,7 +90,7 @@ public sealed class HiddenUserHistoryTests : EdgeTest
         // For the local node, this is a crash: the other node vanishes without leaving the cluster.
         cluster.Partition();
         await viewer.ShowsAsync("bob=back");
-        viewer.AssertNoFrameNames(Hidden);
+        viewer.AssertNoFrameContains(Hidden);
         return
         [
             .. viewer.Screens.Select(screen => $"{screen.Name}: {screen.Text}"),

@@ -44,8 +44,15 @@ public sealed class HiddenUserUpgradeTests : EdgeTest
         }
 
         await SetStatusesAsync("mixed");
-        await HostCluster.ListAsync([local, remote], RoomOf(Absence.Invisible), "bob", "cat", Viewer.UserId);
-        await HostCluster.ListAsync([local, remote], RoomOf(Absence.Blocked), HiddenKeyOf(Absence.Blocked), "bob", "cat", Viewer.UserId);
+        await HostCluster.WaitForKeysAsync([local, remote], RoomOf(Absence.Invisible), "bob", "cat", Viewer.UserId);
+        await HostCluster.WaitForKeysAsync(
+            [local, remote],
+            RoomOf(Absence.Blocked),
+            HiddenKeyOf(Absence.Blocked),
+            "bob",
+            "cat",
+            Viewer.UserId
+        );
 
         remote = await UpgradeAsync(remote, ports[1]);
         await WaitUntilUpAsync();
@@ -60,7 +67,7 @@ public sealed class HiddenUserUpgradeTests : EdgeTest
         {
             Assert.Equal(viewers[0].Screens.Select(screen => screen.Text), viewer.Screens.Select(screen => screen.Text));
             Assert.Null(await viewer.SecondsSinceSeenAsync(HiddenKeyOf(absence)));
-            viewer.AssertNoFrameNames(HiddenKeyOf(absence));
+            viewer.AssertNoFrameContains(HiddenKeyOf(absence));
         }
 
         HostProcess Launch(int port, string program)
@@ -82,7 +89,7 @@ public sealed class HiddenUserUpgradeTests : EdgeTest
         async Task WaitUntilUpAsync()
         {
             await Task.WhenAll(local.ReadyAsync(), remote.ReadyAsync());
-            await HostCluster.UpAsync([local, remote], Expect.WaitTimeout);
+            await HostCluster.WaitUntilAllUpAsync([local, remote], Expect.WaitTimeout);
         }
 
         async Task SetStatusesAsync(string status)

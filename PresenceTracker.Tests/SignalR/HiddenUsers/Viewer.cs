@@ -100,7 +100,7 @@ internal sealed class Viewer(Uri server, string token, string room, string[] fri
 
     public async Task<JsonObject> GetAsync(string path) => (await _http.GetFromJsonAsync<JsonObject>(path))!;
 
-    public void AssertNoFrameNames(string key) =>
+    public void AssertNoFrameContains(string key) =>
         Assert.DoesNotContain(Screens.SelectMany(screen => screen.Frames), frame => frame.Contains(key, StringComparison.Ordinal));
 
     public async ValueTask DisposeAsync()

@@ -87,21 +87,21 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
 
         await using var alice = await SignalRClient.ConnectAsync(App);
         await alice.JoinAsync(Room, "alice");
-        var fold = new PresenceFold();
-        while (fold.Diffs < 200)
+        var clientList = new ClientPresenceList();
+        while (clientList.Diffs < 200)
         {
-            fold.Apply(await alice.NextAsync());
+            clientList.Apply(await alice.NextAsync());
         }
 
         await stopChanges.CancelAsync();
         await changes;
         await Other.Tracker.TrackAsync(Room, "last", owner);
-        while (!fold.Lists("last"))
+        while (!clientList.Lists("last"))
         {
-            fold.Apply(await alice.NextAsync());
+            clientList.Apply(await alice.NextAsync());
         }
 
-        fold.AssertEqualTo(App.Tracker.List(Room));
+        clientList.AssertEqualTo(App.Tracker.List(Room));
     }
 
     [Fact]

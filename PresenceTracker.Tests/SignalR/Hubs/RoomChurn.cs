@@ -46,7 +46,7 @@ internal static class RoomChurn
             await watcher.EndsWithAsync("last", apps[n % apps.Length].Tracker.List(Room));
         }
 
-        FoldingClient[] all = [.. watchers, .. changers, .. visitors];
+        ListBuildingClient[] all = [.. watchers, .. changers, .. visitors];
         foreach (var client in all)
         {
             await client.DisposeAsync();
@@ -55,7 +55,7 @@ internal static class RoomChurn
         return $"{joins} joins and leaves of {Changers + Visitors} clients over two nodes in {time.TotalSeconds} s; "
             + $"{watchers.Sum(watcher => watcher.Messages)} messages to {Watchers} watchers, whose lists all match the server's";
 
-        async Task JoinAndLeaveAsync(FoldingClient client, int messages)
+        async Task JoinAndLeaveAsync(ListBuildingClient client, int messages)
         {
             while (!end.IsCancellationRequested)
             {
@@ -71,14 +71,14 @@ internal static class RoomChurn
         }
     }
 
-    private static async Task<FoldingClient[]> ConnectAsync(string keyPrefix, int count, HubApp[] apps) =>
+    private static async Task<ListBuildingClient[]> ConnectAsync(string keyPrefix, int count, HubApp[] apps) =>
         await Task.WhenAll(
             Enumerable
                 .Range(0, count)
                 .Select(async n =>
                 {
                     var (app, key) = (apps[n % apps.Length], $"{keyPrefix} {n}");
-                    return new FoldingClient(
+                    return new ListBuildingClient(
                         n % SocketClientStride == 0
                             ? new SocketRoomClient(await SocketClient.ConnectAsync(app.Url), Room, key)
                             : new HubRoomClient(await SignalRClient.ConnectAsync(app), Room, key),

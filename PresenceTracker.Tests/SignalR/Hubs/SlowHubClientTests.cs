@@ -51,15 +51,15 @@ public sealed class SlowHubClientTests
             bytes += (await fast.NextDiffAsync()).Data.GetRawText().Length;
         }
 
-        var fold = new PresenceFold();
+        var clientList = new ClientPresenceList();
         await app.Tracker.TrackAsync(Room, "last", owner);
-        while (!fold.Lists("last"))
+        while (!clientList.Lists("last"))
         {
-            fold.Apply(await slow.ReadAsync());
+            clientList.Apply(await slow.ReadAsync());
         }
 
-        Assert.InRange(fold.Diffs, 1, updates - 1);
-        fold.AssertEqualTo(app.Tracker.List(Room));
+        Assert.InRange(clientList.Diffs, 1, updates - 1);
+        clientList.AssertEqualTo(app.Tracker.List(Room));
         Assert.Equal(["last"], (await fast.NextDiffAsync()).Joins);
     }
 

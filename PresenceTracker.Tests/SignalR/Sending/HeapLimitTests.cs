@@ -13,7 +13,7 @@ namespace PresenceTracker.Tests.SignalR.Sending;
 public sealed class HeapLimitTests(ITestOutputHelper output)
 {
     private const long HeapBytesMax = 512 * 1024 * 1024;
-    private const string Quiet = "quiet";
+    private const string WellBehavedRoom = "quiet";
 
     private static readonly Transport[] Transports = Enum.GetValues<Transport>();
     private static readonly Transport[] Senders = [.. Transports.Except([Transport.EventStream])];
@@ -103,13 +103,13 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
 
     private async Task<int> ChatAsync(CancellationToken stop)
     {
-        using var ann = await Listener.OpenAsync(_host.Url, Transport.Hub, [Quiet], key: "ann");
-        using var bob = await Listener.OpenAsync(_host.Url, Transport.Socket, [Quiet], key: "bob");
+        using var ann = await Listener.OpenAsync(_host.Url, Transport.Hub, [WellBehavedRoom], key: "ann");
+        using var bob = await Listener.OpenAsync(_host.Url, Transport.Socket, [WellBehavedRoom], key: "bob");
         using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         var count = 0;
         for (; !stop.IsCancellationRequested; count++)
         {
-            await (count % 2 == 0 ? ann : bob).SendMessageAsync(Quiet, $"#{count}#");
+            await (count % 2 == 0 ? ann : bob).SendMessageAsync(WellBehavedRoom, $"#{count}#");
             Assert.True(await ann.ReadUntilAsync($"#{count}#") && await bob.ReadUntilAsync($"#{count}#"));
             await pace.WaitForNextTickAsync(CancellationToken.None);
         }

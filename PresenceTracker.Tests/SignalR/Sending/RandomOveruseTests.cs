@@ -11,7 +11,7 @@ public sealed class RandomOveruseTests(ITestOutputHelper output) : EdgeTest
     private const int NodeBudget = 2 * 1024 * 1024;
     private const int MessageBytesMax = 200_000;
     private const int ClientsMax = 24;
-    private const string Quiet = "quiet";
+    private const string WellBehavedRoom = "quiet";
 
     private static readonly string[] Rooms = [.. Enumerable.Range(0, 6).Select(room => $"room:{room}")];
 
@@ -38,15 +38,15 @@ public sealed class RandomOveruseTests(ITestOutputHelper output) : EdgeTest
         );
         var sessions = app.Services.GetRequiredService<SessionRegistry>();
         var (budget, random) = (sessions.Budget, new Prng(seed));
-        using var ann = await Listener.OpenAsync(app.Url, Transport.Hub, [Quiet], key: "ann");
-        using var bob = await Listener.OpenAsync(app.Url, Transport.Socket, [Quiet], key: "bob");
+        using var ann = await Listener.OpenAsync(app.Url, Transport.Hub, [WellBehavedRoom], key: "ann");
+        using var bob = await Listener.OpenAsync(app.Url, Transport.Socket, [WellBehavedRoom], key: "bob");
         var peak = (Connection: 0L, Messages: 0L, Presence: 0L, Copies: 0L, Polled: 0L);
 
         for (var step = 0; step < (LongTests.AreOn ? 1_500 : 150); step++)
         {
             await MisbehaveAsync(app, random, step);
             _time.Advance(TimeSpan.FromMilliseconds(50));
-            await (step % 2 == 0 ? ann : bob).SendMessageAsync(Quiet, $"#{step}#");
+            await (step % 2 == 0 ? ann : bob).SendMessageAsync(WellBehavedRoom, $"#{step}#");
             Assert.True(await bob.ReadUntilAsync($"#{step}#") && await ann.ReadUntilAsync($"#{step}#"));
             peak = (
                 Math.Max(peak.Connection, sessions.All.Max(session => session.Outbox.Bytes)),

@@ -106,11 +106,11 @@ public sealed class SendBudgetTests : EdgeTest
         using var second = await Listener.OpenAsync(app.Url, Transport.Socket, [Room], hasSmallBuffer: true, key: "second");
         await using var healthy = await SignalRClient.ConnectAsync(app);
         await healthy.JoinAsync(Room, "healthy");
-        var fold = new PresenceFold();
-        while (!fold.Lists("healthy"))
-            fold.Apply(await healthy.NextAsync());
+        var clientList = new ClientPresenceList();
+        while (!clientList.Lists("healthy"))
+            clientList.Apply(await healthy.NextAsync());
 
-        fold.AssertEqualTo(app.Tracker.List(Room));
+        clientList.AssertEqualTo(app.Tracker.List(Room));
         Assert.InRange(pool.Bytes, oneState, oneState + 10_000);
     }
 
@@ -289,8 +289,8 @@ public sealed class SendBudgetTests : EdgeTest
         ]);
         await using var stream = await app.WatchAsync(Room);
 
-        PresenceFold.Of(await app.GetAsync(EdgeServer.PathOf(Room, "presences"))).AssertEqualTo(app.Tracker.List(Room));
-        PresenceFold.Of(await stream.NextAsync("presence_state")).AssertEqualTo(app.Tracker.List(Room));
+        ClientPresenceList.Of(await app.GetAsync(EdgeServer.PathOf(Room, "presences"))).AssertEqualTo(app.Tracker.List(Room));
+        ClientPresenceList.Of(await stream.NextAsync("presence_state")).AssertEqualTo(app.Tracker.List(Room));
 
         var poll = "/socket/longpoll?vsn=2.0.0&token=" + (await app.GetAsync("/socket/longpoll?vsn=2.0.0"))["token"];
         await app.Http.PostAsync(poll, new StringContent($$"""["1","1","{{Room}}","phx_join",{}]"""));

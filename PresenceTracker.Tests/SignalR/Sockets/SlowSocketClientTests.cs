@@ -28,15 +28,15 @@ public sealed class SlowSocketClientTests
         await node.Tracker.TrackAsync(Room, "last", owner);
         Assert.Contains("last", await fast.ReadAsync(), StringComparison.Ordinal);
         Assert.Contains("phx_reply", await slow.ReadAsync(), StringComparison.Ordinal);
-        var fold = PresenceFold.Of(JsonNode.Parse((await slow.ReadRawAsync())!)![4]!.AsObject());
-        while (!fold.Lists("last"))
+        var clientList = ClientPresenceList.Of(JsonNode.Parse((await slow.ReadRawAsync())!)![4]!.AsObject());
+        while (!clientList.Lists("last"))
         {
-            fold.Apply(JsonNode.Parse((await slow.ReadRawAsync())!)![4]!.AsObject());
+            clientList.Apply(JsonNode.Parse((await slow.ReadRawAsync())!)![4]!.AsObject());
         }
 
-        Assert.InRange(fold.Diffs, 1, updates - 1);
-        Assert.Equal(["bob", "last"], fold.Refs.Keys);
-        Assert.Equal(node.Tracker.GetByKey(Room, "bob").Select(presence => presence.Ref), fold.Refs["bob"]);
+        Assert.InRange(clientList.Diffs, 1, updates - 1);
+        Assert.Equal(["bob", "last"], clientList.Refs.Keys);
+        Assert.Equal(node.Tracker.GetByKey(Room, "bob").Select(presence => presence.Ref), clientList.Refs["bob"]);
     }
 
     [Fact]

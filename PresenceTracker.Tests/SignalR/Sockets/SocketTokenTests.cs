@@ -149,13 +149,13 @@ public sealed class SocketTokenTests
     [Trait(Suite.Name, Suite.Integration)]
     public async Task A_user_of_supabase_js_is_listed()
     {
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         await using var app = await StartAsync();
 
         var printed = await ConsoleProcess.ExecuteAsync(
             Expect.WaitTimeout,
             "node",
-            Path.Combine(ForeignClients.Folder, "supabase-user.mjs"),
+            Path.Combine(ThirdPartyClients.Folder, "supabase-user.mjs"),
             $"{app.Url}",
             "user:alice"
         );

@@ -34,12 +34,12 @@ public sealed class HubViewTests : ViewTest
             options.DiffWindowPerConnection = options.DiffWindowMax = options.CountInterval = TimeSpan.FromHours(1)
         );
         var client = await ConnectAsync(app);
-        var waiting = await client.OpenAsync("waiting", Page(0, 5));
+        var waiting = await client.OpenAsync("waiting", Page(offset: 0, limit: 5));
         await TrackAsync(app, "ann");
         await waiting.UntilAsync("ann of 0");
         await TrackAsync(app, "bob");
 
-        var opened = await client.OpenAsync("opened", Page(0, 5));
+        var opened = await client.OpenAsync("opened", Page(offset: 0, limit: 5));
 
         Assert.Equal(("ann bob of 2", "ann of 0"), (opened.Describe(), waiting.Describe()));
     }
@@ -62,15 +62,15 @@ public sealed class HubViewTests : ViewTest
             ("view", new { topic = Room, limit = 1.5 }, "InvalidRequest.*integer"),
             ("view", Keys("a", null!), "InvalidRequest.*array of strings"),
             ("view", Counts(""), "InvalidRequest.*topic"),
-            ("view", Page(-1, 5), "InvalidRequest.*offset"),
-            ("view", Page(0, 0), "InvalidRequest.*limit"),
-            ("view", Page(0, 501), "LimitExceeded.*500"),
+            ("view", Page(offset: -1, limit: 5), "InvalidRequest.*offset"),
+            ("view", Page(offset: 0, limit: 0), "InvalidRequest.*limit"),
+            ("view", Page(offset: 0, limit: 501), "LimitExceeded.*500"),
             ("view", Keys("a", "b", "c"), "LimitExceeded.* KeysMax"),
             ("view", Counts("a", "b", "c"), "LimitExceeded.*ViewKeysMax"),
             ("view", Counts([.. Enumerable.Range(0, 1_001).Select(number => $"{number}")]), "LimitExceeded.*1000"),
-            ("view", Page(0, 5, "private"), "Forbidden"),
-            ("third", Page(0, 5), "LimitExceeded.*ViewsMax"),
-            (new string('x', 65), Page(0, 5), "InvalidRequest.*view id"),
+            ("view", Page(offset: 0, limit: 5, "private"), "Forbidden"),
+            ("third", Page(offset: 0, limit: 5), "LimitExceeded.*ViewsMax"),
+            (new string('x', 65), Page(offset: 0, limit: 5), "InvalidRequest.*view id"),
         ];
 
         foreach (var (id, query, error) in cases)
@@ -88,15 +88,19 @@ public sealed class HubViewTests : ViewTest
         var app = await StartAsync();
         await TrackAsync(app, "ann", "bob", "cat", "dan");
         var (viewer, blocker) = (await ConnectAsync(app), await ConnectAsync(app, "blocker"));
-        FoldedView[] affected =
+        ReceivedView[] affected =
         [
-            await viewer.OpenAsync("page", Page(0, 2)),
-            await viewer.OpenAsync("same page", Page(0, 2)),
-            await blocker.OpenAsync("page", Page(0, 2)),
+            await viewer.OpenAsync("page", Page(offset: 0, limit: 2)),
+            await viewer.OpenAsync("same page", Page(offset: 0, limit: 2)),
+            await blocker.OpenAsync("page", Page(offset: 0, limit: 2)),
             await viewer.OpenAsync("friends", Keys("ann", "cat")),
             await blocker.OpenAsync("friends", Keys("ann", "bob")),
         ];
-        FoldedView[] unaffected = [await viewer.OpenAsync("next page", Page(2, 2)), await viewer.OpenAsync("others", Keys("dan"))];
+        ReceivedView[] unaffected =
+        [
+            await viewer.OpenAsync("next page", Page(offset: 2, limit: 2)),
+            await viewer.OpenAsync("others", Keys("dan")),
+        ];
         using var metrics = new MeterProbe(app.Tracker.Self.Address);
 
         await app.Tracker.UpdateAsync(Room, "ann", Device, new { away = true });
@@ -137,7 +141,7 @@ public sealed class HubViewTests : ViewTest
         await Task.WhenAll(keys.Select(key => app.Tracker.TrackAsync(Room, key, Device, new { text = new string('x', 500) })));
         var client = await ConnectAsync(app);
 
-        var pages = await Task.WhenAll(Enumerable.Range(0, 12).Select(id => client.OpenAsync($"{id}", Page(0, 500))));
+        var pages = await Task.WhenAll(Enumerable.Range(0, 12).Select(id => client.OpenAsync($"{id}", Page(offset: 0, limit: 500))));
 
         Assert.All(pages, page => Assert.Equal($"{string.Join(' ', keys)} of 200", page.Describe()));
     }
@@ -148,7 +152,7 @@ public sealed class HubViewTests : ViewTest
         var enricher = new CountingEnricher();
         var app = await StartAsync(add: services => services.AddSingleton<IPresenceEnricher>(enricher));
         await TrackAsync(app, "ann", "bob");
-        var page = await (await ConnectAsync(app)).OpenAsync("view", Page(0, 1));
+        var page = await (await ConnectAsync(app)).OpenAsync("view", Page(offset: 0, limit: 1));
 
         await app.Tracker.RefreshAsync("bob");
         await app.Tracker.RefreshAsync("ann");
@@ -165,8 +169,8 @@ public sealed class HubViewTests : ViewTest
         using var metrics = new MeterProbe(app.Tracker.Self.Address);
         await TrackAsync(app, "ann");
         var client = await ConnectAsync(app);
-        await client.OpenAsync("page", Page(0, 1));
-        await client.OpenAsync("page", Page(int.MaxValue, 500));
+        await client.OpenAsync("page", Page(offset: 0, limit: 1));
+        await client.OpenAsync("page", Page(offset: int.MaxValue, limit: 500));
         await client.OpenAsync("counts", Counts());
 
         await client.Connection.InvokeAsync("UnwatchPresenceView", "counts").InTime();
@@ -198,7 +202,7 @@ public sealed class HubViewTests : ViewTest
         await app.BreakShardAsync(StableHash.ShardOf(Room, 2));
         await Expect.UntilAsync(() => !app.Tracker.IsReady, "the shard to stay down");
 
-        foreach (var query in (object[])[Page(0, 1), Keys("ann"), Counts(Room)])
+        foreach (var query in (object[])[Page(offset: 0, limit: 1), Keys("ann"), Counts(Room)])
             await client.AssertRejectedAsync("Unavailable", "WatchPresenceView", "view", query);
     }
 

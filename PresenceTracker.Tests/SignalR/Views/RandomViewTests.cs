@@ -26,7 +26,7 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Folded_views_equal_their_queries_after_random_histories(int seed)
+    public async Task Client_views_equal_their_queries_after_random_histories(int seed)
     {
         output.WriteLine($"Replay: {SeedVariable}={seed} dotnet test --filter {nameof(RandomViewTests)}");
         (_random, _isSorted) = (new Random(seed), seed % 2 == 0);

@@ -13,7 +13,7 @@ public sealed class ViewAccessTests : ViewTest
         var app = await StartAsync();
         var client = await ConnectAsync(app);
         var counts = await client.OpenAsync("counts", Counts("a", "b", "c", Tracker.BansTopic));
-        var page = await client.OpenAsync("page", Page(0, 5, "b"));
+        var page = await client.OpenAsync("page", Page(offset: 0, limit: 5, "b"));
         Assert.Equal("b=0/0 c=0/0", counts.Describe());
 
         Access.ForbiddenTopics = ["b"];
@@ -51,9 +51,9 @@ public sealed class ViewAccessTests : ViewTest
         var app = await StartAsync();
         await TrackAsync(app, "bob", "cat");
         var blocker = await ConnectAsync(app, "blocker");
-        object[] queries = [Page(0, 1), Page(1, 1), Keys("ann", "bob"), Counts(Room)];
+        object[] queries = [Page(offset: 0, limit: 1), Page(offset: 1, limit: 1), Keys("ann", "bob"), Counts(Room)];
         var views = await Task.WhenAll(queries.Select((query, id) => blocker.OpenAsync($"{id}", query)));
-        var unblocked = await (await ConnectAsync(app)).OpenAsync("view", Page(0, 1));
+        var unblocked = await (await ConnectAsync(app)).OpenAsync("view", Page(offset: 0, limit: 1));
 
         await TrackAsync(app, "ann");
         await unblocked.UntilAsync("ann of 3");
@@ -72,7 +72,7 @@ public sealed class ViewAccessTests : ViewTest
         Access.HiddenKeysByViewer["viewer"] = ["hidden"];
         var app = await StartAsync(options => options.SortBy = "rank");
         await RankAsync("hidden", "ann", "bob", "cat", "dan");
-        var page = await (await ConnectAsync(app)).OpenAsync("view", Page(1, 1));
+        var page = await (await ConnectAsync(app)).OpenAsync("view", Page(offset: 1, limit: 1));
         Assert.Equal("bob of 4", page.Describe());
 
         await RankAsync("dan", "ann", "bob", "cat", "hidden");
@@ -97,8 +97,8 @@ public sealed class ViewAccessTests : ViewTest
         await using var withViews = await SignalRClient.ConnectAsync(new Uri(app.Url, "/views"));
 
         await guarded.AssertRejectedAsync("overrides Join", "TrackPresence", Room, "ann", null);
-        await guarded.AssertRejectedAsync("overrides Watch", "WatchPresenceView", "view", Page(0, 5));
-        await withViews.CallAsync("WatchPresenceView", "view", Page(0, 5));
+        await guarded.AssertRejectedAsync("overrides Watch", "WatchPresenceView", "view", Page(offset: 0, limit: 5));
+        await withViews.CallAsync("WatchPresenceView", "view", Page(offset: 0, limit: 5));
     }
 
     private class GuardedHub(HubPresence presence) : PresenceHub(presence)

@@ -8,14 +8,14 @@ namespace PresenceTracker.Tests.SignalR.Views;
 /// <summary>A client that records the frames of its views.</summary>
 internal abstract class ViewClient(string user) : IAsyncDisposable
 {
-    private readonly ConcurrentDictionary<string, FoldedView> _views = new();
+    private readonly ConcurrentDictionary<string, ReceivedView> _views = new();
 
     public string User => user;
 
-    public FoldedView this[string id] => _views.GetOrAdd(id, _ => new FoldedView());
+    public ReceivedView this[string id] => _views.GetOrAdd(id, _ => new ReceivedView());
 
     /// <summary>Opens or replaces a view, and waits for its first frame.</summary>
-    public async Task<FoldedView> OpenAsync(string id, object query)
+    public async Task<ReceivedView> OpenAsync(string id, object query)
     {
         var resets = this[id].Resets;
         await WatchAsync(id, query);

@@ -7,11 +7,11 @@ namespace PresenceTracker.Tests.Browser;
 /// A page that runs an unmodified third-party client library, with a script from <c>Clients</c> that exposes commands on
 /// <c>window.person</c>.
 /// </summary>
-internal sealed class ForeignPage
+internal sealed class ThirdPartyClientPage
 {
     private readonly string _script;
 
-    private ForeignPage(IPage page, string script) => (Page, _script) = (page, script);
+    private ThirdPartyClientPage(IPage page, string script) => (Page, _script) = (page, script);
 
     public IPage Page { get; }
 
@@ -19,7 +19,7 @@ internal sealed class ForeignPage
     /// <param name="library">The library's path in <c>node_modules</c>.</param>
     /// <param name="query">The query string with the script's parameters.</param>
     /// <param name="initScript">A script that runs before anything else.</param>
-    public static Task<ForeignPage> OpenAsync(
+    public static Task<ThirdPartyClientPage> OpenAsync(
         Chromium chromium,
         HostProcess host,
         string script,
@@ -28,7 +28,7 @@ internal sealed class ForeignPage
         string? initScript = null
     ) => OpenAsync(chromium, host.Url, script, library, query, initScript);
 
-    public static async Task<ForeignPage> OpenAsync(
+    public static async Task<ThirdPartyClientPage> OpenAsync(
         Chromium chromium,
         Uri host,
         string script,
@@ -37,15 +37,15 @@ internal sealed class ForeignPage
         string? initScript = null
     )
     {
-        await ForeignClients.InstalledAsync();
+        await ThirdPartyClients.InstalledAsync();
         var page = await chromium.NewPageAsync();
-        await ServeAsync(page, $"/{script}", Path.Combine(ForeignClients.Folder, script));
-        await ServeAsync(page, "/library.js", Path.Combine(ForeignClients.Folder, "node_modules", library));
+        await ServeAsync(page, $"/{script}", Path.Combine(ThirdPartyClients.Folder, script));
+        await ServeAsync(page, "/library.js", Path.Combine(ThirdPartyClients.Folder, "node_modules", library));
         await (initScript is null ? Task.CompletedTask : page.AddInitScriptAsync(initScript));
 
         // The document comes from the node, because Chromium does not let a page that only the test serves connect to loopback.
         await page.GotoAsync($"{host}health/live?{query}");
-        var opened = new ForeignPage(page, script);
+        var opened = new ThirdPartyClientPage(page, script);
         await opened.StartAsync();
         return opened;
     }

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.SignalR.Views;
 
 /// <summary>Applies the frames of one view as a client does, and checks that each is consistent with the earlier ones.</summary>
-internal sealed class FoldedView
+internal sealed class ReceivedView
 {
     private readonly ConcurrentQueue<JsonNode> _frames = [];
     private readonly SortedDictionary<string, JsonNode> _entries = new(StringComparer.Ordinal);

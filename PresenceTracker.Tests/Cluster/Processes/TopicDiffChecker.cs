@@ -4,7 +4,7 @@ using PresenceTracker.Simulator.Nodes;
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>Builds a topic's list from its diffs alone, as a subscriber would, and records any difference from the real list.</summary>
-internal sealed class TopicFold
+internal sealed class TopicDiffChecker
 {
     // A full comparison is slow for a large topic, so most steps compare only the counts.
     private const int StepsBetweenComparisons = 64;
@@ -15,7 +15,7 @@ internal sealed class TopicFold
     private readonly List<string> _errors = [];
     private ulong _version;
 
-    public TopicFold(TopicView snapshot)
+    public TopicDiffChecker(TopicView snapshot)
     {
         _reader = new Subscriber(snapshot.Topic);
         _reader.Begin(snapshot);
@@ -70,7 +70,7 @@ internal sealed class TopicFold
         if (change.Kind != PresenceEventKind.Joined && !_reader.Contains(before))
         {
             AddError($"{change.Kind} of {before}, which is not there");
-            if (_reader.Presences.All(folded => folded.Ref != before.Ref))
+            if (_reader.Presences.All(known => known.Ref != before.Ref))
             {
                 // Continue as if the presence had been listed, so that one error does not cause more.
                 if (change.Kind == PresenceEventKind.Left)

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>Bans a few keys, changes their bans and lifts them, each time through any Host. One caller drives it.</summary>
-internal sealed class RovingModerator(IReadOnlyList<Uri> hosts, string apiKey, int seed) : IDisposable
+internal sealed class RandomModerator(IReadOnlyList<Uri> hosts, string apiKey, int seed) : IDisposable
 {
     private const int Keys = 8;
 

@@ -6,10 +6,9 @@ namespace PresenceTracker.Tests.Host.Processes;
 /// <summary>
 /// Builds a presence list from <c>presence_state</c> and each later <c>presence_diff</c>, as phoenix.js does. Not thread-safe.
 /// </summary>
-internal sealed class PresenceFold
+internal sealed class ClientPresenceList
 {
-    // Maps each ref to its key.
-    private readonly PresenceFold<string> _fold = new();
+    private readonly PresenceFold<string> _keysByRef = new();
     private bool _hasState;
 
     public int Diffs { get; private set; }
@@ -17,15 +16,15 @@ internal sealed class PresenceFold
     /// <summary>The refs that are present, by key.</summary>
     public SortedDictionary<string, string[]> Refs =>
         new(
-            _fold.Present.GroupBy(entry => entry.Value, entry => entry.Key).ToDictionary(refs => refs.Key, refs => refs.ToArray()),
+            _keysByRef.Present.GroupBy(entry => entry.Value, entry => entry.Key).ToDictionary(refs => refs.Key, refs => refs.ToArray()),
             StringComparer.Ordinal
         );
 
-    public static PresenceFold Of(JsonObject state)
+    public static ClientPresenceList Of(JsonObject state)
     {
-        var fold = new PresenceFold();
-        fold.Replace(state);
-        return fold;
+        var clientList = new ClientPresenceList();
+        clientList.Replace(state);
+        return clientList;
     }
 
     public static SortedDictionary<string, string[]> RefsOf(JsonObject state) => Of(state).Refs;
@@ -50,17 +49,17 @@ internal sealed class PresenceFold
         }
     }
 
-    public bool Lists(string key) => _fold.Present.Any(entry => entry.Value == key);
+    public bool Lists(string key) => _keysByRef.Present.Any(entry => entry.Value == key);
 
     public void AssertEqualTo(TopicView view) =>
         Assert.Equal(
             view.Select(presence => KeyValuePair.Create(presence.Ref, presence.Key)).OrderBy(entry => entry.Key, StringComparer.Ordinal),
-            _fold.Present
+            _keysByRef.Present
         );
 
     public void Replace(JsonObject state)
     {
-        _fold.Clear();
+        _keysByRef.Clear();
         Join(RefsIn(state));
     }
 
@@ -76,10 +75,10 @@ internal sealed class PresenceFold
     {
         foreach (var (key, left) in presences)
         {
-            var present = _fold.Leave(left);
+            var present = _keysByRef.Leave(left);
             if (present != key)
                 throw new CheckFailedException(
-                    nameof(PresenceFold),
+                    nameof(ClientPresenceList),
                     "a leave matches an earlier join",
                     $"{left} joined as {present}, but left as {key}"
                 );
@@ -90,7 +89,7 @@ internal sealed class PresenceFold
     {
         foreach (var (key, joined) in presences)
         {
-            _fold.Join(joined, key);
+            _keysByRef.Join(joined, key);
         }
     }
 

@@ -3,26 +3,26 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// Reads a subscription in the background, records its events, and checks its diffs with a <see cref="TopicFold"/>. Thread-safe.
+/// Reads a subscription in the background, records its events, and checks its diffs with a <see cref="TopicDiffChecker"/>. Thread-safe.
 /// </summary>
-internal sealed class FoldedTopic : IAsyncDisposable
+internal sealed class CheckedSubscription : IAsyncDisposable
 {
     private const int EventsKept = 100_000;
 
     private readonly Lock _lock = new();
     private readonly Tracker _tracker;
     private readonly Subscription _subscription;
-    private readonly TopicFold _fold;
+    private readonly TopicDiffChecker _checker;
     private readonly List<NodeReply.SeenEvent> _events = [];
     private readonly Task _reading;
     private TaskCompletionSource _diffApplied = NewSignal();
     private string? _subscriptionError;
 
-    private FoldedTopic(Tracker tracker, Subscription subscription)
+    private CheckedSubscription(Tracker tracker, Subscription subscription)
     {
         _tracker = tracker;
         _subscription = subscription;
-        _fold = new TopicFold(subscription.Snapshot);
+        _checker = new TopicDiffChecker(subscription.Snapshot);
         _reading = ReadAsync();
     }
 
@@ -37,7 +37,7 @@ internal sealed class FoldedTopic : IAsyncDisposable
         }
     }
 
-    public static async Task<FoldedTopic> SubscribeAsync(Tracker tracker, string topic) =>
+    public static async Task<CheckedSubscription> SubscribeAsync(Tracker tracker, string topic) =>
         new(tracker, await tracker.SubscribeAsync(topic));
 
     public async Task<NodeReply.SeenEvent> AwaitEventAsync(string kind, string key)
@@ -69,11 +69,11 @@ internal sealed class FoldedTopic : IAsyncDisposable
             Task diffApplied;
             lock (_lock)
             {
-                var difference = _fold.DifferenceFrom(_tracker.List(_subscription.Topic));
+                var difference = _checker.DifferenceFrom(_tracker.List(_subscription.Topic));
                 if (difference is null || deadline.IsCancellationRequested || _subscriptionError is not null)
                 {
                     string?[] atTheEnd = [difference is null ? null : $"at the end: {difference}", _subscriptionError];
-                    return [.. _fold.Errors, .. atTheEnd.OfType<string>()];
+                    return [.. _checker.Errors, .. atTheEnd.OfType<string>()];
                 }
 
                 diffApplied = _diffApplied.Task;
@@ -111,7 +111,7 @@ internal sealed class FoldedTopic : IAsyncDisposable
     {
         lock (_lock)
         {
-            _fold.Apply(diff);
+            _checker.Apply(diff);
             foreach (var change in diff.Events)
             {
                 if (_events.Count < EventsKept)

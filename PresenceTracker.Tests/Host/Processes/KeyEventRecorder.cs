@@ -2,7 +2,7 @@ namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>Applies diffs, and records when a key gets its first meta or loses its last. Not thread-safe.</summary>
 /// <param name="before">The refs of each key before the first diff.</param>
-internal sealed class KeyFold(IReadOnlyDictionary<string, string[]> before)
+internal sealed class KeyEventRecorder(IReadOnlyDictionary<string, string[]> before)
 {
     private readonly Dictionary<string, HashSet<string>> _refs = before.ToDictionary(entry => entry.Key, entry => entry.Value.ToHashSet());
 
@@ -12,7 +12,7 @@ internal sealed class KeyFold(IReadOnlyDictionary<string, string[]> before)
     /// <exception cref="InvalidOperationException">The diff adds a ref that is present, or removes one that is not.</exception>
     public void Apply(JsonObject diff)
     {
-        var (joins, leaves) = (PresenceFold.RefsOf(diff["joins"]!.AsObject()), PresenceFold.RefsOf(diff["leaves"]!.AsObject()));
+        var (joins, leaves) = (ClientPresenceList.RefsOf(diff["joins"]!.AsObject()), ClientPresenceList.RefsOf(diff["leaves"]!.AsObject()));
         foreach (var key in joins.Keys.Union(leaves.Keys))
         {
             var refs = _refs.GetValueOrDefault(key) ?? [];

@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Host.Processes;
 /// A hub client that reconnects to the next available Host whenever its connection closes, as if behind a load balancer. It ignores the
 /// events that it receives.
 /// </summary>
-internal sealed class RovingTab : IAsyncDisposable
+internal sealed class ReconnectingTab : IAsyncDisposable
 {
     private readonly CancellationTokenSource _end = new();
     private readonly IReadOnlyList<Uri> _hosts;
@@ -18,7 +18,7 @@ internal sealed class RovingTab : IAsyncDisposable
     private int _hostIndex;
     private volatile HubTab _tab;
 
-    private RovingTab(IReadOnlyList<Uri> hosts, int hostIndex, int step, string room, string key, HubTab tab)
+    private ReconnectingTab(IReadOnlyList<Uri> hosts, int hostIndex, int step, string room, string key, HubTab tab)
     {
         (_hosts, _hostIndex, _step, _room, _key, _tab) = (hosts, hostIndex, step, room, key, tab);
         _reconnectLoop = StayConnectedAsync();
@@ -29,7 +29,7 @@ internal sealed class RovingTab : IAsyncDisposable
 
     /// <param name="hostIndex">The index of the first Host.</param>
     /// <param name="step">How far the index advances for each attempt. Must be coprime with the number of Hosts.</param>
-    public static async Task<RovingTab> OpenAsync(IReadOnlyList<Uri> hosts, int hostIndex, int step, string room, string key) =>
+    public static async Task<ReconnectingTab> OpenAsync(IReadOnlyList<Uri> hosts, int hostIndex, int step, string room, string key) =>
         new(hosts, hostIndex, step, room, key, await HubTab.OpenAsync(hosts[hostIndex], room, key));
 
     public async ValueTask DisposeAsync()

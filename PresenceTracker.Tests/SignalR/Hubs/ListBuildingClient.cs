@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 /// <summary>Builds a topic's member list from the states and diffs that a client receives. Each join resets the list.</summary>
-internal sealed class FoldingClient : IAsyncDisposable
+internal sealed class ListBuildingClient : IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly IRoomClient _client;
@@ -10,10 +10,10 @@ internal sealed class FoldingClient : IAsyncDisposable
 
     // This client's ref in each state received. Every join has a different ref.
     private readonly HashSet<string> _joins = [];
-    private PresenceFold _fold = new();
+    private ClientPresenceList _list = new();
 
     /// <param name="key">A key that no other client uses in the topic.</param>
-    public FoldingClient(IRoomClient client, string key)
+    public ListBuildingClient(IRoomClient client, string key)
     {
         (_client, _key) = (client, key);
         _reading = Task.Run(ReadAsync);
@@ -36,7 +36,7 @@ internal sealed class FoldingClient : IAsyncDisposable
 
         lock (_gate)
         {
-            _fold.AssertEqualTo(view);
+            _list.AssertEqualTo(view);
         }
     }
 
@@ -51,7 +51,7 @@ internal sealed class FoldingClient : IAsyncDisposable
     {
         lock (_gate)
         {
-            return _fold.Lists(key);
+            return _list.Lists(key);
         }
     }
 
@@ -65,10 +65,10 @@ internal sealed class FoldingClient : IAsyncDisposable
                 {
                     var own = Assert.Single(HubEvent.Refs(message.Data), presence => presence.Key == _key);
                     Assert.True(_joins.Add(own.Ref), $"{_key} was sent a second state for one join");
-                    _fold = new PresenceFold();
+                    _list = new ClientPresenceList();
                 }
 
-                _fold.Apply(message);
+                _list.Apply(message);
                 Messages++;
             }
         }
