@@ -29,6 +29,7 @@ internal static class PresencePage
     public static ILocator Log(IPage page) => page.Locator("#log");
 
     /// <summary>The log entries of one kind: <c>joined</c>, <c>left</c>, <c>updated</c>, <c>arrived</c> or <c>departed</c>.</summary>
+    /// <remarks>The last two are for one device of a user who has another.</remarks>
     public static ILocator Lines(IPage page, string kind) => page.Locator($"#log > li.{kind}");
 
     public static ILocator Node(IPage page, HostProcess host) => page.Locator($"[data-address='{host.NodeAddress}']");

@@ -3,7 +3,10 @@ using PresenceTracker.Tests.Library.Actors;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>A gateway session on a node. The test plays the client.</summary>
+/// <summary>
+/// The actor that serves the subscriptions of a client outside the cluster. The test plays the client: it subscribes with <c>Follow</c>,
+/// receives numbered <c>News</c>, and acknowledges them with <c>Heard</c>. The window limits unacknowledged messages.
+/// </summary>
 public sealed class ClientSessionActorTests() : VirtualTimeTest("presence.subscriber-queue = 4")
 {
     private const int SessionId = 7;

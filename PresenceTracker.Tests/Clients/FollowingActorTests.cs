@@ -5,7 +5,10 @@ using PresenceTracker.Tests.Library.Actors;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The subscriptions of a <see cref="PresenceClient"/>. The test plays the gateway.</summary>
+/// <summary>
+/// The subscriptions of a <see cref="PresenceClient"/>, which subscribes with <c>Follow</c>, receives numbered <c>News</c>, and
+/// acknowledges them with <c>Heard</c>. The test plays the gateway, the cluster node that serves the client.
+/// </summary>
 public sealed class FollowingActorTests : VirtualTimeTest
 {
     private readonly Recorder _cluster;

@@ -98,7 +98,8 @@ public sealed class HubClientProgramTests : EdgeTest
         var lost = new TaskCompletionSource();
         client.Disconnected += _ => lost.TrySetResult();
 
-        // The client can return before the server has seen the close, but a rejoin only replaces a presence that is in its leave grace.
+        // A rejoin replaces only a presence that is in its leave grace. Start the grace now, because the client could reconnect before the
+        // server notices the close.
         await app.Tracker.ConnectionLostAsync(_connection!.ConnectionId!).InTime();
         await _connection.StopAsync();
         await lost.Task.InTime();

@@ -6,7 +6,7 @@ using PresenceTracker.Tests.Library.Wire;
 
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>How a <see cref="PresenceClient"/> sends and renews its leases. The test plays the gateway.</summary>
+/// <summary>How a <see cref="PresenceClient"/> sends and renews its leases. The test plays the gateway node.</summary>
 public sealed class LeasingActorTests : VirtualTimeTest
 {
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);

@@ -135,7 +135,8 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         var lost = new TaskCompletionSource();
         _client.Disconnected += _ => lost.TrySetResult();
 
-        // The client can return before the server has seen the close, but a rejoin only replaces a presence that is in its leave grace.
+        // A rejoin replaces only a presence that is in its leave grace. Start the grace now, because the client could reconnect before the
+        // server notices the close.
         await App.Tracker.ConnectionLostAsync(_connection.ConnectionId!).InTime();
         await _connection.StopAsync();
         await lost.Task.InTime();
@@ -357,6 +358,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     }
 
     /// <summary>Reads events until they contain at least this many changes, and returns the changes sorted.</summary>
+    /// <remarks><c>IsOfKey</c> is true for a key's first join and its last leave.</remarks>
     private static async Task<IEnumerable<(RoomChangeKind Kind, string Key, bool IsOfKey)>> NextAsync(
         Channel<(RoomChangeKind Kind, string Key, bool IsOfKey)[]> changes,
         int count = 1

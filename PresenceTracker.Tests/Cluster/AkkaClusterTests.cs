@@ -41,7 +41,7 @@ public sealed class AkkaClusterTests
         await witness.AskAsync(it => it.AwaitEvent(Topic, "Joined", "key-3"));
     }
 
-    // The short form downs the member manually. In the long form, the split brain resolver downs the minority side of a partition.
+    // By default, the test downs the member manually. With long tests on, the split brain resolver downs the minority side of a partition.
     [Fact]
     public async Task Downed_node_stops_with_a_reason_and_can_rejoin_after_a_restart()
     {

@@ -10,7 +10,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
 
     private static readonly string[] Topics = [.. Enumerable.Range(0, 16).Select(topic => $"room:{topic}")];
 
-    // Long enough for the connection to time out and the peer to be suspected. In the long form, it is also marked down.
+    // Long enough for the connection to time out and the peer to be suspected. With long tests on, the peer is also marked down.
     private static readonly TimeSpan PausedFor = TimeSpan.FromSeconds(LongTests.AreOn ? 60 : 5);
 
     // Memory always grows at first, from JIT compilation and heap sizing.

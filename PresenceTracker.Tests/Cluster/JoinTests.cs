@@ -26,7 +26,7 @@ public sealed class JoinTests(ITestOutputHelper output)
         var others = cluster.Nodes.ToArray();
         var joiner = cluster.Launch(new NodeProcessOptions(FreePorts.Take(), [others[0].Address]));
 
-        // Time only the reads during the synchronization. Earlier and later reads would dilute the result.
+        // Time only the reads during the synchronization, which starts when a node knows 3 nodes. Other reads would dilute the result.
         var began = await Task.WhenAll(others.Select(node => node.AskAsync(it => it.StartReading(Topics[0], 3))));
         await joiner.StartNodeAsync();
         var joined = joiner.AskAsync(it => it.DigestOnceReady(Topics), WaitTimeout);

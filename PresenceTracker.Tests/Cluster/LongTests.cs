@@ -3,7 +3,7 @@ using Xunit.Sdk;
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>
-/// Some scenarios take minutes at full size. By default their tests pass through every state once. Set <c>PRESENCE_LONG_TESTS=1</c> to
+/// Some scenarios take minutes at full size. By default their tests run a reduced version. Set <c>PRESENCE_LONG_TESTS=1</c> to
 /// run them at full size.
 /// </summary>
 internal static class LongTests
@@ -11,7 +11,7 @@ internal static class LongTests
     public static bool AreOn { get; } = Environment.GetEnvironmentVariable("PRESENCE_LONG_TESTS") == "1";
 }
 
-/// <summary>An integration test that has no short form. It is reported as skipped unless <see cref="LongTests"/> are on.</summary>
+/// <summary>An integration test that runs only at full size. It is reported as skipped unless <see cref="LongTests"/> are on.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 [TraitDiscoverer(LongTraitDiscoverer.TypeName, LongTraitDiscoverer.AssemblyName)]
 internal sealed class LongFactAttribute : FactAttribute, ITraitAttribute
@@ -19,7 +19,7 @@ internal sealed class LongFactAttribute : FactAttribute, ITraitAttribute
     public LongFactAttribute() => Skip = LongTests.AreOn ? null : "Set PRESENCE_LONG_TESTS=1 to run this test.";
 }
 
-/// <summary>Adds the trait by which <c>.ci/long</c> selects the tests that have no short form.</summary>
+/// <summary>Adds the trait by which <c>.ci/long</c> selects the tests that run only at full size.</summary>
 public sealed class LongTraitDiscoverer : ITraitDiscoverer
 {
     internal const string TypeName = "PresenceTracker.Tests.Cluster." + nameof(LongTraitDiscoverer);

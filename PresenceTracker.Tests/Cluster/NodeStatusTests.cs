@@ -41,6 +41,8 @@ public sealed class NodeStatusTests() : SeveralNodesTest(count: 2)
     private static (long Presences, ulong Operations, ulong Lag) CountsOf(Tracker tracker, Tracker node)
     {
         var status = StatusOf(tracker, node);
+
+        // Contexts holds, for each shard, how many of that node's operations the tracker has applied.
         return (status.PresenceCount, status.Contexts.Aggregate(0UL, (sum, context) => sum + context), status.Lag);
     }
 }

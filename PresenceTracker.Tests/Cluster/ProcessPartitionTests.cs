@@ -19,7 +19,7 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
     public Task Nodes_converge_soon_after_a_partition_of_any_length_and_kind_heals() =>
         PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: false);
 
-    // Replication works the same way in an Akka.Cluster, so the short form tests only one brief partition.
+    // Replication works the same way in an Akka.Cluster, so only one brief partition is tested unless long tests are on.
     [Fact]
     public Task Akka_Cluster_members_converge_after_a_partition_if_none_is_downed() =>
         LongTests.AreOn
@@ -164,6 +164,8 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
             nodes.Select(async node =>
             {
                 var seen = await node.AskAsync(it => it.Nodes());
+
+                // A node lists itself first. Contexts holds its operation count for each shard.
                 return seen[0].Contexts.Aggregate((sum, context) => sum + context);
             })
         );

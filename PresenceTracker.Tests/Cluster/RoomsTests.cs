@@ -88,7 +88,8 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
             );
         });
 
-    // The writer may still be unknown, because two joining nodes can meet shortly after both are ready.
+    // Contexts holds, for each shard, how many of the writer's operations the observer has applied. The writer may still be unknown,
+    // because two joining nodes can meet shortly after both are ready.
     private static ulong AppliedBy(Tracker observer, NodeId writer) =>
         observer.Nodes.Where(node => node.Node == writer).SelectMany(node => node.Contexts).Aggregate(0UL, (sum, context) => sum + context);
 

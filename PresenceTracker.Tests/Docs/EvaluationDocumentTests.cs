@@ -12,6 +12,7 @@ public sealed class EvaluationDocumentTests
 
     private const string Simulator = "--project PresenceTracker.Simulator";
 
+    // The ids of the design goals for which the page must show a result.
     private static readonly string[] ProtocolGoals =
     [
         .. new[] { 1, 2, 3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30 }.Select(number => $"G{number}"),

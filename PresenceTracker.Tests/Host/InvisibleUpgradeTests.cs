@@ -24,7 +24,7 @@ public sealed class InvisibleUpgradeTests
         await older.PutAsync(Room, "cat", "10m");
         await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, "bob", "cat");
 
-        // The older Host holds cat's lease. It cannot make that invisible, so it must give it up.
+        // The older Host holds cat's lease but cannot make a presence invisible, so the lease must move to the current Host.
         await current.DeleteAsync(Room, "ann");
         await PutInvisibleAsync(current, Room, "bob");
         await PutInvisibleAsync(current, Room, "cat");

@@ -10,6 +10,7 @@ namespace PresenceTracker.Tests.Host;
 /// Kills, pauses, restarts and partitions five Hosts under load, and checks the history of their HTTP responses. The seed determines the
 /// faults and requests, but not their timing relative to the processes.
 /// </summary>
+/// <remarks>A ghost is a presence that stays listed after it has ended.</remarks>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class RandomFaultsTests(ITestOutputHelper output)
@@ -27,7 +28,8 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
 
     private static readonly int Seconds = ReadInteger(SecondsVariable) ?? (LongTests.AreOn ? LongSeconds : ShortSeconds);
 
-    // The share of the run that must be checkable. A short run has one round of faults, and killing two Hosts exempts most of it.
+    // The share of the run that must be checked. Lists may be wrong around a fault, so that time is not checked. In a short run, which has
+    // one round of faults, killing two Hosts excludes most of the time.
     private static readonly double CoverageMin = Seconds >= FullCoverageSeconds ? 0.6 : 0.05;
     private static readonly TimeSpan LongestFault = TimeSpan.FromSeconds(Seconds > ShortSeconds ? 12 : 3);
     private static readonly TimeSpan ConvergesWithin = TimeSpan.FromSeconds(30);

@@ -42,7 +42,7 @@ public sealed class SilentHolderTests : EdgeTest
         Assert.Equal(HttpStatusCode.NotFound, again.StatusCode);
     }
 
-    /// <summary>The replay client must treat the 503 as temporary, and not as a dead node.</summary>
+    /// <summary>The Replay sample's HTTP client must treat the 503 as temporary, and not as a dead node.</summary>
     [Fact]
     public async Task The_replay_client_retries_a_delete_that_the_holder_did_not_answer()
     {

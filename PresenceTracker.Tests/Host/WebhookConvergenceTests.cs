@@ -4,6 +4,7 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Three Hosts with moving clients and a webhook receiver. After each fault, the receiver must agree with the lists.</summary>
+/// <remarks>A reset event tells the receiver to discard its list, and is followed by a join for every presence.</remarks>
 [Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class WebhookConvergenceTests(ITestOutputHelper output)
@@ -132,7 +133,8 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
             await crowd.MoveAsync(TimeSpan.FromSeconds(1));
             await WaitForCorrectReceiverAsync($"upgrade of {host.Name}");
 
-            // A Host that stops while it announces a backlog rightly causes a reset, and it withdraws the announcement a second late.
+            // A Host that stops while its status shows undelivered events causes a reset. That status lags by a second, so wait for it
+            // before stopping the next Host.
             await WaitForIdleSendersAsync();
         }
 
@@ -208,7 +210,10 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         );
     }
 
-    /// <summary>Waits until every Host lists every Host as a reporter that owes nothing.</summary>
+    /// <summary>
+    /// Each Host publishes the status of its webhook sender in an internal topic. Waits until all Hosts see that no sender has events,
+    /// corrections or a reset left to deliver.
+    /// </summary>
     private Task WaitForIdleSendersAsync() => Eventually.HoldsAsync("all reporters to have settled", ConvergesWithin, async () =>
         {
             var registries = await Task.WhenAll(

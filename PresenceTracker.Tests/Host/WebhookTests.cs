@@ -5,6 +5,10 @@ using PresenceTracker.Host;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Webhooks, the event stream and last-seen times of the standalone server.</summary>
+/// <remarks>
+/// The nodes that send webhooks (reporters) divide the topics among themselves. After a possible loss they send a reset event, which tells
+/// the receiver to discard its list, and then a join for every presence.
+/// </remarks>
 public sealed class WebhookTests(ITestOutputHelper output)
 {
     private const int Users = 30;
@@ -56,7 +60,7 @@ public sealed class WebhookTests(ITestOutputHelper output)
         Assert.Single(backend.Requests);
     }
 
-    /// <summary>Express accepts 100 KB by default.</summary>
+    /// <summary>Receivers limit the size of a request. For example, Express for Node.js accepts 100 KB by default.</summary>
     [Fact]
     public async Task Batch_that_is_too_large_is_split()
     {
@@ -141,7 +145,8 @@ public sealed class WebhookTests(ITestOutputHelper output)
         var (a, b, c) = (cluster.Hosts[0], cluster.Hosts[1], cluster.Hosts[2]);
         await Eventually.HoldsAsync("all reporters to agree", WaitTimeout, async () =>
         {
-            // While a node is new, other nodes duplicate its events.
+            // While a node is new, other nodes duplicate its events. Wait until every reporter has no backlog and the same "view", a
+            // checksum of the nodes that it knows.
             var seen = await Task.WhenAll(
                 cluster.Hosts.Select(host => host.Http.GetStringAsync("api/presences?topic=presence%3Ahandlers"))
             );

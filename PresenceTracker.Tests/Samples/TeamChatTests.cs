@@ -168,7 +168,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         Assert.False(Assert.Single(tab.Sockets).IsClosed);
     }
 
-    /// <summary>Kills node 1. The long form then restarts it, and kills node 2.</summary>
+    /// <summary>Kills node 1. With long tests on, also restarts node 1 and kills node 2.</summary>
     private async Task CheckFailoverAsync(
         ConsoleProcess launcher,
         TeamChatTab ada,

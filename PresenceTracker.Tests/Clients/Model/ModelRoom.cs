@@ -25,7 +25,7 @@ internal sealed class ModelRoom
 
     public bool IsEntered => _entry is { IsFaulted: false };
 
-    /// <summary>Increases with each entry of any room.</summary>
+    /// <summary>The number of the step in which this room last joined or started to watch its topic.</summary>
     public int EntryOrder { get; private set; }
 
     public string? ExpectedPresence => _key is null ? null : $"{_key} {_metas.Last(meta => !meta.Call.IsFaulted).Json}";

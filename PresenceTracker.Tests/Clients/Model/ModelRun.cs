@@ -44,7 +44,7 @@ internal sealed class ModelRun
         (action, target, variant, wait) => new ModelStep(action, target, variant, wait)
     ).Array[1, 100];
 
-    // Rooms join the second topic like Blazor components.
+    // Rooms join the first topic with JoinAsync or TrackAsync, and the second with Declare, as Blazor components do.
     public static readonly string[] Topics = ["awaited", "declared"];
     public static readonly string[] Users = ["ann", "bob", "cat"];
 
@@ -96,12 +96,13 @@ internal sealed class ModelRun
         _server.StopFaults();
         _server.Denied = _server.Denied.Except(Topics);
 
-        // An old server accepts a new token only on a new connection. For denied friends the client tries four, about a minute apart.
+        // While friends are denied, the client tries four new tokens, about a minute apart. On an old server each needs a reconnect, so
+        // wait until those are over.
         if (IsLegacyServer && Friends.Overlaps(_server.Denied))
             await _server.PassTimeAsync(TimeSpan.FromMinutes(4));
         await _server.ConvergeAsync(AssertConnected);
 
-        // By design, a final error is retried only after a change.
+        // The client retries a call that failed with one of the FinalCodes only after a change, such as a new token.
         if (_hasInjectedFinalError)
             _rooms[0].Calls.Add(Client.RenewTokenAsync());
         await _server.ConvergeAsync(AssertDesiredState);

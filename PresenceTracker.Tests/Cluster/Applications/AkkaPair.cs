@@ -10,6 +10,10 @@ internal sealed class AkkaProcess(AkkaProgramOptions options)
 
     public Task StartedAsync() => PrintsAsync("^started$", StartTimeout);
 
+    /// <summary>
+    /// Runs a command and returns the program's state. <c>work</c> starts its workers, <c>watch PORT</c> watches those of another node,
+    /// <c>stop N</c> stops one worker, and <c>see</c> changes nothing.
+    /// </summary>
     public async Task<AkkaProgramView> AskAsync(string command)
     {
         await WriteLineAsync(command);
@@ -31,7 +35,10 @@ internal sealed record AkkaOutcome(AkkaProgramView Witness, AkkaProgramView Paus
     public bool IsConnected => Witness.Quarantined.IsEmpty && Paused.Quarantined.IsEmpty;
 }
 
-/// <summary>Two applications in one cluster that watch each other's workers. Disposing it kills both.</summary>
+/// <summary>
+/// Two applications in one cluster that watch each other's workers. One is paused, and the other (the witness) keeps running. Disposing the
+/// pair kills both.
+/// </summary>
 internal sealed class AkkaPair : IAsyncDisposable
 {
     // Death watch learns the remote UID from its first heartbeat response. Until then, it can only disconnect and not quarantine.
@@ -52,7 +59,7 @@ internal sealed class AkkaPair : IAsyncDisposable
     /// <summary>Starts both applications, and waits until their trackers have converged and they watch each other's workers.</summary>
     public static async Task<AkkaPair> StartAsync(AkkaProgramKind kind, bool hasTracker, string hocon = "")
     {
-        // Where two sides are as large as each other, Akka.Cluster keeps the one with the lowest address.
+        // If a cluster splits evenly, Akka.Cluster keeps the side with the lowest address, so the witness gets the lower port.
         var port = FreePorts.TakeRange(2);
         var seeds = hasTracker && kind == AkkaProgramKind.Remoting ? $"\npresence.seeds = [\"127.0.0.1:{port}\"]" : "";
 

@@ -15,6 +15,7 @@ internal static class NodeReply
 
     public sealed record Listed(string Key, string Owner, string Ref, string Meta, string Node);
 
+    /// <summary>A node as the replying node sees it. <c>Contexts</c> counts its applied operations, for each shard.</summary>
     public sealed record SeenNode(string Address, string Incarnation, string State, ulong[] Contexts)
     {
         public override string ToString() => $"{Address}#{Incarnation} {State} [{string.Join(' ', Contexts)}]";

@@ -71,7 +71,7 @@ internal sealed class FaultRun : IAsyncDisposable
 
     /// <summary>
     /// Waits until every Host lists exactly the backends' presences. The backends confirm their state once and then stop writing, because
-    /// further writes would hide lost presences and ghosts.
+    /// further writes would hide lost presences and ghosts (presences that stay listed after they have ended).
     /// </summary>
     /// <param name="timeout">Measured from the end of the last fault.</param>
     /// <returns>The time since the last fault, including the quiet period after it.</returns>

@@ -4,7 +4,7 @@ using PresenceTracker.Simulator.Reporting;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>Hub clients that join, leave, and reload their page on another Host. One caller drives it.</summary>
+/// <summary>Hub clients that join, leave, and reload their page on another Host. Not thread-safe.</summary>
 internal sealed class MovingCrowd(IReadOnlyList<Uri> hosts, string apiKey, int users, int seed) : IAsyncDisposable
 {
     private const int RoomCount = 12;

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>Bans a few keys, changes their bans and lifts them, each time through any Host. One caller drives it.</summary>
+/// <summary>Bans a few keys, changes their bans and lifts them, each time through any Host. Not thread-safe.</summary>
 internal sealed class RandomModerator(IReadOnlyList<Uri> hosts, string apiKey, int seed) : IDisposable
 {
     private const int Keys = 8;
@@ -12,12 +12,12 @@ internal sealed class RandomModerator(IReadOnlyList<Uri> hosts, string apiKey, i
     private readonly Random _random = new(seed);
     private readonly HttpClient _http = new() { DefaultRequestHeaders = { Authorization = new("Bearer", apiKey) } };
 
-    // Each decision has its own reason, so that a Host with an earlier ban of the key differs.
+    // The reason of each current ban, by key. Reasons are unique, which exposes a Host that still has an earlier ban.
     private readonly SortedDictionary<string, string> _reasons = new(StringComparer.Ordinal);
 
     public int Decisions { get; private set; }
 
-    /// <summary>Makes decisions until the task has completed.</summary>
+    /// <summary>Bans and unbans keys until the task has completed.</summary>
     /// <param name="avoided">A Host that is killed during the task, and would take its last decisions with it.</param>
     public async Task ModerateDuringAsync(Task task, int? avoided)
     {

@@ -113,7 +113,7 @@ internal static class AccessTable
             IsTopicScoped = methods.Split(' ')[0] is not ("SubscribeKeys" or "WatchPresenceKeys" or "IsOnline" or "SecondsSinceSeen"),
             Joins = methods.Split(' ')[0] is "Join" or "TrackPresence",
 
-            // Between two polls, there is no request that could carry the notice.
+            // The code arrives in a notice event, which a client must enable. Between two polls, no request could carry it.
             MayEndWithoutCode = _ => !withNotices || transport == HttpTransportType.LongPolling,
         };
 }

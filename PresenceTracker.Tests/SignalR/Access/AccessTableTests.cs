@@ -114,7 +114,7 @@ public abstract class AccessTableTests(AccessCluster cluster, ITestOutputHelper 
         // A socket join waits only 1 s for the other node to learn of its subscription, and a message published earlier is lost.
         await using var messages = await cluster.Edge.Tracker.SubscribeMessagesAsync(visitor.Topic).InTime();
 
-        // The witness keeps its rights, so that it shows when a change has been delivered.
+        // A second member, the witness, keeps its rights. When it receives a change, the server has delivered that change.
         foreach (var member in (Visitor[])[visitor, visitor with { User = visitor.User + "-witness", Expiry = null }])
         {
             cluster.Members.Add(member.User!);

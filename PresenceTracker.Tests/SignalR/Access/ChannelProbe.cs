@@ -126,7 +126,8 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
         {
             while (polls ? await PollAsync() : await _socket!.ReadAsync() is { } frame && RecordFrame(frame)) { }
 
-            // A kick does not close a channel that is only watched, because the client may subscribe again.
+            // The connection has ended. A kick sends no error code on a channel without a presence, so derive one here: a WebSocket has the
+            // close reason "removed", and long polling has no close reason.
             if (polls || _socket!.CloseReason == "removed")
                 RecordCode(polls ? NoCode : "Disconnected");
             await (_socket?.CloseAsync() ?? Task.CompletedTask);

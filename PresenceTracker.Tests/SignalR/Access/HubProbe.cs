@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http.Connections;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>SignalR's own client, which calls hub methods.</summary>
-/// <param name="withNotices">Whether it handles notices, as our clients do.</param>
+/// <param name="withNotices">Whether it asks for the events that report why a subscription ended, as our clients do.</param>
 internal sealed partial class HubProbe(HttpTransportType transport, bool withNotices, string[] methods) : Probe
 {
     private HubConnection _connection = null!;

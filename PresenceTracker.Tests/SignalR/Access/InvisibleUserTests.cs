@@ -172,7 +172,7 @@ public sealed class InvisibleUserTests : EdgeTest
         var joining = JoinAsync("hub");
         await _authorizer.Asked.Task.InTime();
 
-        // This handler runs after the endpoints' own, which was added first.
+        // The endpoints subscribed to this event first, so the outdated answer arrives after they have seen the reauthorization.
         Tracker.ReauthorizationRequested += _ => outdated.SetResult(false);
         await AnswerAsync(Task.FromResult(true));
         await joining;

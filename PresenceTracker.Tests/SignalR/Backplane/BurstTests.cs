@@ -31,7 +31,8 @@ public sealed class BurstTests(ITestOutputHelper output) : EdgeTest
     [Fact]
     public async Task A_sender_waits_instead_of_overflowing_a_queue_that_is_blocked_by_the_copies_of_stalled_clients()
     {
-        // A group can have 2 MB of copies, which two of these messages exceed. The third message fills a queue.
+        // SignalR copies a message for each connection that it writes to. One group's copies may take 2 MB, which the two stalled clients
+        // exceed, so the healthy client's messages wait in its queue. The third message fills that queue.
         var texts = Enumerable.Range(0, 3).Select(n => $"{n}:{new string('x', 1_050_000)}").ToArray();
         var server = DisposeAfterTest(
             await HubServer.StartAsync(null, signalR =>

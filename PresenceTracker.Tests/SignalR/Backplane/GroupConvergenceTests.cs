@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.SignalR.Backplane;
 /// delayed, duplicated and reordered, and a node that has just reconnected misses them. In the end, the connection must be in exactly the
 /// groups whose last call was an add.
 /// </summary>
+/// <remarks>Each change has a timestamp (its stamp), and the connection's node keeps the latest change of each group.</remarks>
 public sealed class GroupConvergenceTests
 {
     private const string Connection = "c1";

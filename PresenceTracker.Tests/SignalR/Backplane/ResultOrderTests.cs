@@ -4,6 +4,10 @@ using PresenceTracker.Tests.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
+/// <summary>
+/// Presence events wait in a connection's send queue (its outbox), but SignalR writes method results directly. If a hub's message waited
+/// behind a blocked presence event, the result of the method that sent it would arrive first.
+/// </summary>
 public sealed class ResultOrderTests : EdgeTest
 {
     [Fact]

@@ -52,7 +52,8 @@ public sealed class SlowClientTests : EdgeTest
         while (clients.Count < 5)
             clients.Add(await StalledClient.JoinAsync(_server, "stalled", _healthy));
 
-        // One group gets a quarter of the node's budget for copies, and can exceed that by one message.
+        // SignalR copies a message for each connection that it writes to. One group's copies may take a quarter of the node's budget, and
+        // can exceed that by one message.
         var text = new string('x', Bytes);
         await _server.Context.Clients.Group("stalled").SendAsync("Echo", text).InTime();
         await Expect.UntilAsync(() => metrics.Read("presence.backplane.queued", "kind=Copies") > 2 * Bytes, "two copies");

@@ -21,6 +21,8 @@ internal sealed class StalledClient(RawHubSocket socket, string id) : IDisposabl
         {
             var record = await socket.ReadRecordAsync() ?? throw new EndOfStreamException("The server closed the socket without a reason.");
             var message = JsonNode.Parse(record)!;
+
+            // In SignalR's protocol, type 1 is an invocation and type 7 is the close message.
             if ((int?)message["type"] == 1)
                 return (string)message["arguments"]![0]!;
             if ((int?)message["type"] == 7)

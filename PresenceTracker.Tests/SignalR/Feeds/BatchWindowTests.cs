@@ -3,6 +3,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
+/// <summary>The window is how long the server collects a topic's changes before it sends them to clients as one diff.</summary>
 public sealed class BatchWindowTests
 {
     private const int Subscribers = 10;

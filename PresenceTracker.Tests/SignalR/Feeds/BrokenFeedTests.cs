@@ -4,7 +4,7 @@ using PresenceTracker.Tests.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
-/// <summary>A failed write closes the connection, which leaves no subscription behind.</summary>
+/// <summary>A failed write closes the connection, which ends all its feeds (subscriptions to topics or keys).</summary>
 public sealed class BrokenFeedTests : IAsyncLifetime
 {
     private const string Broken = "broken";

@@ -5,6 +5,10 @@ using PresenceTracker.Tests.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
+/// <summary>
+/// A feed shares one subscription to a topic among a node's clients. If its queue overflows, it receives only the net change, in which a
+/// join and a later leave cancel out.
+/// </summary>
 public sealed class FeedOverflowTests
 {
     private const string Room = "room:1";

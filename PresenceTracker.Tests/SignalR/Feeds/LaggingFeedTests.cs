@@ -5,7 +5,7 @@ using PresenceTracker.Tests.SignalR.Enrichment;
 
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
-/// <summary>A feed that lags behind its topic catches up with a single diff.</summary>
+/// <summary>A feed shares one subscription to a topic among a node's clients. If it lags, it catches up with a single diff.</summary>
 public sealed class LaggingFeedTests
 {
     private const string Room = "room:1";
@@ -67,7 +67,7 @@ public sealed class LaggingFeedTests
         var ghost = Assert.Single(left).Data.GetProperty("leaves").GetProperty("ghost");
         Assert.Equal("GHOST", ghost.GetProperty("name").GetString());
 
-        // Completes when the feed has been offered the change, because it subscribed first.
+        // Completes when the feed has been offered the change, because the feed subscribed before the test did.
         async Task TrackAsync(string key)
         {
             await app.Tracker.TrackAsync(Room, key, owner);

@@ -6,6 +6,7 @@ using PresenceTracker.Tests.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
+/// <summary>A feed collects a topic's changes for a time window, and then writes them as one diff to the node's clients.</summary>
 public sealed class TopicFeedTests : IAsyncLifetime
 {
     private const string Room = "room:1";

@@ -50,6 +50,7 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
         var (budget, written) = (_connections.Sessions.Budget, new TaskCompletionSource<(int Keys, long ReservedBytes)>());
         var otherClient = _connections.Open(new FakePresenceClient()).Session.Outbox;
 
+        // A state without the hidden keys is encoded for one client alone. Another client takes all memory for such payloads.
         using (budget.CatchUps.Reserve(otherClient, Room, budget.CatchUps.Max))
         {
             await WatchAsync(new HidingAuthorizer().Hide("user0"), state =>

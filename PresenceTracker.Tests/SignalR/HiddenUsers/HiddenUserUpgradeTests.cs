@@ -2,7 +2,7 @@ using PresenceTracker.Tests.Host;
 
 namespace PresenceTracker.Tests.SignalR.HiddenUsers;
 
-/// <summary>Runs one history in three rooms of a cluster of Host processes. Each room has its own kind of <see cref="Absence"/>.</summary>
+/// <summary>Runs the same steps in three rooms, in which one user never connects, is blocked, or is invisible, respectively.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class HiddenUserUpgradeTests : EdgeTest

@@ -82,7 +82,7 @@ internal sealed class Viewer(Uri server, string token, string room, string[] fri
         string[] presences = [.. others, .. _ownPresences];
         await Eventually.HoldsAsync($"{string.Join(',', presences)} on every screen", Expect.WaitTimeout, async () =>
         {
-            // Only now, or waiting for a slow change would exceed the rate limit of lookups.
+            // Refresh the lookups only once the subscriptions are correct. Polling earlier could exceed their rate limit.
             if (_subscriptions.TrueForAll(IsCorrect))
                 await Task.WhenAll(_lookups.Select(lookup => lookup.Refresh()));
             var wrong = Screens.Where(screen => !IsCorrect(screen)).Select(screen => $"{screen.Name}: {screen.Text}").ToList();

@@ -178,6 +178,8 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         var authorizer = new HangingAuthorizer();
         await using var app = await HubApp.StartAsync(authorizer: authorizer);
         using var socket = await SocketClient.ConnectAsync(app.Url);
+
+        // The authorizer blocks a join of the topic "silent".
         string[] topics = [Room, "silent", .. hasQueuedJoins ? (string[])["room:3", "room:4"] : []];
         foreach (var (n, topic) in topics.Index())
         {

@@ -35,6 +35,8 @@ public sealed class ReturnedSocketTests
         using var connections = new FakeConnections(node.Tracker);
         var (client, authorizer) = (new FakePresenceClient(), new HangingAuthorizer());
         var presences = connections.Open(client, authorizer);
+
+        // The authorizer blocks a join of the topic "silent".
         var joining = presences.JoinAsync("silent", "ann", Meta.Empty);
         await authorizer.Asked.InTime();
 

@@ -18,7 +18,7 @@ public sealed class ServerTrackingTests : EdgeTest
 
     public override async Task InitializeAsync()
     {
-        // On this clock a revocation never times out, which would close the connection.
+        // The server closes a connection if revoking its access takes too long. The fake clock prevents that timeout.
         _app = DisposeAfterTest(
             await HubApp.StartAsync(
                 authorizer: _authorizer,

@@ -13,6 +13,8 @@ public sealed class SlowHubClientTests
     public async Task A_large_list_result_counts_against_the_budget_until_the_client_has_read_it()
     {
         await using var app = await HubApp.StartAsync();
+
+        // The budget for large payloads that SignalR buffers for one connection.
         var copies = app.Services.GetRequiredService<SessionRegistry>().Budget.Copies;
         var meta = Metas.From(new { text = new string('x', 2_000) });
         await app.Tracker.TrackManyAsync([

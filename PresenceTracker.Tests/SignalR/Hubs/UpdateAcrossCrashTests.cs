@@ -20,8 +20,8 @@ public sealed class UpdateAcrossCrashTests : VirtualTimeTest
         var ownerWatch = (ActorRefWithCell)await ActorAsync("owner-watch");
         var shard = (ActorRefWithCell)await ActorAsync("shard-0");
 
-        // After the first crash, the update waits for the suspended owner watch to restore the shard's presences. The second crash then
-        // fails the update.
+        // A restarted shard gets its presences back from the owner-watch actor. That actor is suspended, so the update waits after the
+        // first crash, and the second crash fails it.
         ownerWatch.Suspend();
         shard.Suspend();
         shard.Tell(Crash.Delivery);
@@ -30,7 +30,7 @@ public sealed class UpdateAcrossCrashTests : VirtualTimeTest
         await Expect.UntilAsync(() => shard.Underlying.NumberOfMessages == 2, "the update to be on its way to the shard");
         shard.Tell(Crash.Delivery);
         shard.Resume(null);
-        await Expect.UntilAsync(() => ownerWatch.Underlying.NumberOfMessages >= 2, "each epoch to ask for its presences");
+        await Expect.UntilAsync(() => ownerWatch.Underlying.NumberOfMessages >= 2, "the shard to request its presences after each restart");
         ownerWatch.Resume(null);
 
         var updated = room.NextEventAsync();

@@ -118,7 +118,7 @@ public sealed class UserCallbackTests : EdgeTest
 
         _time.Advance(TimeSpan.FromSeconds(4));
 
-        // A waiting list that the callback has built must be encoded again after a collection.
+        // The waiting client's encoded list is only weakly referenced if the callback built it, so this forces a new encoding.
         GC.Collect();
         Assert.Equal(8_000, (await slow.ReadAsync()).Data.GetArrayLength());
         Assert.Equal(8_000, (await waiting.ReadAsync()).Data.GetArrayLength());

@@ -20,6 +20,8 @@ public sealed class UserListBudgetTests : EdgeTest
         );
         var ids = Enumerable.Range(0, 500).Select(n => $"{n}".PadLeft(250, '0'));
         await app.Tracker.TrackManyAsync([.. ids.Select(id => new TrackRequest("online", id, Owner.Connection("other"), Meta.Empty))]);
+
+        // Fill the budget for large payloads that are being written. Blockers() returns the reservations that others wait for.
         var copies = app.Services.GetRequiredService<SessionRegistry>().Budget.Copies;
         var first = copies.Reserve("first", "online", copies.Max);
         var ann = DisposeAfterTest(await UsersClient.ConnectAsync(app, "ann"));

@@ -171,7 +171,7 @@ public sealed class UserTrackingTests : EdgeTest
         var app = await StartAsync(NoGrace, add: services =>
         {
             services.AddSingleton<IPresenceAuthorizer>(authorizer);
-            // On this clock a revocation never times out, which would close the connection.
+            // The server closes a connection if revoking its access takes too long. The fake clock prevents that timeout.
             services.AddSingleton<TimeProvider>(new FakeTimeProvider());
         });
         var ann = await ConnectAsync(app, "ann", "list ann");

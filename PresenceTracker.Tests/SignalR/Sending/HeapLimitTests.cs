@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.SignalR.Sending;
 
 /// <summary>
 /// A Host with a 512 MB heap and default options under each kind of overuse, on each transport. Two clients in another room chat meanwhile
-/// and must lose nothing. The long form has ten times as many misbehaving clients.
+/// and must lose nothing. The long test has ten times as many misbehaving clients.
 /// </summary>
 [Trait(Suite.Name, Suite.Integration)]
 [Collection(ProcessCollection.Name)]
@@ -47,7 +47,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         using var stop = new CancellationTokenSource();
         var chat = ChatAsync(stop.Token);
 
-        // The retry backoff alone would take longer than the whole short form.
+        // The retry backoff alone would take longer than the whole test at scale 1.
         if (scale > 1)
             await PhaseAsync("a webhook outage", () => WebhookOutageAsync(webhook));
         await PhaseAsync("stalled uploads", () => StalledUploadsAsync(100 * scale));

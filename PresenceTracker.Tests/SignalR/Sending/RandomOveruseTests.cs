@@ -40,6 +40,8 @@ public sealed class RandomOveruseTests(ITestOutputHelper output) : EdgeTest
         var (budget, random) = (sessions.Budget, new Prng(seed));
         using var ann = await Listener.OpenAsync(app.Url, Transport.Hub, [WellBehavedRoom], key: "ann");
         using var bob = await Listener.OpenAsync(app.Url, Transport.Socket, [WellBehavedRoom], key: "bob");
+
+        // Copies are the large payloads that SignalR buffers per connection. Polled bytes wait in long-polling sessions.
         var peak = (Connection: 0L, Messages: 0L, Presence: 0L, Copies: 0L, Polled: 0L);
 
         for (var step = 0; step < (LongTests.AreOn ? 1_500 : 150); step++)

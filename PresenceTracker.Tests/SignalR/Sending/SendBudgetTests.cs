@@ -8,6 +8,10 @@ using PresenceTracker.Tests.Library.Diagnostics;
 namespace PresenceTracker.Tests.SignalR.Sending;
 
 /// <summary>What slow clients receive, and the memory that their queued data uses.</summary>
+/// <remarks>
+/// Two kinds of data have their own memory limit, at which further writes wait. A copy is a large payload that SignalR buffers for one
+/// connection. A catch-up is a large diff that is encoded for one client. Blockers are those that others are waiting for.
+/// </remarks>
 public sealed class SendBudgetTests : EdgeTest
 {
     private const int Budget = 256 * 1024;

@@ -4,7 +4,8 @@ using PresenceTracker.Tests.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Sessions;
 
 /// <summary>
-/// Joins and leaves when either tracking or the feed fails. The feeds use a separate node, so that each can be stopped alone.
+/// Joins and leaves when either tracking or the feed (the subscription to the topic) fails. The feeds use a separate node,
+/// so that each can be stopped alone.
 /// </summary>
 public sealed class ConnectionLeaveTests : IAsyncLifetime
 {

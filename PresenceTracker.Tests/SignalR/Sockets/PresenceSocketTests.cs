@@ -4,6 +4,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace PresenceTracker.Tests.SignalR.Sockets;
 
 /// <summary>The Phoenix Channels protocol, tested frame by frame.</summary>
+/// <remarks>
+/// A frame is <c>[join_ref, ref, topic, event, payload]</c>, where the refs identify the join and the request. The frame helpers take those
+/// two first. In an expected frame, <c>"*"</c> stands for an id that the server generates.
+/// </remarks>
 [Collection(SharedHostCollection.Name)]
 public sealed class PresenceSocketTests(SharedHost shared) : SocketTest(shared)
 {

@@ -3,6 +3,10 @@ using System.Net.WebSockets;
 namespace PresenceTracker.Tests.SignalR.Sockets;
 
 /// <summary>The Supabase Realtime protocol, tested frame by frame.</summary>
+/// <remarks>
+/// A frame starts with the id of its join and its own id (join_ref and ref). A binary broadcast starts with the byte 3, the lengths of
+/// join_ref, ref, topic, event and metadata, and the payload encoding (1 for JSON).
+/// </remarks>
 [Collection(SharedHostCollection.Name)]
 public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, "realtime:")
 {
@@ -341,7 +345,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
 
         await bob.SendAsync(Frame("1", "3", "BROADCAST", """{"type":"broadcast","event":"cursor","payload":{"x":2}}"""));
 
-        // The key has the same zero-width suffix as in presence lists.
+        // "constructor" is a member of every JavaScript object, so the server appends a zero-width space, as in presence lists.
         const string FromBob = "{\"type\":\"broadcast\",\"event\":\"cursor\",\"payload\":{\"x\":2},\"sender\":\"constructor\u200B\"}";
         await bob.ExpectAsync(Pushed("broadcast", FromBob));
         await ann.ExpectAsync(Pushed("broadcast", FromBob));

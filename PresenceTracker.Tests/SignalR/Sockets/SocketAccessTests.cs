@@ -162,7 +162,7 @@ public sealed class SocketAccessTests
         await using var app = await HubApp.StartAsync(
             authorizer: new MembersOnlyAuthorizer(),
             configure: options => (options.CallsBurst, options.CallsPerSecond) = (1, 0.001),
-            // On this clock a revocation never times out, which would close the connection.
+            // The server closes a connection if revoking its access takes too long. The fake clock prevents that timeout.
             add: services => services.AddSingleton<TimeProvider>(new FakeTimeProvider())
         );
         using var client = await SocketClient.ConnectAsync(app.Url);

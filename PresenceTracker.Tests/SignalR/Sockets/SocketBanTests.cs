@@ -12,6 +12,8 @@ public sealed class SocketBanTests
         await ann.JoinAsync("room:1", """{"key":"ann"}""");
         await ann.JoinAsync("room:2", """{"key":"ann"}""");
         await ann.JoinAsync("watched");
+
+        // The authorizer blocks a join of the topic "silent".
         await ann.SendAsync("""["1","1","silent","phx_join",{"key":"ann"}]""");
         await ann.SendAsync("""["1","1","room:3","phx_join",{"key":"ann"}]""");
         await authorizer.Asked.InTime();

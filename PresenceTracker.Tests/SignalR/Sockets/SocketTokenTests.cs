@@ -169,7 +169,7 @@ public sealed class SocketTokenTests
             add: services =>
             {
                 services.AddAuthentication("token").AddScheme<AuthenticationSchemeOptions, TokenHandler>("token", null);
-                // On this clock a revocation never times out, which would close the connection.
+                // The server closes a connection if revoking its access takes too long. The fake clock prevents that timeout.
                 services.AddSingleton<TimeProvider>(new FakeTimeProvider());
                 add?.Invoke(services);
             },

@@ -31,7 +31,7 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
         output.WriteLine($"Replay: {SeedVariable}={seed} dotnet test --filter {nameof(RandomViewTests)}");
         (_random, _isSorted) = (new Random(seed), seed % 2 == 0);
 
-        // A small topic often becomes empty. A large one spans several nodes of its tree.
+        // A small topic often becomes empty. A large one needs several levels in the tree that stores its keys.
         _keys = [.. Enumerable.Range(0, seed % 4 < 2 ? 5 : 150).Select(number => $"user{number}")];
         await StartClusterAsync();
         for (var burst = 0; burst < 25; burst++)

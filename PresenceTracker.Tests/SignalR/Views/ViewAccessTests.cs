@@ -60,7 +60,7 @@ public sealed class ViewAccessTests : ViewTest
         await app.Tracker.UntrackAsync(Room, "ann", Device);
         await unblocked.UntilAsync("bob of 2");
 
-        // This view's frame follows any that the others were sent.
+        // Frames arrive in order, so any frame for the other views would arrive before this new view's first one.
         await blocker.OpenAsync("last", Keys("bob"));
         Assert.All(views, view => Assert.Single(view.Frames));
         Assert.Equal(["bob of 2", "cat of 2", "bob", "room:1=2/2"], views.Select(view => view.Describe()));
