@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Data;
 
-/// <summary>The expected result of replaying the trace: a set of users for each room.</summary>
+/// <summary>The users that each room should have after a sequence of recorded joins and leaves.</summary>
 internal sealed class ExpectedRooms
 {
     private readonly Dictionary<string, SortedSet<string>> _users = new(StringComparer.Ordinal);

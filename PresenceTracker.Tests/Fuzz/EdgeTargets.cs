@@ -179,7 +179,12 @@ internal sealed class EdgeTargets
                 prng => Mutated(prng, Frames, JsonBytes, SocketConnection.FrameBytesMax),
                 bytes => DecodeFrame(bytes, SocketVersion.V2)
             ),
-            new("beacon, read twice", 4 * Beacon.BytesMax, prng => Mutated(prng, Beacons, BeaconBytes, 2 * Beacon.BytesMax), DecodeBeacon),
+            new(
+                "beacon, with and without a token",
+                4 * Beacon.BytesMax,
+                prng => Mutated(prng, Beacons, BeaconBytes, 2 * Beacon.BytesMax),
+                DecodeBeacon
+            ),
             new("lease", 2 * RequestBytesMax, prng => Mutated(prng, Leases, LeaseBytes, RequestLineBytesMax), DecodeLease),
         ];
 

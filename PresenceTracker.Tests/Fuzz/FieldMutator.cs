@@ -109,7 +109,7 @@ internal static class FieldMutator
         while (at < message.Length)
         {
             var start = at;
-            if (!TryTake(message, ref at, out var tag) || tag >> 3 is 0 or > 1_000)
+            if (!TryReadVarint(message, ref at, out var tag) || tag >> 3 is 0 or > 1_000)
             {
                 return [];
             }
@@ -118,10 +118,10 @@ internal static class FieldMutator
             ulong length = 0;
             var isWhole = (tag & 7) switch
             {
-                Varint => TryTake(message, ref at, out _),
+                Varint => TryReadVarint(message, ref at, out _),
                 Fixed64 => (length = sizeof(ulong)) > 0,
                 Fixed32 => (length = sizeof(uint)) > 0,
-                Bytes => TryTake(message, ref at, out length) && (value = at) >= 0,
+                Bytes => TryReadVarint(message, ref at, out length) && (value = at) >= 0,
                 _ => false,
             };
             if (!isWhole || length > (ulong)(message.Length - at))
@@ -136,7 +136,7 @@ internal static class FieldMutator
         return fields;
     }
 
-    private static bool TryTake(byte[] message, ref int at, out ulong number)
+    private static bool TryReadVarint(byte[] message, ref int at, out ulong number)
     {
         number = 0;
         for (var shift = 0; shift < 64 && at < message.Length; shift += 7)

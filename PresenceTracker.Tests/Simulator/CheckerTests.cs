@@ -65,14 +65,33 @@ public sealed class CheckerTests
         var checker = new ContextChecker();
         var own = new ReplicaId(node.StartedAs, 0, 0);
         checker.EpochBegan(node, own);
-        checker.ShardReported(node, 0, new GossipInput.ReplicaAdded(own, new PullPosition(3, 3, 0)));
-        checker.ShardReported(node, 0, new GossipInput.ContextMoved(own, new PullPosition(4, 4, 0)));
+        checker.ShardReported(
+            node,
+            0,
+            new GossipInput.ReplicaAdded(own, new PullPosition(Context: 3, SnapshotReceivedTo: 3, SnapshotVersion: 0))
+        );
+        checker.ShardReported(
+            node,
+            0,
+            new GossipInput.ContextMoved(own, new PullPosition(Context: 4, SnapshotReceivedTo: 4, SnapshotVersion: 0))
+        );
 
         Assert.Throws<CheckFailedException>(() =>
-            checker.ShardReported(node, 0, new GossipInput.ContextMoved(own, new PullPosition(3, 3, 0)))
+            checker.ShardReported(
+                node,
+                0,
+                new GossipInput.ContextMoved(own, new PullPosition(Context: 3, SnapshotReceivedTo: 3, SnapshotVersion: 0))
+            )
         );
         Assert.Throws<CheckFailedException>(() =>
-            checker.ShardReported(node, 0, new GossipInput.ReplicaAdded(Presence("r1").Replica, new PullPosition(1, 1, 0)))
+            checker.ShardReported(
+                node,
+                0,
+                new GossipInput.ReplicaAdded(
+                    Presence("r1").Replica,
+                    new PullPosition(Context: 1, SnapshotReceivedTo: 1, SnapshotVersion: 0)
+                )
+            )
         );
     }
 

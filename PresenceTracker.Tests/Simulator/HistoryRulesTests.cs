@@ -5,7 +5,8 @@ namespace PresenceTracker.Tests.Simulator;
 /// <summary>
 /// The history rules detect lost and ghost presences, and exempt only what an injected fault explains. A history records what clients
 /// requested and saw. A ghost is listed although it should not be. The holder is the node that tracks a presence, and the viewer is the
-/// node from which it is read.
+/// node from which it is read. Times are in seconds, and leases last 30 s. The number after a key identifies its meta, and a write with a
+/// null meta ends the lease.
 /// </summary>
 public sealed class HistoryRulesTests
 {
@@ -17,8 +18,8 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Tracked_key_that_disappears_is_reported_as_lost()
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1).Leaves(15, "alice", 1).Joins(20, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 15, "alice", 1).Joins(at: 20, "alice", 1);
 
         Assert.Contains(
             "alice is lost on node 1 for 15.00–20.00",
@@ -32,8 +33,8 @@ public sealed class HistoryRulesTests
     [InlineData(2, true)]
     public void Brief_gap_is_allowed_only_when_the_holder_changes(int next, bool isExempt)
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1).Leaves(15, "alice", 1).Joins(15.5, "alice", 2, holder: next);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 15, "alice", 1).Joins(at: 15.5, "alice", 2, holder: next);
 
         Assert.Equal(isExempt ? 0 : 1, LostRule.Check(_history, End).Violations.Count);
     }
@@ -41,8 +42,8 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Tracked_key_that_a_node_never_lists_is_reported_as_lost()
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1);
         Watch(node: 2);
 
         Assert.Contains("lost on node 2 for 12.", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
@@ -51,9 +52,9 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Later_fault_does_not_exempt_an_earlier_violation()
     {
-        Track("alice", 1, At(10), node: 0);
-        Write("alice", null, At(20), node: 0, isAcknowledged: true);
-        Watch(node: 1).Joins(30, "alice", 1).Leaves(32, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Write("alice", meta: null, At(20), node: 0, isAcknowledged: true);
+        Watch(node: 1).Joins(at: 30, "alice", 1).Leaves(at: 32, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 1, null, new Span(At(50), At(60))));
 
         Assert.Contains("for 12.00–20.00", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
@@ -63,19 +64,19 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Key_may_leave_after_an_end_request_or_lease_expiry()
     {
-        Track("alice", 1, At(10), node: 0);
-        Write("alice", null, At(15), node: 0, isAcknowledged: false);
-        Track("bob", 2, At(10), node: 0);
-        Track("carol", 3, At(10), node: 0);
-        Track("carol", 3, At(15), node: 0);
-        Write("carol", null, At(15.5), node: 0, isAcknowledged: true);
+        Track("alice", meta: 1, At(10), node: 0);
+        Write("alice", meta: null, At(15), node: 0, isAcknowledged: false);
+        Track("bob", meta: 2, At(10), node: 0);
+        Track("carol", meta: 3, At(10), node: 0);
+        Track("carol", meta: 3, At(15), node: 0);
+        Write("carol", meta: null, At(15.5), node: 0, isAcknowledged: true);
         Watch(node: 1)
-            .Joins(10, "alice", 1)
-            .Joins(10, "bob", 2)
-            .Joins(10, "carol", 3)
-            .Leaves(15.5, "carol", 3)
-            .Leaves(16, "alice", 1)
-            .Leaves(40.5, "bob", 2);
+            .Joins(at: 10, "alice", 1)
+            .Joins(at: 10, "bob", 2)
+            .Joins(at: 10, "carol", 3)
+            .Leaves(at: 15.5, "carol", 3)
+            .Leaves(at: 16, "alice", 1)
+            .Leaves(at: 40.5, "bob", 2);
 
         Assert.Empty(LostRule.Check(_history, End).Violations);
     }
@@ -93,9 +94,9 @@ public sealed class HistoryRulesTests
         bool isExempt
     )
     {
-        Track("alice", 1, At(10), node: 0);
-        Track("alice", 1, At(35), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1).Leaves(14, "alice", 1).Joins(20, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Track("alice", meta: 1, At(35), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 14, "alice", 1).Joins(at: 20, "alice", 1);
         _history.Add(new Disturbance(kind, node, other, new Span(At(12), At(15))));
 
         Assert.Equal(isExempt, !LostRule.Check(_history, End).Violations.Any());
@@ -104,8 +105,8 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Key_that_stays_missing_after_a_fault_is_reported_as_lost()
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1).Leaves(14, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 14, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 0, null, new Span(At(12), At(15))));
 
         Assert.Contains("for 20.00–40.00", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
@@ -114,26 +115,26 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Key_of_a_killed_holder_may_be_missing_until_it_is_renewed()
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1).Leaves(21, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 21, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 0, null, new Span(At(12), At(14))));
         Assert.Empty(LostRule.Check(_history, End).Violations);
 
-        Track("alice", 1, At(25), node: 2);
+        Track("alice", meta: 1, At(25), node: 2);
         Assert.Contains("for 27.00–55.00", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Crash_of_a_former_holder_does_not_exempt_a_later_loss()
     {
-        Track("alice", 1, At(10), node: 0);
-        Track("alice", 2, At(15), node: 2);
+        Track("alice", meta: 1, At(10), node: 0);
+        Track("alice", meta: 2, At(15), node: 2);
         Watch(node: 1)
-            .Joins(10, "alice", 1)
-            .Joins(15, "alice", 2, holder: 2)
-            .Leaves(18, "alice", 1)
-            .Leaves(19, "alice", 2)
-            .Joins(22, "alice", 2, holder: 2);
+            .Joins(at: 10, "alice", 1)
+            .Joins(at: 15, "alice", 2, holder: 2)
+            .Leaves(at: 18, "alice", 1)
+            .Leaves(at: 19, "alice", 2)
+            .Joins(at: 22, "alice", 2, holder: 2);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestartLate, 0, null, new Span(At(12), At(20))));
 
         Assert.Contains("for 19.00–22.00", Assert.Single(LostRule.Check(_history, End).Violations), StringComparison.Ordinal);
@@ -142,8 +143,8 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Presence_that_was_never_tracked_is_a_ghost()
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 2);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 2);
 
         Assert.Contains("which was never tracked", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
     }
@@ -151,9 +152,9 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Ended_presence_that_reappears_without_a_fault_is_a_ghost()
     {
-        Track("alice", 1, At(10), node: 0);
-        Write("alice", null, At(15), node: 2, isAcknowledged: true);
-        Watch(node: 1).Joins(10, "alice", 1).Leaves(15.1, "alice", 1).Joins(50, "alice", 1).Leaves(52, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Write("alice", meta: null, At(15), node: 2, isAcknowledged: true);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 15.1, "alice", 1).Joins(at: 50, "alice", 1).Leaves(at: 52, "alice", 1);
         Assert.Contains("for 50.00–52.00", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
 
         _history.Add(new Disturbance(DisturbanceKind.ResetLink, 0, 1, new Span(At(14), At(48))));
@@ -165,9 +166,9 @@ public sealed class HistoryRulesTests
     [InlineData(2, false)]
     public void Stale_meta_is_exempt_during_a_fault_of_the_new_holder(int holder, bool isExempt)
     {
-        Track("alice", 1, At(10), node: 0);
-        Track("alice", 2, At(15), node: 0);
-        Watch(node: 0).Joins(10, "alice", 1).Joins(15, "alice", 2, holder: holder).Leaves(30, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Track("alice", meta: 2, At(15), node: 0);
+        Watch(node: 0).Joins(at: 10, "alice", 1).Joins(at: 15, "alice", 2, holder: holder).Leaves(at: 30, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 1, null, new Span(At(16), At(26))));
 
         Assert.Equal(isExempt, GhostRule.Check(_history, End).Violations.Count == 0);
@@ -176,15 +177,15 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Fault_of_a_future_holder_does_not_exempt_a_stale_meta()
     {
-        Track("alice", 1, At(10), node: 0);
-        Track("alice", 2, At(15), node: 0);
-        Track("alice", 3, At(40), node: 2);
+        Track("alice", meta: 1, At(10), node: 0);
+        Track("alice", meta: 2, At(15), node: 0);
+        Track("alice", meta: 3, At(40), node: 2);
         Watch(node: 0)
-            .Joins(10, "alice", 1)
-            .Joins(15, "alice", 2)
-            .Leaves(30, "alice", 1)
-            .Joins(40, "alice", 3, holder: 2)
-            .Leaves(40, "alice", 2);
+            .Joins(at: 10, "alice", 1)
+            .Joins(at: 15, "alice", 2)
+            .Leaves(at: 30, "alice", 1)
+            .Joins(at: 40, "alice", 3, holder: 2)
+            .Leaves(at: 40, "alice", 2);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 2, null, new Span(At(16), At(26))));
 
         Assert.Contains("for 20.00–30.00", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
@@ -200,11 +201,11 @@ public sealed class HistoryRulesTests
         int ghostFrom
     )
     {
-        Track("alice", 1, At(14), node: 1);
+        Track("alice", meta: 1, At(14), node: 1);
         Write("alice", secondMeta, At(15), node: 0, isAcknowledged: true);
-        Track("alice", 3, At(next), node: 0);
-        Track("alice", 4, At(40), node: 0);
-        Watch(node: 2).Joins(19, "alice", 1, holder: 1).Leaves(50, "alice", 1);
+        Track("alice", meta: 3, At(next), node: 0);
+        Track("alice", meta: 4, At(40), node: 0);
+        Watch(node: 2).Joins(at: 19, "alice", 1, holder: 1).Leaves(at: 50, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Isolate, 1, null, new Span(At(12), At(16))));
 
         Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
@@ -213,15 +214,15 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Lease_may_stay_until_expiry_if_its_holder_missed_the_end_and_the_ending_node_crashed()
     {
-        Track("alice", 1, At(10), node: 0);
-        Write("alice", null, At(15), node: 2, isAcknowledged: true);
+        Track("alice", meta: 1, At(10), node: 0);
+        Write("alice", meta: null, At(15), node: 2, isAcknowledged: true);
         Watch(node: 1)
-            .Joins(10, "alice", 1)
-            .Leaves(15.1, "alice", 1)
-            .Joins(40, "alice", 1)
-            .Leaves(44, "alice", 1)
-            .Joins(50, "alice", 1)
-            .Leaves(52, "alice", 1);
+            .Joins(at: 10, "alice", 1)
+            .Leaves(at: 15.1, "alice", 1)
+            .Joins(at: 40, "alice", 1)
+            .Leaves(at: 44, "alice", 1)
+            .Joins(at: 50, "alice", 1)
+            .Leaves(at: 52, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 2, null, new Span(At(16), At(20))));
         Assert.Equal(2, GhostRule.Check(_history, End).Violations.Count);
 
@@ -234,10 +235,10 @@ public sealed class HistoryRulesTests
     [InlineData(1, 25)]
     public void Ended_lease_may_stay_until_expiry_if_an_earlier_track_waited_on_a_paused_node(int suspended, int ghostFrom)
     {
-        Track("alice", 1, At(10), node: 0);
-        Write("alice", 2, At(11), node: 2, isAcknowledged: false);
-        Write("alice", null, At(12), node: 1, isAcknowledged: true);
-        Watch(node: 3).Joins(10, "alice", 1).Leaves(12, "alice", 1).Joins(21, "alice", 1).Leaves(50, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Write("alice", meta: 2, At(11), node: 2, isAcknowledged: false);
+        Write("alice", meta: null, At(12), node: 1, isAcknowledged: true);
+        Watch(node: 3).Joins(at: 10, "alice", 1).Leaves(at: 12, "alice", 1).Joins(at: 21, "alice", 1).Leaves(at: 50, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Isolate, 0, null, new Span(At(8), At(20))));
         _history.Add(new Disturbance(DisturbanceKind.Suspend, suspended, null, new Span(At(9), At(18))));
 
@@ -252,9 +253,9 @@ public sealed class HistoryRulesTests
     [InlineData(0.034, 23)]
     public void Ended_lease_may_stay_until_expiry_if_its_last_renewal_is_too_close_to_a_delayed_end(double before, int ghostFrom)
     {
-        Track("alice", 1, At(10), node: 0);
-        Write("alice", null, At(10 + before), node: 1, isAcknowledged: true);
-        Watch(node: 2).Joins(10, "alice", 1).Leaves(10.1, "alice", 1).Joins(21, "alice", 1).Leaves(50, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Write("alice", meta: null, At(10 + before), node: 1, isAcknowledged: true);
+        Watch(node: 2).Joins(at: 10, "alice", 1).Leaves(at: 10.1, "alice", 1).Joins(at: 21, "alice", 1).Leaves(at: 50, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Isolate, 0, null, new Span(At(8), At(18))));
 
         Assert.Contains($"for {ghostFrom}.00–50.00", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
@@ -263,10 +264,10 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Checked_time_excludes_exempt_periods()
     {
-        Track("alice", 1, At(8), node: 0);
-        Write("alice", null, At(30), node: 0, isAcknowledged: true);
-        Watch(node: 1).Joins(9, "alice", 1).Leaves(30, "alice", 1);
-        Watch(node: 2).Joins(9, "alice", 1).Leaves(30, "alice", 1);
+        Track("alice", meta: 1, At(8), node: 0);
+        Write("alice", meta: null, At(30), node: 0, isAcknowledged: true);
+        Watch(node: 1).Joins(at: 9, "alice", 1).Leaves(at: 30, "alice", 1);
+        Watch(node: 2).Joins(at: 9, "alice", 1).Leaves(at: 30, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.Suspend, 2, null, new Span(At(15), At(20))));
 
         var lost = LostRule.Check(_history, End);
@@ -278,20 +279,20 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Replaced_meta_that_stays_is_a_ghost_unless_one_of_its_writes_was_unacknowledged()
     {
-        Track("alice", 1, At(10), node: 0);
-        Track("alice", 2, At(15), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1).Joins(15, "alice", 2).Leaves(30, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Track("alice", meta: 2, At(15), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Joins(at: 15, "alice", 2).Leaves(at: 30, "alice", 1);
         Assert.Contains("alice ref1", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
 
-        Write("alice", 1, At(12), node: 1, isAcknowledged: false);
+        Write("alice", meta: 1, At(12), node: 1, isAcknowledged: false);
         Assert.Empty(GhostRule.Check(_history, End).Violations);
     }
 
     [Fact]
     public void Presence_of_a_killed_node_is_a_ghost_after_the_detection_deadline()
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1).Leaves(40, "alice", 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Leaves(at: 40, "alice", 1);
         _history.Add(new Disturbance(DisturbanceKind.KillAndRestart, 0, null, new Span(At(12), At(14))));
 
         Assert.Contains(
@@ -304,9 +305,9 @@ public sealed class HistoryRulesTests
     [Fact]
     public void Same_ref_with_different_holders_is_a_violation()
     {
-        Track("alice", 1, At(10), node: 0);
-        Watch(node: 1).Joins(10, "alice", 1);
-        Watch(node: 2).Joins(10, "alice", 1, holder: 1);
+        Track("alice", meta: 1, At(10), node: 0);
+        Watch(node: 1).Joins(at: 10, "alice", 1);
+        Watch(node: 2).Joins(at: 10, "alice", 1, holder: 1);
 
         Assert.Contains("one ref is shown as", Assert.Single(GhostRule.Check(_history, End).Violations), StringComparison.Ordinal);
     }
@@ -314,7 +315,7 @@ public sealed class HistoryRulesTests
     [Fact]
     public void List_must_match_the_event_stream_at_that_time()
     {
-        Watch(node: 1).Joins(10, "alice", 1).Joins(20, "bob", 2).Leaves(30, "alice", 1);
+        Watch(node: 1).Joins(at: 10, "alice", 1).Joins(at: 20, "bob", 2).Leaves(at: 30, "alice", 1);
         void Read(double at, params string[] refs) => _history.Add(new ListRead(1, Topic, At(at), At(at), WatchSession.Digest(refs)));
 
         Read(12, "ref1");
@@ -328,10 +329,10 @@ public sealed class HistoryRulesTests
 
     private static TimeSpan At(double seconds) => TimeSpan.FromSeconds(seconds);
 
-    private void Track(string key, int number, TimeSpan at, int node) => Write(key, number, at, node, isAcknowledged: true);
+    private void Track(string key, int meta, TimeSpan at, int node) => Write(key, meta, at, node, isAcknowledged: true);
 
-    private void Write(string key, int? number, TimeSpan at, int node, bool isAcknowledged) =>
-        _history.Add(new LeaseWrite(Topic, key, number, node, at, at, isAcknowledged));
+    private void Write(string key, int? meta, TimeSpan at, int node, bool isAcknowledged) =>
+        _history.Add(new LeaseWrite(Topic, key, meta, node, at, at, isAcknowledged));
 
     private Stream Watch(int node)
     {
@@ -344,16 +345,16 @@ public sealed class HistoryRulesTests
     /// <summary>A builder that adds joins and leaves to a session.</summary>
     private sealed class Stream(WatchSession session)
     {
-        public Stream Joins(double at, string key, int number, int holder = 0)
+        public Stream Joins(double at, string key, int meta, int holder = 0)
         {
-            session.Diff([new ShownPresence(key, $"ref{number}", number, holder, At(at))], [], At(at));
+            session.Diff([new ShownPresence(key, $"ref{meta}", meta, holder, At(at))], [], At(at));
             return this;
         }
 
-        public Stream Leaves(double at, string key, int number)
+        public Stream Leaves(double at, string key, int meta)
         {
-            Assert.Contains(session.Shown, shown => shown.Key == key && shown.Number == number);
-            session.Diff([], [(key, $"ref{number}")], At(at));
+            Assert.Contains(session.Shown, shown => shown.Key == key && shown.Number == meta);
+            session.Diff([], [(key, $"ref{meta}")], At(at));
             return this;
         }
     }

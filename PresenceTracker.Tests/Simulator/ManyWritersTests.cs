@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>
 /// A small form of <c>measure many-writers</c>. Nodes batch their changes into deltas, and the budget is the target number of deltas per
-/// second.
+/// second. In the overlay, each node sends deltas to a few neighbors, which forward them.
 /// </summary>
 public sealed class ManyWritersTests
 {

@@ -36,7 +36,8 @@ public sealed class SwarmTests(ITestOutputHelper output)
     [Fact]
     public void Node_corrects_a_key_it_reported_to_a_webhook_when_another_nodes_merged_events_omit_it() => Run(from: 41000244, seeds: 1);
 
-    // A reporter is a node that sends webhook events. It counts as the first if it finds no other, even though one may have run before it.
+    // A webhook skips event ids that it has seen. In this seed, a node found no other node sending events, and sent a leave under an id
+    // that a stopped node had already used. The user therefore stayed online at the webhook.
     [Fact]
     public void Node_that_restarts_webhook_reporting_does_not_reuse_an_earlier_nodes_leave_event_ids() => Run(from: 42002191, seeds: 1);
 

@@ -90,6 +90,7 @@ internal sealed class HangingAuthorizer : OpenAuthorizer
 {
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Completes when the blocked join has reached the authorizer.</summary>
     public Task Asked => _asked.Task;
 
     /// <summary>Complete this to allow the blocked join.</summary>

@@ -4,7 +4,10 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Support;
 
-/// <summary>Base class that disposes a test's servers and clients when the test ends.</summary>
+/// <summary>
+/// Base class that disposes a test's servers and clients when the test ends. The edge is the client-facing part of a node: its hub, socket
+/// and HTTP API.
+/// </summary>
 public abstract class EdgeTest : IAsyncLifetime
 {
     private protected const string Room = "room:1";

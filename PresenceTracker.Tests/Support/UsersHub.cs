@@ -45,7 +45,7 @@ internal sealed class UsersHub(HubPresence presence) : Hub
 
     public Task Echo(string text) => Clients.Caller.SendAsync("echo", text);
 
-    /// <summary>For <see cref="RawHubSocket"/>, which expects two arguments.</summary>
+    /// <summary>Echoes the text with a dummy second argument, because <see cref="RawHubSocket"/> expects two in each event.</summary>
     public Task Confirm(string text) => Clients.Caller.SendAsync("confirmed", text, true);
 }
 

@@ -43,7 +43,7 @@ public sealed class CancelledCallTests : VirtualTimeTest
     [Fact]
     public async Task A_track_after_ConnectionLost_counts_as_a_live_connection()
     {
-        var tracked = await AskTogetherAsync(() =>
+        var tracked = await QueueCallsTogetherAsync(() =>
         {
             Tracker.ConnectionLost("c1");
             return Tracker.TrackAsync(Room, "alice", _owner, leaveGrace: TimeSpan.Zero);

@@ -4,7 +4,7 @@ namespace PresenceTracker.Tests.Library.Actors;
 internal static class Crash
 {
     /// <summary>A replication message without a payload.</summary>
-    public static object Delivery => new GossipEffect.DeliverChanges(null!, null!, 0);
+    public static object Delivery => new GossipEffect.DeliverChanges(null!, null!, PushNumber: 0);
 
     /// <summary>A track request with a null topic, which bypasses validation.</summary>
     public static WaitingTrack Command(TaskCompletionSource<TrackResult> completion) => new(null!, ["key"], completion);

@@ -28,10 +28,10 @@ public sealed class ForeignTopicTests() : VirtualTimeTest($"presence.shards = {S
         new(
             new ReplicaChanges(
                 replica,
-                0,
-                1,
-                1,
-                1,
+                From: 0,
+                To: 1,
+                AsOf: 1,
+                LatestVersion: 1,
                 [new Presence(replica, 1, new PresenceId(Room, "alice", "connection:c1"), "r", Meta.Empty, TimeSpan.Zero)],
                 []
             ),

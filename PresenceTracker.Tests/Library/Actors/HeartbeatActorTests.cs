@@ -3,7 +3,10 @@ using PresenceTracker.Actors;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
-/// <summary>The system has no remoting, so the test observes messages to other nodes as dead letters.</summary>
+/// <summary>
+/// Tests when the actor sends changes (pushes) in the brief encoding, which abbreviates the sender's id. A peer announces that it accepts
+/// this encoding with <c>TakesBrief</c>. The system has no remoting, so the test observes messages to other nodes as dead letters.
+/// </summary>
 public sealed class HeartbeatActorTests : VirtualTimeTest
 {
     private static readonly NodeId Peer = new("peer:1", new Incarnation(1, 2));
@@ -18,25 +21,25 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
         Sys.EventStream.Subscribe(sent, typeof(SuppressedDeadLetter));
 
         // The announcement is ignored, because the sender is not a peer yet.
-        heartbeat.Tell(Digest(takesBrief: true));
+        heartbeat.Tell(MessageFromPeer(takesBrief: true));
         heartbeat.Tell(new GossipInput.PeerUp(Peer));
-        heartbeat.Tell(Digest(takesBrief: false));
+        heartbeat.Tell(MessageFromPeer(takesBrief: false));
         Assert.False(await IsPushBriefAsync(sent));
 
-        heartbeat.Tell(Digest(takesBrief: true));
+        heartbeat.Tell(MessageFromPeer(takesBrief: true));
         Assert.True(await IsPushBriefAsync(sent));
 
         // The peer does not know this node's new id yet.
         heartbeat.Tell(new MembershipEffect.IncarnationRaised(Tracker.Self, new NodeId("self:1", new Incarnation(3, 4))));
         Assert.False(await IsPushBriefAsync(sent));
 
-        heartbeat.Tell(Digest(takesBrief: true));
+        heartbeat.Tell(MessageFromPeer(takesBrief: true));
         heartbeat.Tell(new GossipInput.PeerGone(Peer));
         heartbeat.Tell(new GossipInput.PeerUp(Peer));
         Assert.False(await IsPushBriefAsync(sent));
     }
 
-    private static GossipEnvelope Digest(bool takesBrief) =>
+    private static GossipEnvelope MessageFromPeer(bool takesBrief) =>
         new(Peer, new GossipMessage.DigestEqual(Synced: true)) { TakesBrief = takesBrief };
 
     private async Task<bool> IsPushBriefAsync(Recorder sent)

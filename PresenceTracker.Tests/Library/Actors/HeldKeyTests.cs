@@ -64,7 +64,7 @@ public sealed class HeldKeyTests : VirtualTimeTest
     public async Task A_permanently_failed_shard_ends_key_subscriptions()
     {
         await using var friends = await Tracker.SubscribeKeysAsync(["alice"]);
-        await TakeDownAsync();
+        await CrashShardPermanentlyAsync();
 
         var ended = await Assert.ThrowsAsync<ShardUnavailableException>(() => friends.NextAsync().InTime());
         var rejected = await Assert.ThrowsAsync<ShardUnavailableException>(() => Tracker.SubscribeKeysAsync(["alice"]).InTime());

@@ -2,7 +2,10 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
-/// <summary>A subscription overflows, and the shard crashes while the reader requests a new snapshot.</summary>
+/// <summary>
+/// A subscription overflows, and the shard crashes while the reader requests a new snapshot. The owner watch actor keeps a copy of the
+/// local presences, from which a restarted shard recovers.
+/// </summary>
 public sealed class LaggingSubscriberTests() : VirtualTimeTest("presence.subscriber-queue = 1")
 {
     private readonly Owner _owner = Owner.Connection("c1");
@@ -79,7 +82,7 @@ public sealed class LaggingSubscriberTests() : VirtualTimeTest("presence.subscri
         var ownerWatch = (ActorRefWithCell)await ActorAsync("owner-watch");
         ownerWatch.Suspend();
         shard.Tell(Crash.Delivery);
-        await Expect.UntilAsync(() => ownerWatch.Underlying.NumberOfMessages > 0, "the next epoch to ask for its presences");
+        await Expect.UntilAsync(() => ownerWatch.Underlying.NumberOfMessages > 0, "the restarted shard to ask for its presences");
         return (shard, ownerWatch);
     }
 }

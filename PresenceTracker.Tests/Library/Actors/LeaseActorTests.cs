@@ -57,6 +57,8 @@ public sealed class LeaseActorTests() : SeveralNodesTest(count: 2)
 
         Assert.Equal((TrackStatus.Tracked, TrackStatus.Tracked, TrackStatus.NotTracked), (phone.Status, connection.Status, notMine.Status));
         Assert.Equal(4, B.Count(Room).Metas);
+
+        // The term is 0 for a connection, and 1 for a lease that no other node has taken over.
         Assert.Equal([0, 0, 1, 1], B.List(Room).Select(presence => presence.Term).Order());
     }
 

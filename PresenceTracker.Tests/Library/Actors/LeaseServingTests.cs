@@ -71,7 +71,7 @@ public sealed class LeaseServingTests() : VirtualTimeTest("akka.loglevel = WARNI
     {
         var leases = await ActorAsync("leases");
         leases.Tell(new MembershipEffect.NodeUp(new NodeRecord(Peer, 0, [])));
-        await TakeDownAsync();
+        await CrashShardPermanentlyAsync();
 
         using var log = new WarningLog(Sys);
         leases.Tell(

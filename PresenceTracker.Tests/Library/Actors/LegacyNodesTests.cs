@@ -3,7 +3,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
-/// <summary>How peers that run release 0.1 are recognized.</summary>
+/// <summary>How peers that run release 0.1 are recognized. Such a peer sends its handshake to the actor path of that release.</summary>
 public sealed class LegacyNodesTests
 {
     private const string Address = "10.0.0.7:4053";

@@ -40,7 +40,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
         TrackRequest[] all = [.. Enumerable.Range(0, 2_500).Select(n => new TrackRequest(Room, $"user {n}", _owner, Meta.Empty))];
         await Tracker.TrackManyAsync(all);
 
-        await AskTogetherAsync(() =>
+        await QueueCallsTogetherAsync(() =>
         {
             Tracker.ConnectionLost("c1");
             return Tracker.TrackManyAsync(all[^10..]);
@@ -56,7 +56,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
         await Tracker.TrackAsync(Room, "ann", _owner);
         await Tracker.TrackAsync(Room, "bob", _owner);
 
-        await AskTogetherAsync(async () =>
+        await QueueCallsTogetherAsync(async () =>
         {
             var untracked = Tracker.UntrackAsync(_owner);
             await Tracker.TrackAsync(Room, "ann", _owner);
@@ -71,7 +71,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     {
         await Tracker.TrackAsync(Room, "ann", _owner);
 
-        await AskTogetherAsync(() =>
+        await QueueCallsTogetherAsync(() =>
         {
             Tracker.ConnectionLost("c1");
             var again = Tracker.TrackAsync(Room, "ann", _owner);
@@ -88,7 +88,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
     {
         await Tracker.TrackAsync(Room, "ann", _owner);
 
-        await AskTogetherAsync(() =>
+        await QueueCallsTogetherAsync(() =>
         {
             Tracker.ConnectionLost("c1");
             return Tracker.UpdateAsync(Room, "ann", _owner, new { n = 1 });

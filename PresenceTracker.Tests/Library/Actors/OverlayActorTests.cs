@@ -4,7 +4,10 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
-/// <summary>Three nodes whose full mesh limit is so low that they use the overlay.</summary>
+/// <summary>
+/// Three nodes that are configured like a large cluster: they forward broadcasts through a few neighbors (the overlay), instead of sending
+/// to every node directly (the full mesh).
+/// </summary>
 public sealed class OverlayActorTests() : SeveralNodesTest(count: 3, "akka.loglevel = OFF, presence.overlay.full-mesh-limit = 2")
 {
     [Fact]

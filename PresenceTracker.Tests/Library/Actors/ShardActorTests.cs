@@ -3,7 +3,11 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
-/// <summary>One shard actor in isolation. Recorders replace the actors around it.</summary>
+/// <summary>
+/// One shard actor in isolation. Recorders replace the actors around it. A push sends changes to a peer. A crashed shard restarts in its
+/// next epoch, and recovers its own presences from a replay and those of other nodes from its peers. A replica is the data that one node's
+/// shard writes in one epoch.
+/// </summary>
 public sealed class ShardActorTests : VirtualClockTest
 {
     private const string Room = "room:1";
@@ -59,7 +63,7 @@ public sealed class ShardActorTests : VirtualClockTest
     public async Task A_push_that_crashed_the_shard_counts_as_handled()
     {
         _shard.Tell(new GossipEffect.DeliverChanges(null!, Peer, PushNumber: 7));
-        await IntroduceAsync();
+        await SendLiveNodesAsync();
 
         Assert.Contains(new GossipInput.PushHandled(Peer, 7), _heartbeat.Take<GossipInput>());
     }
@@ -72,15 +76,15 @@ public sealed class ShardActorTests : VirtualClockTest
         _heartbeat.Take<object>();
 
         _shard.Tell(Crash.Delivery);
-        await IntroduceAsync(new NodeRecord(Peer, 1, []));
+        await SendLiveNodesAsync(new NodeRecord(Peer, 1, []));
 
         var inputs = _heartbeat.Take<GossipInput>();
         Assert.Equal(
-            [new ReplicaId(Self, 0, 0), new ReplicaId(Peer, 0, 0)],
+            [new ReplicaId(Self, Shard: 0, Epoch: 0), new ReplicaId(Peer, Shard: 0, Epoch: 0)],
             inputs.OfType<GossipInput.ReplicaRemoved>().Select(removed => removed.Replica)
         );
         var added = inputs.OfType<GossipInput.ReplicaAdded>().ToList();
-        Assert.Equal([new ReplicaId(Self, 0, 1), new ReplicaId(Peer, 0, 0)], added.Select(a => a.Replica));
+        Assert.Equal([new ReplicaId(Self, Shard: 0, Epoch: 1), new ReplicaId(Peer, Shard: 0, Epoch: 0)], added.Select(a => a.Replica));
         Assert.All(added, a => Assert.Equal(0UL, a.Position.Context));
     }
 
@@ -96,11 +100,11 @@ public sealed class ShardActorTests : VirtualClockTest
         if (isReplayedFirst)
         {
             Replay();
-            await IntroduceAsync(new NodeRecord(Peer, 1, []));
+            await SendLiveNodesAsync(new NodeRecord(Peer, 1, []));
         }
         else
         {
-            await IntroduceAsync(new NodeRecord(Peer, 1, []));
+            await SendLiveNodesAsync(new NodeRecord(Peer, 1, []));
             Replay();
         }
 
@@ -122,7 +126,7 @@ public sealed class ShardActorTests : VirtualClockTest
     public async Task A_presence_that_is_not_recovered_within_two_seconds_is_hidden_until_it_arrives()
     {
         await CrashWithAliceAndBobAsync();
-        await IntroduceAsync(new NodeRecord(Peer, 1, []));
+        await SendLiveNodesAsync(new NodeRecord(Peer, 1, []));
         Replay();
         await AdvanceAsync(TimeSpan.FromSeconds(2) - TimeSpan.FromTicks(1));
         Assert.Equal(["alice", "bob"], _runtime.Views[0].Topic(Room).Keys);
@@ -143,9 +147,9 @@ public sealed class ShardActorTests : VirtualClockTest
     public async Task A_second_crash_during_recovery_is_invisible_to_readers()
     {
         await CrashWithAliceAndBobAsync();
-        await IntroduceAsync(new NodeRecord(Peer, 1, []));
+        await SendLiveNodesAsync(new NodeRecord(Peer, 1, []));
         _shard.Tell(Crash.Delivery);
-        await IntroduceAsync(new NodeRecord(Peer, 1, []));
+        await SendLiveNodesAsync(new NodeRecord(Peer, 1, []));
         Replay(epoch: 2);
         await SettleAsync();
 
@@ -191,9 +195,15 @@ public sealed class ShardActorTests : VirtualClockTest
 
     private void DeliverBob()
     {
-        var replica = new ReplicaId(Peer, 0, 0);
+        var replica = new ReplicaId(Peer, Shard: 0, Epoch: 0);
         var bob = new Presence(replica, 1, new PresenceId(Room, "bob", "connection:c2"), "bob's ref", Meta.Empty, TimeSpan.Zero);
-        _shard.Tell(new GossipEffect.DeliverChanges(new ReplicaChanges(replica, 0, 1, 1, 1, [bob], []), Peer, PushNumber: 1));
+        _shard.Tell(
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(replica, From: 0, To: 1, AsOf: 1, LatestVersion: 1, [bob], []),
+                Peer,
+                PushNumber: 1
+            )
+        );
     }
 
     private void Replay(int epoch = 1) =>
@@ -211,7 +221,7 @@ public sealed class ShardActorTests : VirtualClockTest
             )
         );
 
-    private async Task IntroduceAsync(params ImmutableArray<NodeRecord> nodes)
+    private async Task SendLiveNodesAsync(params ImmutableArray<NodeRecord> nodes)
     {
         foreach (var node in nodes)
         {

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Library.Actors;
 
-/// <summary>Two nodes with one shard each.</summary>
+/// <summary>
+/// Two nodes with one shard each. A shard's epoch counts its restarts. An incarnation identifies one run of a node, which raises it to
+/// supersede other runs at its address. A lease's term rises only when another node takes it over.
+/// </summary>
 public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF, presence.shards = 1")
 {
     private readonly Owner _owner = Owner.Connection("c1");
@@ -59,7 +62,7 @@ public sealed class ShardCrashAcrossNodesTests() : SeveralNodesTest(count: 2, "a
         // Simulates a healed partition whose other side knew a later incarnation at A's address.
         var later = before with { Incarnation = new Incarnation(before.Incarnation.Counter + 1_000, 1) };
         var monitor = await Nodes[0].System.ActorSelection("/system/presence/monitor").ResolveOne(Expect.WaitTimeout);
-        monitor.Tell(new MembershipEnvelope(B.Self.Address, new MembershipMessage.RemovalNotice(later, 0)));
+        monitor.Tell(new MembershipEnvelope(B.Self.Address, new MembershipMessage.RemovalNotice(later, Refutation: 0)));
 
         await Expect.UntilAsync(() => A.Self.Supersedes(before), "A to raise its incarnation");
         await SeesOnlyTheUpdateAsync(Nodes[0], "alice", atA, atB);

@@ -4,6 +4,10 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
+/// <summary>
+/// A shard that crashes restarts in its next epoch (its restart count). The owner watch actor keeps a copy of the local presences, from
+/// which a restarted shard recovers. A node's <c>Contexts</c> count each shard's writes in its current epoch.
+/// </summary>
 public sealed class ShardCrashTests : VirtualTimeTest
 {
     private readonly Owner _owner = Owner.Connection("c1");
@@ -227,8 +231,8 @@ public sealed class ShardCrashTests : VirtualTimeTest
         var shard = Sys.ActorOf(ShardActor.PropsOf(runtime, identity));
         var queued = Crash.NewCompletion();
 
-        shard.Tell(new GossipEffect.DeliverChanges(null!, from, 7));
-        shard.Tell(new GossipEffect.DeliverChanges(null!, from, 0));
+        shard.Tell(new GossipEffect.DeliverChanges(null!, from, PushNumber: 7));
+        shard.Tell(new GossipEffect.DeliverChanges(null!, from, PushNumber: 0));
         shard.Tell(Crash.Command(queued));
 
         await Assert.ThrowsAsync<ShardUnavailableException>(() => queued.Task.InTime());

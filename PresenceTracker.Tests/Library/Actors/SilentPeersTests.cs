@@ -2,6 +2,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
+/// <summary>When a node reconnects to a peer that does not respond. <c>OnSending</c> returns true if it is time to reconnect.</summary>
 public sealed class SilentPeersTests
 {
     private const string Peer = "a.example:1";
@@ -19,7 +20,7 @@ public sealed class SilentPeersTests
         Assert.Equal([5, 15, 35, 75, 135, 195, 255, 315, 375], reconnects);
     }
 
-    /// <summary>Otherwise both nodes could reconnect simultaneously, which is what causes a half-dead connection.</summary>
+    /// <summary>Otherwise both nodes could reconnect simultaneously, which can leave a one-way connection.</summary>
     [Fact]
     public void The_node_with_the_higher_address_waits_longer()
     {

@@ -9,6 +9,7 @@ namespace PresenceTracker.Tests.Library.Actors;
 /// </summary>
 public sealed class TrackerProbeTests() : VirtualClockTest()
 {
+    // Stands for the handshake request. The probe does not look at its content.
     private static readonly MembershipEnvelope PendingHello = MembershipEnvelope.Of(
         "new:1",
         new MembershipMessage.Refused("shards", "8", "4")

@@ -29,17 +29,17 @@ public abstract class VirtualTimeTest : VirtualClockTest
     }
 
     /// <summary>Suspends the shard while the calls start, so that it finds all of them in its mailbox at once.</summary>
-    internal async Task<T> AskTogetherAsync<T>(Func<Task<T>> ask)
+    internal async Task<T> QueueCallsTogetherAsync<T>(Func<Task<T>> startCalls)
     {
         var shard = (IInternalActorRef)await ActorAsync("shard-0");
         shard.Suspend();
-        var asked = ask();
+        var result = startCalls();
         shard.Resume();
-        return await asked.InTime();
+        return await result.InTime();
     }
 
     /// <summary>Crashes a shard three times, so that it stays down.</summary>
-    internal async Task TakeDownAsync(string shard = "shard-0")
+    internal async Task CrashShardPermanentlyAsync(string shard = "shard-0")
     {
         var actor = await ActorAsync(shard);
         for (var crash = 0; crash < 3; crash++)

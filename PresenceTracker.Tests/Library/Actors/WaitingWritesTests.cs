@@ -13,6 +13,7 @@ public sealed class WaitingWritesTests : VirtualTimeTest
         var ownerWatch = (IInternalActorRef)await ActorAsync("owner-watch");
         await SettleAsync();
 
+        // A restarted shard gets its presences back from this actor, so it cannot finish its recovery while the actor is suspended.
         ownerWatch.Suspend();
         shard.Tell(Crash.Delivery);
         var waiting = Tracker.TrackManyAsync([

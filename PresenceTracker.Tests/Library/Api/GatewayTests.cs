@@ -5,6 +5,7 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker.Tests.Library.Api;
 
+/// <summary>Tests the gateway, the actor through which other actors use the tracker with messages.</summary>
 public sealed class GatewayTests : TestKit
 {
     private const string Room = "room:1";
@@ -154,7 +155,8 @@ public sealed class GatewayTests : TestKit
     [Fact]
     public async Task A_blocked_subscriber_has_a_bounded_mailbox_and_catches_up_when_it_resumes()
     {
-        // One window, minus the snapshot that is being processed, plus the Identify that ends the window.
+        // The gateway sends a fixed number of messages (a window), then an Identify, and waits for the reply. The mailbox holds that window
+        // and the Identify, minus the snapshot that is being processed.
         const int QueuedMax = ForwardingActor.Window;
         using var gate = new ManualResetEventSlim();
         using var isBlocked = new ManualResetEventSlim();
@@ -173,10 +175,10 @@ public sealed class GatewayTests : TestKit
 
         Assert.Equal(QueuedMax, peakQueued);
         gate.Set();
-        var fold = await subscriber.Ask<TopicDiffChecker>($"user {3 * QueuedMax}", Expect.WaitTimeout);
-        Assert.Null(fold.DifferenceFrom(_tracker.List(Room)));
-        Assert.Empty(fold.Errors);
-        Assert.InRange(fold.Diffs, QueuedMax, 2 * QueuedMax);
+        var checker = await subscriber.Ask<TopicDiffChecker>($"user {3 * QueuedMax}", Expect.WaitTimeout);
+        Assert.Null(checker.DifferenceFrom(_tracker.List(Room)));
+        Assert.Empty(checker.Errors);
+        Assert.InRange(checker.Diffs, QueuedMax, 2 * QueuedMax);
 
         int Queued() => subscriber.Underlying.NumberOfMessages;
     }
@@ -211,7 +213,7 @@ public sealed class GatewayTests : TestKit
     /// </summary>
     private sealed class BlockedSubscriber : ReceiveActor
     {
-        private TopicDiffChecker? _fold;
+        private TopicDiffChecker? _checker;
         private TopicView? _seen;
         private (string Key, IActorRef Asker)? _request;
 
@@ -219,14 +221,14 @@ public sealed class GatewayTests : TestKit
         {
             Receive<TopicView>(snapshot =>
             {
-                _fold = new TopicDiffChecker(snapshot);
+                _checker = new TopicDiffChecker(snapshot);
                 _seen = snapshot;
                 isBlocked.Set();
                 gate.Wait();
             });
             Receive<TopicDiff>(diff =>
             {
-                _fold!.Apply(diff);
+                _checker!.Apply(diff);
                 _seen = diff.After;
                 AnswerOnceSeen();
             });
@@ -241,7 +243,7 @@ public sealed class GatewayTests : TestKit
         {
             if (_request is var (key, asker) && _seen!.GetByKey(key).Count > 0)
             {
-                asker.Tell(_fold);
+                asker.Tell(_checker);
                 _request = null;
             }
         }

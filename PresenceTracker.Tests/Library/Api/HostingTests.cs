@@ -120,7 +120,8 @@ public sealed class HostingTests
     }
 
     /// <summary>
-    /// With Akka.Remote's own TLS settings there is no trial handshake, so a failed handshake terminates the actor system.
+    /// Akka.Remote terminates the actor system when an outbound TLS handshake fails. With <c>presence.tls</c>, the node avoids that by
+    /// trying a handshake first. With Akka.Remote's own TLS settings, as here, it does not.
     /// </summary>
     [Fact]
     public async Task The_host_stops_if_a_failed_TLS_handshake_terminates_the_actor_system()

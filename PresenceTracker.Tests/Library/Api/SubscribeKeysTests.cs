@@ -129,7 +129,7 @@ public sealed class SubscribeKeysTests(SingleNode node)
                     var online = friends.Snapshot;
                     while (!online.Contains(_bob))
                     {
-                        online = Fold(online, await friends.NextAsync());
+                        online = ApplyDiff(online, await friends.NextAsync());
                     }
 
                     return online;
@@ -167,7 +167,7 @@ public sealed class SubscribeKeysTests(SingleNode node)
         Assert.Equal("presence.limits.key", rejected.Option);
     }
 
-    private static ImmutableSortedSet<string> Fold(ImmutableSortedSet<string> online, KeyDiff diff)
+    private static ImmutableSortedSet<string> ApplyDiff(ImmutableSortedSet<string> online, KeyDiff diff)
     {
         Assert.All(diff.CameOnline, key => Assert.False(online.Contains(key), $"{key} came online twice"));
         Assert.All(diff.WentOffline, key => Assert.True(online.Contains(key), $"{key} went offline without being online"));

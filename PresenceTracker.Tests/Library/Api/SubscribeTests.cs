@@ -62,24 +62,27 @@ public sealed class SubscribeTests(SingleNode node)
             Assert.Equal([$"user {i}"], (await subscription.NextAsync()).KeysJoined);
         }
 
-        var step = await subscription.NextAsync();
-        Assert.Equal(Enumerable.Range(QueueDiffs, 2 * QueueDiffs).Select(i => $"user {i}").Order(StringComparer.Ordinal), step.KeysJoined);
-        Assert.Equal(["alice"], step.KeysLeft);
-        Assert.Equal(LeaveReason.Unobserved, Assert.Single(step.Leaves).Reason);
-        Assert.Equal("bob", Assert.Single(step.Updates).Presence.Key);
-        Assert.Same(_tracker.List(_topic), step.After);
+        var catchUp = await subscription.NextAsync();
+        Assert.Equal(
+            Enumerable.Range(QueueDiffs, 2 * QueueDiffs).Select(i => $"user {i}").Order(StringComparer.Ordinal),
+            catchUp.KeysJoined
+        );
+        Assert.Equal(["alice"], catchUp.KeysLeft);
+        Assert.Equal(LeaveReason.Unobserved, Assert.Single(catchUp.Leaves).Reason);
+        Assert.Equal("bob", Assert.Single(catchUp.Updates).Presence.Key);
+        Assert.Same(_tracker.List(_topic), catchUp.After);
 
         await _tracker.TrackAsync(_topic, "dave", _owner);
         var next = await subscription.NextAsync();
         Assert.Equal(["dave"], next.KeysJoined);
-        Assert.Same(step.After, next.Before);
+        Assert.Same(catchUp.After, next.Before);
     }
 
     [Fact]
     public async Task A_subscriber_can_fall_behind_again_and_again()
     {
         await using var subscription = await _tracker.SubscribeAsync(_topic);
-        var fold = new TopicDiffChecker(subscription.Snapshot);
+        var checker = new TopicDiffChecker(subscription.Snapshot);
         for (var round = 0; round < 20; round++)
         {
             for (var i = 0; i < 2 * QueueDiffs; i++)
@@ -88,10 +91,10 @@ public sealed class SubscribeTests(SingleNode node)
             }
 
             await _tracker.TrackAsync(_topic, $"end of {round}", _owner);
-            await FoldUntilAsync(subscription, fold, $"end of {round}");
+            await ApplyDiffsUntilAsync(subscription, checker, $"end of {round}");
         }
 
-        Assert.Null(fold.DifferenceFrom(_tracker.List(_topic)));
+        Assert.Null(checker.DifferenceFrom(_tracker.List(_topic)));
     }
 
     [Fact]
@@ -119,13 +122,13 @@ public sealed class SubscribeTests(SingleNode node)
                 )
         );
 
-        var fold = new TopicDiffChecker(subscription.Snapshot);
-        var reader = Task.Run(() => FoldUntilAsync(subscription, fold, "the end"));
+        var checker = new TopicDiffChecker(subscription.Snapshot);
+        var reader = Task.Run(() => ApplyDiffsUntilAsync(subscription, checker, "the end"));
 
         await writers.InTime();
         await _tracker.TrackAsync(_topic, "the end", _owner);
         await reader.InTime();
-        Assert.Null(fold.DifferenceFrom(_tracker.List(_topic)));
+        Assert.Null(checker.DifferenceFrom(_tracker.List(_topic)));
     }
 
     [Fact]
@@ -157,14 +160,14 @@ public sealed class SubscribeTests(SingleNode node)
     }
 
     /// <summary>Applies diffs until the key is present, and checks the resulting state after each one.</summary>
-    private static async Task FoldUntilAsync(Subscription subscription, TopicDiffChecker fold, string key)
+    private static async Task ApplyDiffsUntilAsync(Subscription subscription, TopicDiffChecker checker, string key)
     {
         TopicDiff diff;
         do
         {
             diff = await subscription.NextAsync();
-            fold.Apply(diff);
-            Assert.Empty(fold.Errors);
+            checker.Apply(diff);
+            Assert.Empty(checker.Errors);
         } while (!diff.After.Contains(key));
     }
 }

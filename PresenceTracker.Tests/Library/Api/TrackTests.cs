@@ -159,8 +159,9 @@ public sealed class TrackTests(SingleNode node)
     }
 
     /// <summary>
-    /// A shard remembers ended leases, and ends them on other holders too. The test detects such records by overflowing their limit,
-    /// which a metric counts.
+    /// When a lease is untracked by topic and key, the shard remembers that, so that it can also end the lease on other nodes. Untracking a
+    /// whole owner must leave no such records. They are not readable, so the test exceeds their limit and checks the metric that counts
+    /// evictions.
     /// </summary>
     [Fact]
     public async Task Untracking_a_lease_owner_does_not_end_that_lease_on_other_nodes()

@@ -229,7 +229,8 @@ public sealed class DefaultSectionTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        // A node that is stopped before it is ready takes a second longer. One with an unreachable seed is ready later than that.
+        // Stopping a node before it is ready takes a second longer, so wait for it. Skip the nodes with seeds: those are unreachable, so
+        // the wait would take more than that second.
         await Task.WhenAll(_trackers.Where(tracker => tracker.Settings.Seeds.IsEmpty).Select(tracker => tracker.Ready)).InTime();
         foreach (var host in _hosts)
             await ((IAsyncDisposable)host).DisposeAsync();

@@ -29,7 +29,7 @@ public sealed class ListenAddressTests
     [InlineData(Ipv4, "203.0.113.7", Ipv4, Ipv4, false)]
     public void The_transport_follows_the_advertised_address(string bind, string advertised, string machine, string bound, bool usesIpv6)
     {
-        var config = Fit(bind, advertised, machine);
+        var config = TransportConfigFor(bind, advertised, machine);
 
         Assert.Equal((bound, usesIpv6), (config.GetString(PresenceConfig.BindHost), config.GetBoolean(PresenceConfig.DnsUseIpv6)));
     }
@@ -44,10 +44,10 @@ public sealed class ListenAddressTests
     [InlineData(Ipv4, "127.0.0.1")]
     public void A_bind_address_that_cannot_serve_the_advertised_one_needs_a_public_port(string bind, string advertised)
     {
-        var fault = Assert.Single(Assert.Throws<PresenceConfigurationException>(() => Fit(bind, advertised, Both)).Faults);
+        var fault = Assert.Single(Assert.Throws<PresenceConfigurationException>(() => TransportConfigFor(bind, advertised, Both)).Faults);
 
         Assert.Equal((PresenceConfig.BindHost, bind), (fault.Key, fault.Value));
-        Assert.Equal(bind, Fit(bind, advertised, Both, hasPublicPort: true).GetString(PresenceConfig.BindHost));
+        Assert.Equal(bind, TransportConfigFor(bind, advertised, Both, hasPublicPort: true).GetString(PresenceConfig.BindHost));
     }
 
     [Theory]
@@ -97,7 +97,7 @@ public sealed class ListenAddressTests
     private static IPAddress[] Parse(string addresses) =>
         [.. addresses.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPAddress.Parse)];
 
-    private static Config Fit(string bind, string advertised, string machine, bool hasPublicPort = false)
+    private static Config TransportConfigFor(string bind, string advertised, string machine, bool hasPublicPort = false)
     {
         var config = PresenceConfig.ForNewSystem(new RemotingAddress(bind, 4053) { PublicHost = advertised });
         return new ListenAddress(Resolve, () => Parse(machine)).Fit(config, hasPublicPort);

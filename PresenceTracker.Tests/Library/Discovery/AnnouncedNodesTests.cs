@@ -3,6 +3,9 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Library.Discovery;
 
+/// <summary>
+/// The addresses that multicast discovery has received. <c>Record</c> returns whether an address is new, or null if the table is full.
+/// </summary>
 public sealed class AnnouncedNodesTests
 {
     private readonly FakeTimeProvider _clock = new();

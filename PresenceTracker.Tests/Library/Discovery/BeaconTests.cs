@@ -2,6 +2,10 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Library.Discovery;
 
+/// <summary>
+/// A beacon is the multicast datagram with which a node announces its address. If the cluster has a token, the beacon carries a proof that
+/// its sender knows the token.
+/// </summary>
 public sealed class BeaconTests
 {
     private const string Cluster = "Räume";

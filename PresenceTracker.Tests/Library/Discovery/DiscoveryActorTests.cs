@@ -12,13 +12,13 @@ public sealed class DiscoveryActorTests : VirtualClockTest
 
     private readonly ScriptedDiscovery _first = new();
     private readonly ScriptedDiscovery _second = new();
-    private readonly TestProbe _monitor;
+    private readonly TestProbe _membershipActor;
     private readonly IActorRef _actor;
 
     public DiscoveryActorTests()
     {
-        _monitor = CreateTestProbe();
-        _actor = ScriptedDiscovery.StartActor(_monitor, SelfAddress, _first, _second);
+        _membershipActor = CreateTestProbe();
+        _actor = ScriptedDiscovery.StartActor(_membershipActor, SelfAddress, _first, _second);
     }
 
     [Fact]
@@ -30,7 +30,7 @@ public sealed class DiscoveryActorTests : VirtualClockTest
         await AnswerAsync(_second, DiscoveryResult.Of(["c:1", "d:1"]));
         await ExpectReportAsync(["b:1", "c:1", "d:1"], awaitsMore: false);
 
-        await AdvanceAsync(1);
+        await AdvanceAsync(seconds: 1);
         await AnswerAsync(_first, DiscoveryResult.Of(["b:1", "c:1"]));
         await AnswerAsync(_second, DiscoveryResult.Of(["d:1", "e:1"]));
         await ExpectReportAsync(["b:1", "c:1", "d:1", "e:1"], awaitsMore: false);
@@ -42,7 +42,7 @@ public sealed class DiscoveryActorTests : VirtualClockTest
         await AnswerAsync(_first, DiscoveryResult.Of([SelfAddress]));
         await ExpectReportAsync([SelfAddress], awaitsMore: true);
         await AnswerAsync(_second, DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "nothing"));
-        await AdvanceAsync(1);
+        await AdvanceAsync(seconds: 1);
         await AnswerAsync(_first, DiscoveryResult.Of([SelfAddress]));
         await AnswerAsync(_second, DiscoveryResult.Of([]));
 
@@ -56,7 +56,7 @@ public sealed class DiscoveryActorTests : VirtualClockTest
         await AnswerAsync(_first, DiscoveryResult.Of(["b:1"]));
         await ExpectReportAsync(["b:1"], awaitsMore: false);
 
-        await AdvanceAsync(1);
+        await AdvanceAsync(seconds: 1);
         await AnswerAsync(_first, DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "no server"));
         await AnswerAsync(_second, DiscoveryResult.Of(["c:1"]));
 
@@ -75,9 +75,9 @@ public sealed class DiscoveryActorTests : VirtualClockTest
         }
 
         Assert.False(_first.HasPendingPoll);
-        await AdvanceAsync(0.1);
+        await AdvanceAsync(seconds: 0.1);
         var unanswered = await _first.NextPollAsync();
-        await AdvanceAsync(60);
+        await AdvanceAsync(seconds: 60);
         Assert.False(_first.HasPendingPoll);
         await ScriptedDiscovery.AnswerAsync(unanswered, DiscoveryResult.Of([]));
     }
@@ -125,7 +125,7 @@ public sealed class DiscoveryActorTests : VirtualClockTest
 
     private async Task ExpectReportAsync(string[] addresses, bool awaitsMore)
     {
-        var report = await _monitor.ExpectMsgAsync<Discovered>(Expect.WaitTimeout);
+        var report = await _membershipActor.ExpectMsgAsync<Discovered>(Expect.WaitTimeout);
         Assert.Equal(addresses, report.Addresses.AsEnumerable());
         Assert.Equal(awaitsMore, report.AwaitsMore);
     }

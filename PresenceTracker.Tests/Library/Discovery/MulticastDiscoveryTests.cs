@@ -3,7 +3,9 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Library.Discovery;
 
-/// <summary>Real datagrams in a group on loopback that no other test uses.</summary>
+/// <summary>
+/// Real datagrams in a group on loopback that no other test uses. Each poll sends a beacon, the datagram that announces a node's address.
+/// </summary>
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class MulticastDiscoveryTests : IDisposable
 {

@@ -2,6 +2,11 @@ using PresenceTracker.Discovery;
 
 namespace PresenceTracker.Tests.Library.Discovery;
 
+/// <summary>
+/// A seed's aliases are its host name and the IP addresses that the name resolves to. <c>All</c> lists the addresses to contact, and
+/// <c>Silent</c> the seeds that have never responded. <c>Resolved</c> and <c>SetLiveNodes</c> return whether the addresses to contact have
+/// changed.
+/// </summary>
 public sealed class SeedAliasesTests
 {
     private const string NamedSeed = "chat.example:4053";

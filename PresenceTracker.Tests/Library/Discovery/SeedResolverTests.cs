@@ -13,7 +13,7 @@ public sealed class SeedResolverTests : VirtualClockTest
 {
     private readonly Channel<TaskCompletionSource<IPAddress[]>> _lookUps = Channel.CreateUnbounded<TaskCompletionSource<IPAddress[]>>();
     private readonly TestProbe _network;
-    private readonly IActorRef _monitor;
+    private readonly IActorRef _membershipActor;
 
     public SeedResolverTests()
         : base("presence.seeds = [\"a.example:4053\"]")
@@ -26,7 +26,7 @@ public sealed class SeedResolverTests : VirtualClockTest
         var runtime = new NodeRuntime(settings, new NodeId("10.0.0.5:4053", new Incarnation(1, 1)));
         var options = NodeOptions.From(settings, [], seed: 0, "akka.actor.default-dispatcher");
         Func<string, Task<IPAddress[]>> resolve = LookUpAsync;
-        _monitor = CreateTestProbe().ChildActorOf(Props.Create(() => new ReplicaMonitorActor(runtime, options, resolve)));
+        _membershipActor = CreateTestProbe().ChildActorOf(Props.Create(() => new ReplicaMonitorActor(runtime, options, resolve)));
     }
 
     [Fact]
@@ -35,12 +35,12 @@ public sealed class SeedResolverTests : VirtualClockTest
         var first = CoreDriver.Node("10.0.0.7:4053", counter: 1);
         await AnswerAsync(lookup => lookup.SetResult([IPAddress.Parse("10.0.0.7")]));
         await ContactedAsync(first.Address);
-        _monitor.Tell(new MembershipEnvelope(first.Address, CoreDriver.Welcome(first)));
-        await AdvanceAsync(5);
+        _membershipActor.Tell(new MembershipEnvelope(first.Address, CoreDriver.Welcome(first)));
+        await AdvanceAsync(seconds: 5);
         Assert.False(_lookUps.Reader.TryPeek(out _));
 
-        _monitor.Tell(new MembershipEnvelope(first.Address, new MembershipMessage.Leaving(first)));
-        await AdvanceAsync(5);
+        _membershipActor.Tell(new MembershipEnvelope(first.Address, new MembershipMessage.Leaving(first)));
+        await AdvanceAsync(seconds: 5);
         await AnswerAsync(lookup => lookup.SetResult([IPAddress.Parse("10.0.0.9")]));
 
         await ContactedAsync("10.0.0.9:4053");
@@ -51,12 +51,12 @@ public sealed class SeedResolverTests : VirtualClockTest
     {
         for (var interval = 0; interval < 10; interval++)
         {
-            await AdvanceAsync(5);
+            await AdvanceAsync(seconds: 5);
         }
 
         Assert.Equal(1, _lookUps.Reader.Count);
         await AnswerAsync(lookup => lookup.SetException(new SocketException((int)SocketError.TryAgain)));
-        await AdvanceAsync(5);
+        await AdvanceAsync(seconds: 5);
         Assert.Equal(1, _lookUps.Reader.Count);
     }
 
@@ -73,10 +73,10 @@ public sealed class SeedResolverTests : VirtualClockTest
     {
         var lookup = await _lookUps.Reader.ReadAsync().AsTask().InTime();
 
-        // The monitor must await the result before it is set. Otherwise it could start its timer after the clock has advanced.
-        await SettleAsync(_monitor);
+        // The actor must await the result before it is set. Otherwise it could start its timer after the clock has advanced.
+        await SettleAsync(_membershipActor);
         await Task.Run(() => answer(lookup));
-        await AdvanceAsync(1);
+        await AdvanceAsync(seconds: 1);
     }
 
     private async Task ContactedAsync(string address) =>
@@ -85,5 +85,5 @@ public sealed class SeedResolverTests : VirtualClockTest
             Expect.WaitTimeout
         );
 
-    private Task AdvanceAsync(double seconds) => AdvanceAsync(_monitor, TimeSpan.FromSeconds(seconds));
+    private Task AdvanceAsync(double seconds) => AdvanceAsync(_membershipActor, TimeSpan.FromSeconds(seconds));
 }

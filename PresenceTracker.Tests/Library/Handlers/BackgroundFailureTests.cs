@@ -4,7 +4,10 @@ using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Library.Handlers;
 
-/// <summary>Unexpected exceptions in tasks that nothing awaits.</summary>
+/// <summary>
+/// Unexpected exceptions in tasks that nothing awaits. The reporter is the task that passes events to a <c>OneNode</c> handler. A reset
+/// tells the handler to discard its earlier state, and is followed by a join for every presence.
+/// </summary>
 public sealed class BackgroundFailureTests
 {
     private const string Failures = "presence.background.failures";

@@ -51,7 +51,7 @@ public sealed class HandlerFaultTests : VirtualTimeTest
         await Tracker.Ready.InTime();
         await _service.StartingAsync(CancellationToken.None);
 
-        await TakeDownAsync($"shard-{down}");
+        await CrashShardPermanentlyAsync($"shard-{down}");
 
         Assert.Equal(
             (
@@ -128,6 +128,7 @@ public sealed class HandlerFaultTests : VirtualTimeTest
         Assert.EndsWith("(option: presence.limits.key).", text, StringComparison.Ordinal);
     }
 
+    /// <summary>A reporter is a node that takes a share of the events of a <c>OneNode</c> handler.</summary>
     [Fact]
     public async Task Node_with_a_permanently_failed_shard_stops_being_a_reporter()
     {
@@ -136,7 +137,7 @@ public sealed class HandlerFaultTests : VirtualTimeTest
         await CreateService(_oneNodeHandler).StartingAsync(default);
         await Expect.UntilAsync(() => Tracker.List(Tracker.HandlersTopic).MetaCount == 1, "the node to register as a reporter");
 
-        await TakeDownAsync($"shard-{down}");
+        await CrashShardPermanentlyAsync($"shard-{down}");
 
         await Expect.UntilAsync(() => Tracker.List(Tracker.HandlersTopic).MetaCount == 0, "the node to remove its registration");
     }
@@ -171,7 +172,7 @@ public sealed class HandlerFaultTests : VirtualTimeTest
         var shard = await ActorAsync($"shard-{StableHash.ShardOf(topic, ShardCount)}");
         var ownerWatch = (IInternalActorRef)await ActorAsync("owner-watch");
 
-        // The shard cannot recover while the owner watch is suspended, so the subscription waits in the epoch that crashes next.
+        // The shard cannot recover its presences while this actor is suspended, so the subscription is still waiting at the second crash.
         ownerWatch.Suspend();
         shard.Tell(Crash.Delivery);
         var starting = service.StartingAsync(CancellationToken.None);

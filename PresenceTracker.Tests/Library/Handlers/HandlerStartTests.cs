@@ -3,14 +3,20 @@ using PresenceTracker.Handlers;
 
 namespace PresenceTracker.Tests.Library.Handlers;
 
-/// <summary>Whether a starting node sends a reset. The test registers the other node as release 0.2.0 does.</summary>
+/// <summary>
+/// Whether a starting node sends a reset to a <c>OneNode</c> handler. A reset tells the handler to discard its earlier state, and is
+/// followed by a join for every presence. Each node with the handler registers as a presence whose meta is its status. The test registers
+/// the other node as release 0.2.0 does.
+/// </summary>
 public sealed class HandlerStartTests() : SeveralNodesTest(count: 2)
 {
     private readonly string _key = typeof(OneNodeHandler).ToString();
     private readonly Owner _owner = Owner.Connection("presence handler");
     private readonly OneNodeHandler _handler = new();
 
-    /// <param name="other">The status of the other node.</param>
+    /// <param name="other">
+    /// The status of the other node. <c>beginsAt</c> means that it is not reporting yet, and <c>resetBefore</c> that it will send a reset.
+    /// </param>
     [Theory]
     [InlineData("""{"beginsAt":"2000-01-01T00:00:00Z"}""", 1)]
     [InlineData("""{"beginsAt":"2999-01-01T00:00:00Z"}""", 1)]

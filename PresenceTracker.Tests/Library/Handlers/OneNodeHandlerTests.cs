@@ -3,7 +3,10 @@ using PresenceTracker.Handlers;
 
 namespace PresenceTracker.Tests.Library.Handlers;
 
-/// <summary>Three nodes that share the events of one handler.</summary>
+/// <summary>
+/// Three nodes that share the events of one handler. Each of them is a reporter, and announces that with a registration: a presence in the
+/// handlers topic. A reset tells the handler to discard its earlier state, and is followed by a join for every presence.
+/// </summary>
 public sealed class OneNodeHandlerTests : IAsyncLifetime
 {
     private const int Rooms = 30;
@@ -23,7 +26,7 @@ public sealed class OneNodeHandlerTests : IAsyncLifetime
             _hosts.Add(await NodeHost.StartAsync(Settings, seed, services => services.AddPresenceHandler<OneNodeHandler>()));
         }
 
-        // While a node is new, other nodes duplicate its events.
+        // While a node is new, other nodes duplicate its events. Its registration has behindSeconds once it is no longer new.
         await Expect.UntilAsync(
             () =>
                 _hosts.All(host =>

@@ -14,7 +14,7 @@ internal abstract class RecordingHandler : IPresenceHandler
 
     public ChannelReader<PresenceEvent> Changes => _changes.Reader;
 
-    /// <summary>The key change of each event.</summary>
+    /// <summary>For each event, whether its key came online in the topic, went offline, or neither.</summary>
     public ChannelReader<KeyChange> Keys => _keys.Reader;
 
     public async ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken cancellationToken)
@@ -42,7 +42,7 @@ internal sealed class OneNodeHandler : RecordingHandler, IPresenceHandler
 {
     public PresenceHandlerScope Scope => PresenceHandlerScope.OneNode;
 
-    /// <summary>The time of each reset.</summary>
+    /// <summary>The time of each request to discard the earlier state.</summary>
     public ConcurrentQueue<DateTimeOffset> Resets { get; } = new();
 
     public ValueTask ResetAsync(DateTimeOffset before, CancellationToken cancellationToken)

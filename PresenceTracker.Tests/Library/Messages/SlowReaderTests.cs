@@ -5,6 +5,10 @@ using PresenceTracker.Tests.Protocol.Messages;
 
 namespace PresenceTracker.Tests.Library.Messages;
 
+/// <summary>
+/// Unread messages slow down their senders, until the reader counts as stalled and its backlog is released. <c>ReleaseIfStalled</c> returns
+/// the bytes that were read or released since the last call.
+/// </summary>
 public sealed class SlowReaderTests
 {
     private static readonly NodeId Peer = new("peer:1", new Incarnation(1, 1));
@@ -17,18 +21,18 @@ public sealed class SlowReaderTests
         await using var channel = NewChannel();
         await using var messages = channel.Messages().GetAsyncEnumerator();
         for (var i = 0; i < 3; i++)
-            Assert.True(Offer(channel));
+            Assert.True(TryQueue100Bytes(channel));
         _clock.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(300, channel.ReleaseIfStalled());
 
         Assert.True(await messages.MoveNextAsync());
         Assert.True(await messages.MoveNextAsync());
-        Assert.False(Offer(channel));
+        Assert.False(TryQueue100Bytes(channel));
 
         // The reader takes the last message, which empties the queue.
         Assert.True(await messages.MoveNextAsync());
-        Assert.True(Offer(channel));
-        Assert.True(Offer(channel));
+        Assert.True(TryQueue100Bytes(channel));
+        Assert.True(TryQueue100Bytes(channel));
         Assert.Equal(1, channel.Dropped);
     }
 
@@ -39,7 +43,7 @@ public sealed class SlowReaderTests
         await using var messages = channel.Messages().GetAsyncEnumerator();
         _clock.Advance(TimeSpan.FromMinutes(1));
         for (var i = 0; i < 5; i++)
-            Assert.True(Offer(channel));
+            Assert.True(TryQueue100Bytes(channel));
         Assert.Equal(0, channel.ReleaseIfStalled());
 
         Assert.True(await messages.MoveNextAsync());
@@ -48,12 +52,12 @@ public sealed class SlowReaderTests
             _clock.Advance(TimeSpan.FromSeconds(1.5));
             Assert.True(await messages.MoveNextAsync());
             Assert.Equal(100, channel.ReleaseIfStalled());
-            Assert.True(Offer(channel));
+            Assert.True(TryQueue100Bytes(channel));
         }
 
         _clock.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal(500, channel.ReleaseIfStalled());
-        Assert.False(Offer(channel));
+        Assert.False(TryQueue100Bytes(channel));
     }
 
     [Fact]
@@ -63,7 +67,10 @@ public sealed class SlowReaderTests
         var (now, sequence, effects) = (default(MonotonicTime), 0UL, new List<DeliveryEffect>());
         void Receive(int bytes) =>
             core.Handle(
-                new DeliveryInput.MessageReceived(Peer, new DeliveryMessage.Frame(1, ++sequence, [new MessagePart(0, 0, new byte[bytes])])),
+                new DeliveryInput.MessageReceived(
+                    Peer,
+                    new DeliveryMessage.Frame(1, ++sequence, [new MessagePart(StartsAt: 0, RestBytes: 0, new byte[bytes])])
+                ),
                 now,
                 effects
             );
@@ -91,7 +98,7 @@ public sealed class SlowReaderTests
         for (var i = 0; i < 100; i++)
         {
             for (var sender = 1; sender < 6; sender++)
-                world.Send(sender, 10_000, to: 0);
+                world.Send(sender, bytes: 10_000, to: 0);
         }
 
         // Longer than it takes to declare the link to a silent peer broken.
@@ -104,7 +111,8 @@ public sealed class SlowReaderTests
         Assert.All(Enumerable.Range(1, 5), sender => Assert.Equal(100, world.Arrived[sender, 0]));
     }
 
-    private static bool Offer(NodeChannel channel) => channel.Offer(new NodeMessage(Peer, NodeMessageKind.Content, new byte[100]));
+    private static bool TryQueue100Bytes(NodeChannel channel) =>
+        channel.Offer(new NodeMessage(Peer, NodeMessageKind.Content, new byte[100]));
 
     private NodeChannel NewChannel()
     {

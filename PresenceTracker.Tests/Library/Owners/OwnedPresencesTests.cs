@@ -2,6 +2,10 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Library.Owners;
 
+/// <summary>
+/// Tests the index of a node's presences by owner. It keeps extra state for leases and lost connections, and <c>Remove</c> returns only
+/// that state.
+/// </summary>
 public sealed class OwnedPresencesTests
 {
     private const int Shards = 2;
@@ -22,25 +26,25 @@ public sealed class OwnedPresencesTests
             {
                 var owned = new OwnedPresences(Shards);
                 var expected = new Dictionary<PresenceId, Presence>();
-                var withState = new HashSet<PresenceId>();
+                var withExtraState = new HashSet<PresenceId>();
                 var disconnected = new HashSet<PresenceId>();
-                ulong dot = 0;
+                ulong sequence = 0;
                 foreach (var (topic, key, number, change) in changes)
                 {
                     var owner = number > 2 ? Owner.Lease(TimeSpan.FromSeconds(9), $"ö{number}") : Owner.Connection($"ö{number}");
                     var id = new PresenceId($"room:{topic}", $"user:{key}", owner.Id);
-                    var presence = new Presence(new ReplicaId(Self, ShardOf(id), 0), ++dot, id, "r", Meta.Empty, TimeSpan.Zero);
+                    var presence = new Presence(new ReplicaId(Self, ShardOf(id), 0), ++sequence, id, "r", Meta.Empty, TimeSpan.Zero);
                     switch (change)
                     {
                         case 0:
-                            Assert.Equal(withState.Remove(id) ? expected[id] : null, owned.Remove(id)?.Presence);
+                            Assert.Equal(withExtraState.Remove(id) ? expected[id] : null, owned.Remove(id)?.Presence);
                             expected.Remove(id);
                             disconnected.Remove(id);
                             break;
                         case 1 when expected.ContainsKey(id):
                             Assert.Same(expected[id], owned.Get(id).Presence);
                             owned.Get(id).IsDisconnected = true;
-                            withState.Add(id);
+                            withExtraState.Add(id);
                             disconnected.Add(id);
                             break;
                         case 2:
@@ -51,12 +55,12 @@ public sealed class OwnedPresencesTests
                         case > 2 when owner is Owner.LeaseOwner:
                             Assert.Same(presence, owned.Put(presence, actor: null).Presence);
                             expected[id] = presence;
-                            withState.Add(id);
+                            withExtraState.Add(id);
                             break;
                         case > 2:
                             owned.Put(presence);
                             expected[id] = presence;
-                            withState.Remove(id);
+                            withExtraState.Remove(id);
                             disconnected.Remove(id);
                             break;
                     }

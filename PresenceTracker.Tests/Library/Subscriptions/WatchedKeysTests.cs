@@ -39,8 +39,8 @@ public sealed class WatchedKeysTests : IAsyncDisposable
             ],
             keys
         );
-        Assert.All(batches.Zip(keys), batch => Assert.Empty(_watched.Apply(0, batch.First.Version, batch.Second)));
-        Assert.Equal(["alice"], Assert.Single(_watched.Apply(0, 4, Absent("alice"))).Diff.WentOffline);
+        Assert.All(batches.Zip(keys), batch => Assert.Empty(_watched.Apply(shard: 0, batch.First.Version, batch.Second)));
+        Assert.Equal(["alice"], Assert.Single(_watched.Apply(shard: 0, version: 4, Absent("alice"))).Diff.WentOffline);
 
         ChangeBatch Tracked()
         {
@@ -60,10 +60,10 @@ public sealed class WatchedKeysTests : IAsyncDisposable
     {
         _watched.Add(_friends);
 
-        Assert.Equal(["alice"], Assert.Single(_watched.Apply(0, 1, Present("alice"))).Diff.CameOnline);
-        Assert.Empty(_watched.Apply(1, 1, Present("alice")));
-        Assert.Empty(_watched.Apply(0, 2, Absent("alice")));
-        Assert.Equal(["alice"], Assert.Single(_watched.Apply(1, 2, Absent("alice"))).Diff.WentOffline);
+        Assert.Equal(["alice"], Assert.Single(_watched.Apply(shard: 0, version: 1, Present("alice"))).Diff.CameOnline);
+        Assert.Empty(_watched.Apply(shard: 1, version: 1, Present("alice")));
+        Assert.Empty(_watched.Apply(shard: 0, version: 2, Absent("alice")));
+        Assert.Equal(["alice"], Assert.Single(_watched.Apply(shard: 1, version: 2, Absent("alice"))).Diff.WentOffline);
     }
 
     [Fact]
@@ -76,8 +76,8 @@ public sealed class WatchedKeysTests : IAsyncDisposable
         _watched.Remove(_friends);
         _watched.Remove(_friends);
 
-        Assert.Same(other, Assert.Single(_watched.Apply(0, 1, Present("alice"))).Subscription);
-        Assert.Empty(_watched.Apply(0, 2, Present("bob")));
+        Assert.Same(other, Assert.Single(_watched.Apply(shard: 0, version: 1, Present("alice"))).Subscription);
+        Assert.Empty(_watched.Apply(shard: 0, version: 2, Present("bob")));
     }
 
     private static (string Key, bool IsPresent)[] Present(string key) => [(key, true)];

@@ -3,6 +3,10 @@ using PresenceTracker.Threading;
 
 namespace PresenceTracker.Tests.Library.Threading;
 
+/// <summary>
+/// A caller can lend its thread to the idle actors that its message wakes: it runs their mailboxes itself, which saves a thread switch. The
+/// tests record which thread runs each mailbox. An executor's thread is named after it, such as first_1.
+/// </summary>
 public sealed class LentThreadTests : IDisposable
 {
     private const string Caller = "caller";
@@ -98,7 +102,8 @@ public sealed class LentThreadTests : IDisposable
         await tracker.TrackAsync("room:1", "ann", owner).InTime();
         await using var subscription = await tracker.SubscribeAsync("room:1").InTime();
 
-        // The publisher calls this for each diff that waits behind another, and it only runs on a caller's thread after the shard has.
+        // The actor that publishes diffs calls this whenever it queues a diff behind an unread one. The shard wakes that actor, so if this
+        // runs on the caller's thread, the shard did too.
         subscription.LimitQueue(_ =>
         {
             Record();

@@ -1,8 +1,9 @@
 namespace PresenceTracker.Tests.Library.Wire;
 
 /// <summary>
-/// Deserialization attacks on a real node. Each is first shown to work against Akka.NET's defaults, so that its rejection proves
-/// something.
+/// Deserialization attacks on a real node. Each is first shown to work against Akka.NET's defaults, so that its rejection proves something.
+/// A gadget is a test type that counts its instantiations. Akka.NET's serializer ids are 1 for JSON, 2 for Protobuf, 3 for remote
+/// deployment, 6 for actor selections, 16 for miscellaneous messages and 22 for system messages.
 /// </summary>
 [Collection(Gadgets.Collection)]
 public sealed class GadgetTests : IAsyncLifetime
@@ -98,7 +99,7 @@ public sealed class GadgetTests : IAsyncLifetime
         byte[] nested = [];
         for (var level = 0; level < 5_000; level++)
         {
-            nested = [0x0A, .. Prefixed([0x0A, .. Prefixed(nested), 0x10, 6])];
+            nested = [0x0A, .. WithLengthPrefix([0x0A, .. WithLengthPrefix(nested), 0x10, 6])];
         }
 
         _hostile.InboxOf(_node).Tell(new RawMessage(6, "Akka.Actor.ActorSelectionMessage, Akka", nested));
@@ -106,7 +107,7 @@ public sealed class GadgetTests : IAsyncLifetime
         await AssertPeerTrafficWorks();
     }
 
-    private static byte[] Prefixed(byte[] bytes) =>
+    private static byte[] WithLengthPrefix(byte[] bytes) =>
         [(byte)(bytes.Length & 0x7F | 0x80), (byte)(bytes.Length >> 7 & 0x7F | 0x80), (byte)(bytes.Length >> 14), .. bytes];
 
     private static NodeId Sender(WireNode node) => new($"{node.Address.Host}:{node.Address.Port}", new Incarnation(1, 2));

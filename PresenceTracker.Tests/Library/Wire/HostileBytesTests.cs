@@ -5,8 +5,9 @@ using Schema = PresenceTracker.Wire.Schema;
 namespace PresenceTracker.Tests.Library.Wire;
 
 /// <summary>
-/// Messages crafted to be expensive to decode. Each may allocate twice the message size limit, or a fixed budget per valid element.
-/// Random input is tested in <c>Fuzz</c>.
+/// Messages crafted to be expensive to decode. Each may allocate twice the message size limit, or a fixed budget per valid element. Random
+/// input is tested in <c>Fuzz</c>. A manifest is the two-letter code of a message type, as listed in wire.approved.txt. <c>Schema.Dots</c>
+/// is a batch of presence changes, a digest lists replication progress (contexts), and a welcome is the handshake response.
 /// </summary>
 public sealed class HostileBytesTests : IDisposable
 {
@@ -56,9 +57,9 @@ public sealed class HostileBytesTests : IDisposable
     {
         // Each empty field takes two bytes. They are sent at the top level, and nested in another field.
         byte[] emptyFields = [.. Enumerable.Repeat(new[] { Tag(inner == 0 ? field : inner), (byte)0 }, 32_000).SelectMany(bytes => bytes)];
-        Decode(manifest, emptyFields);
-        Decode(manifest, [.. Sender(manifest), .. emptyFields.Take(65_000)]);
-        Decode(manifest, [.. Sender(manifest), Tag(field), .. Varint(64_000), .. emptyFields.Take(64_000)]);
+        AssertAllocationWithinBudget(manifest, emptyFields);
+        AssertAllocationWithinBudget(manifest, [.. Sender(manifest), .. emptyFields.Take(65_000)]);
+        AssertAllocationWithinBudget(manifest, [.. Sender(manifest), Tag(field), .. Varint(64_000), .. emptyFields.Take(64_000)]);
     }
 
     [Fact]
@@ -95,7 +96,7 @@ public sealed class HostileBytesTests : IDisposable
         };
         dots.Entries.AddRange(Enumerable.Repeat(entry, WireLimits.EntriesMax));
         const long presenceBytes = 400;
-        Decode("gp", Push(dots), presenceBytes * WireLimits.EntriesMax);
+        AssertAllocationWithinBudget("gp", Push(dots), presenceBytes * WireLimits.EntriesMax);
     }
 
     [Fact]
@@ -114,7 +115,7 @@ public sealed class HostileBytesTests : IDisposable
             digest.Contexts.RemoveAt(digest.Contexts.Count - 1);
         }
 
-        Decode("gc", digest.ToByteArray());
+        AssertAllocationWithinBudget("gc", digest.ToByteArray());
     }
 
     [Fact]
@@ -139,7 +140,7 @@ public sealed class HostileBytesTests : IDisposable
             welcome.Members.RemoveAt(0);
         }
 
-        Decode("mw", welcome.ToByteArray());
+        AssertAllocationWithinBudget("mw", welcome.ToByteArray());
     }
 
     [Fact]
@@ -170,7 +171,7 @@ public sealed class HostileBytesTests : IDisposable
                 WireLimits.LeaseCallsMax
             )
         );
-        Decode("lq", request.ToByteArray(), bytesAllocatedMax: 300 * WireLimits.LeaseCallsMax);
+        AssertAllocationWithinBudget("lq", request.ToByteArray(), bytesAllocatedMax: 300 * WireLimits.LeaseCallsMax);
         request.Calls.Add(request.Calls[0]);
         Assert.Equal("more than 1000 of one field", Refusal("lq", request.ToByteArray()));
 
@@ -265,7 +266,7 @@ public sealed class HostileBytesTests : IDisposable
     private string Refusal(string manifest, byte[] bytes) =>
         Assert.Throws<WireFormatException>(() => _serializer.FromBinary(bytes, manifest)).Message;
 
-    private void Decode(string manifest, byte[] bytes, long bytesAllocatedMax = BytesAllocatedMax)
+    private void AssertAllocationWithinBudget(string manifest, byte[] bytes, long bytesAllocatedMax = BytesAllocatedMax)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
         FuzzRun.AcceptOrReject<WireFormatException>(() => Assert.NotNull(_serializer.FromBinary(bytes, manifest)));

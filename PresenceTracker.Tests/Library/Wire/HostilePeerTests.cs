@@ -3,7 +3,8 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Library.Wire;
 
 /// <summary>
-/// Attacks on the actors and the port of a running node. <see cref="GadgetTests"/> shows that they work against Akka.NET's defaults.
+/// Attacks on the actors and the port of a running node. <see cref="GadgetTests"/> shows that they work against Akka.NET's defaults. A
+/// gadget is a test type that counts its instantiations. Serializer 1 is Akka.NET's for JSON, and 6 is the one for actor selections.
 /// </summary>
 [Collection(Gadgets.Collection)]
 public sealed class HostilePeerTests : IAsyncLifetime

@@ -4,6 +4,10 @@ using PresenceTracker.AkkaCluster;
 
 namespace PresenceTracker.Tests.Library.Wire;
 
+/// <summary>
+/// Tests the serializer of node-to-node messages. A manifest, such as "ga", is the code of a message type. A brief message abbreviates its
+/// sender's id, for a peer that already knows it. The wire field <c>Dots</c> holds a batch of presence changes.
+/// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class PresenceSerializerTests : IDisposable
 {
@@ -144,7 +148,18 @@ public sealed class PresenceSerializerTests : IDisposable
         var presence = new Presence(new ReplicaId(Alpha, 3, 0), 1_000_001, id, new RefSource(0xA1).Next(), meta, TimeSpan.FromSeconds(3));
         var push = new GossipEnvelope(
             Alpha,
-            new GossipMessage.Push(1_000, new ReplicaChanges(presence.Replica, 1_000_000, 1_000_001, 1_000_001, 1_000_001, [presence], []))
+            new GossipMessage.Push(
+                1_000,
+                new ReplicaChanges(
+                    presence.Replica,
+                    From: 1_000_000,
+                    To: 1_000_001,
+                    AsOf: 1_000_001,
+                    LatestVersion: 1_000_001,
+                    [presence],
+                    []
+                )
+            )
         );
 
         var texts = 8 + 11 + 27 + meta.Utf8.Length;
@@ -189,7 +204,7 @@ public sealed class PresenceSerializerTests : IDisposable
     [Fact]
     public void A_change_is_encoded_once_for_all_peers()
     {
-        var changes = new ReplicaChanges(new ReplicaId(Alpha, 3, 0), 1, 2, 2, 2, [], []);
+        var changes = new ReplicaChanges(new ReplicaId(Alpha, 3, 0), From: 1, To: 2, AsOf: 2, LatestVersion: 2, [], []);
         var first = (PresenceTracker.Wire.Schema.Push)GossipCodec.Encode(new GossipEnvelope(Alpha, new GossipMessage.Push(1, changes)));
         var second = (PresenceTracker.Wire.Schema.Push)GossipCodec.Encode(new GossipEnvelope(Alpha, new GossipMessage.Push(9, changes)));
 

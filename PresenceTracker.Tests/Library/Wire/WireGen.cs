@@ -129,7 +129,7 @@ internal static class WireGen
         new string('r', WireLimits.RefBytesMax)
     );
 
-    // Refs in the format of RefSource, which the brief encoding abbreviates.
+    // Presence refs as a real node generates them. The compact ("brief") encoding abbreviates only these.
     private static Gen<string> RefOf(NodeId node) =>
         Gen.OneOf(Gen.ULong[0, 300], Gen.Const(RefSource.NumberMax))
             .Select(number =>

@@ -22,12 +22,12 @@ public sealed class BanPartitionTests
     [InlineData(0, 25 * 60)]
     public void Unban_during_a_partition_wins_after_the_partition_heals(int banningNode, int seconds)
     {
-        Decide(_cluster.Nodes[banningNode], hours: 1, "spam");
+        SetBan(_cluster.Nodes[banningNode], hours: 1, "spam");
         _cluster.Isolate(_cluster.Nodes[0]);
         _cluster.Pass(seconds: 1);
 
-        Decide(_cluster.Nodes[1], hours: 0, "pardon");
-        Heal(after: seconds);
+        SetBan(_cluster.Nodes[1], hours: 0, "pardon");
+        Heal(afterSeconds: seconds);
 
         Assert.All(_cluster.Nodes, node => Assert.Equal((0, 0), (node.Bans[Bob].Until, node.Bans.Listed(Bob).Count)));
     }
@@ -37,11 +37,11 @@ public sealed class BanPartitionTests
     [InlineData(0.5)]
     public void Ban_changed_during_a_partition_keeps_its_new_expiry(double hours)
     {
-        Decide(_cluster.Nodes[1], hours: 1, "spam");
+        SetBan(_cluster.Nodes[1], hours: 1, "spam");
         _cluster.Isolate(_cluster.Nodes[0]);
 
-        var until = Decide(_cluster.Nodes[1], hours, "changed");
-        Heal(after: 20);
+        var until = SetBan(_cluster.Nodes[1], hours, "changed");
+        Heal(afterSeconds: 20);
 
         Assert.All(_cluster.Nodes, node => Assert.Equal(until, node.Bans[Bob].Until));
         var leases = _cluster.Nodes.ConvertAll(node => Assert.Single(node.Bans.Listed(Bob)));
@@ -52,10 +52,10 @@ public sealed class BanPartitionTests
     public void An_unban_cancels_an_earlier_ban_that_its_node_has_not_seen()
     {
         _cluster.Isolate(_cluster.Nodes[0]);
-        Decide(_cluster.Nodes[0], hours: 1, "spam");
+        SetBan(_cluster.Nodes[0], hours: 1, "spam");
 
-        Decide(_cluster.Nodes[1], hours: 0, "pardon");
-        Heal(after: 20);
+        SetBan(_cluster.Nodes[1], hours: 0, "pardon");
+        Heal(afterSeconds: 20);
 
         Assert.All(_cluster.Nodes, node => Assert.Equal(0, node.Bans[Bob].Until));
     }
@@ -64,10 +64,10 @@ public sealed class BanPartitionTests
     public void An_unban_spreads_from_a_node_that_reaches_neither_of_its_neighbors()
     {
         _cluster = new TableCluster(nodes: 4);
-        Decide(_cluster.Nodes[0], hours: 1, "spam");
+        SetBan(_cluster.Nodes[0], hours: 1, "spam");
         _cluster.Isolate(_cluster.Nodes[1], except: _cluster.Nodes[3]);
 
-        Decide(_cluster.Nodes[1], hours: 0, "pardon");
+        SetBan(_cluster.Nodes[1], hours: 0, "pardon");
         _cluster.Pass(seconds: 5);
 
         Assert.All(_cluster.Nodes, node => Assert.Equal(0, node.Bans[Bob].Until));
@@ -79,7 +79,7 @@ public sealed class BanPartitionTests
     public void Legacy_ban_lease_applies_only_if_it_began_after_the_unban(int beganAfterSeconds, bool isBanned)
     {
         var node = _cluster.Nodes[0];
-        Decide(_cluster.Nodes[1], hours: 0, "pardon");
+        SetBan(_cluster.Nodes[1], hours: 0, "pardon");
         var now = new DateTimeOffset(SimulatedTable.UtcNowOf(node), TimeSpan.Zero);
         var (meta, since) = (Metas.From(new PresenceBan(now.AddHours(1), "spam", null)), now.ToUnixTimeSeconds() + beganAfterSeconds);
         var track = new WriteOperation.Track(BanLease.IdOf(Bob), node.NextRef(), meta, default, false, TimeSpan.FromHours(1), since);
@@ -108,7 +108,7 @@ public sealed class BanPartitionTests
     }
 
     /// <param name="hours">0 for an unban.</param>
-    private long Decide(SimulatedNode node, double hours, string reason)
+    private long SetBan(SimulatedNode node, double hours, string reason)
     {
         var until = hours == 0 ? 0 : SimulatedTable.UtcNowOf(node) + TimeSpan.FromHours(hours).Ticks;
         node.Tell(Part.Bans, new BanDecision(Bob, until, reason, node.Bans.Listed(Bob)));
@@ -116,9 +116,9 @@ public sealed class BanPartitionTests
         return until;
     }
 
-    private void Heal(int after)
+    private void Heal(int afterSeconds)
     {
-        _cluster.Pass(after);
+        _cluster.Pass(afterSeconds);
         _cluster.Heal();
         _cluster.Pass(seconds: 10);
     }

@@ -2,7 +2,10 @@ using PresenceTracker.Protocol.Bans;
 
 namespace PresenceTracker.Tests.Protocol.Bans;
 
-/// <summary>How long the ban table keeps a decision, and how it stays within its memory limit.</summary>
+/// <summary>
+/// How long the ban table keeps a ban or an unban, and how it stays within its memory limit. <c>Write</c> stores a local change, and
+/// <c>Merge</c> one from a peer. An unban is an entry whose <c>Until</c> is 0.
+/// </summary>
 public sealed class BanTableTests : IPartContext
 {
     private const int BytesMax = 16 * 1024;

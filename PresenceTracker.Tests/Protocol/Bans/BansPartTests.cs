@@ -3,7 +3,10 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Protocol.Bans;
 
-/// <summary>Tests an unban whose ban is still listed as a lease on a node of release 0.2.0.</summary>
+/// <summary>
+/// Release 0.2.0 stores a ban as a leased presence. After an unban, a current node keeps asking the old node to end that lease. Each
+/// request carries the time of the unban, so that a later ban survives it.
+/// </summary>
 public sealed class BansPartTests : IPartContext
 {
     private const long UtcNow = UtcTicks.UnixEpoch + TimeSpan.TicksPerDay;
@@ -13,13 +16,14 @@ public sealed class BansPartTests : IPartContext
 
     private readonly BansPart _part = new(new BanOptions(), Self, shardCount: 1, () => UtcNow, () => "ref");
     private readonly List<(object Timer, MonotonicTime Due)> _timers = [];
-    private readonly List<MonotonicTime> _ends = [];
+    private readonly List<MonotonicTime> _requestedEndTimes = [];
 
     public MonotonicTime Now { get; private set; } = new(TimeSpan.TicksPerHour);
 
     [Fact]
     public void Resent_lease_end_adds_a_margin_for_clock_estimation_errors()
     {
+        // Each key is assigned to one node, which maintains its lease. Pick a key that is assigned to this node.
         var user = Enumerable.Range(0, 100).Select(n => $"user {n}").First(key => ActingNode.Choose([Self, Old], key) == Self);
         var key = new BanKey(user, Topic: null);
         var meta = Metas.From(new PresenceBan(new DateTimeOffset(UtcNow + TimeSpan.TicksPerHour, TimeSpan.Zero), "spam", null));
@@ -35,11 +39,11 @@ public sealed class BansPartTests : IPartContext
         RunNextTimer();
         RunNextTimer();
 
-        Assert.Equal([0, 250, 250], _ends.Select(at => (at - liftedAt).TotalMilliseconds));
+        Assert.Equal([0, 250, 250], _requestedEndTimes.Select(at => (at - liftedAt).TotalMilliseconds));
     }
 
     void IPartContext.Tell(Part part, object message) =>
-        _ends.AddRange((message as LeaseInput.ResendLeaseEnds)?.Ends.Select(end => end.At) ?? []);
+        _requestedEndTimes.AddRange((message as LeaseInput.ResendLeaseEnds)?.Ends.Select(end => end.At) ?? []);
 
     void IPartContext.Schedule(object message, TimeSpan after) => _timers.Add((message, Now + after));
 

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Protocol.Broadcast;
 /// <summary>
 /// Tests how Plumtree builds and repairs its tree. Eager links carry payloads, and lazy links carry only announcements. A graft requests a
 /// missing payload, and an origin is the node that published it. A violation is invalid input from a peer, which the node counts instead of
-/// throwing.
+/// throwing. An IHave message carries announcements, and a prune makes a link lazy.
 /// </summary>
 public sealed class BroadcastCoreTests
 {

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Broadcast;
 
-/// <summary>Runs one <see cref="BroadcastCore"/> without a network. Each call returns the core's effects.</summary>
+/// <summary>
+/// Runs one <see cref="BroadcastCore"/> without a network. Each call returns the core's effects. The message names are those of the
+/// Plumtree protocol: IHave announces payloads, Graft requests one, and Prune asks a peer to send only announcements.
+/// </summary>
 internal sealed class BroadcastDriver(BroadcastOptions? options = null)
 {
     public static readonly NodeId Self = Node("self");

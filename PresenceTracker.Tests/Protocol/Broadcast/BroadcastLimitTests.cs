@@ -22,18 +22,18 @@ public sealed class BroadcastLimitTests
             node.Receive(Ann, Payload(Far, sequence));
         }
 
-        Assert.Equal([false, true, true, true], Kept(node, 4));
+        Assert.Equal([false, true, true, true], StillStored(node, upTo: 4));
         node.Receive(Ann, Payload(Far, 5, bytes: Overhead + 2));
-        Assert.Equal([false, false, false, true, true], Kept(node, 5));
+        Assert.Equal([false, false, false, true, true], StillStored(node, upTo: 5));
 
         node.Now += TimeSpan.FromSeconds(9);
         node.Receive(Ann, Payload(Far, 6));
         node.Now += TimeSpan.FromSeconds(1);
         node.FireExpiry();
-        Assert.Equal([false, false, false, false, false, true], Kept(node, 6));
+        Assert.Equal([false, false, false, false, false, true], StillStored(node, upTo: 6));
         node.Now += TimeSpan.FromSeconds(9);
         node.FireExpiry();
-        Assert.DoesNotContain(true, Kept(node, 6));
+        Assert.DoesNotContain(true, StillStored(node, upTo: 6));
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class BroadcastLimitTests
         node.Receive(Ann, Payload(Far, 1));
         node.Receive(Ann, Payload(Far, 2));
 
-        Assert.Equal([false, true], Kept(node, 2));
+        Assert.Equal([false, true], StillStored(node, upTo: 2));
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class BroadcastLimitTests
             node.Receive(Ann, Payload(Far, sequence, bytes: 2_000));
         }
 
-        Assert.Equal([true], Kept(node, 1));
+        Assert.Equal([true], StillStored(node, upTo: 1));
     }
 
     [Fact]
@@ -144,6 +144,7 @@ public sealed class BroadcastLimitTests
         return true;
     }
 
-    private static IEnumerable<bool> Kept(BroadcastDriver node, int upTo) =>
+    /// <summary>Requests each payload (with a graft message), and returns whether the node still has it.</summary>
+    private static IEnumerable<bool> StillStored(BroadcastDriver node, int upTo) =>
         [.. Enumerable.Range(1, upTo).Select(sequence => node.Receive(Ann, Graft(Id(Far, (ulong)sequence))).Count > 0)];
 }

@@ -10,7 +10,7 @@ namespace PresenceTracker.Tests.Protocol.Broadcast;
 [Trait(Suite.Name, Suite.Both)]
 public sealed class RandomBroadcastTests(ITestOutputHelper output)
 {
-    // In the worst case, every node on the longest path tries all of its announcers in sequence.
+    // In the worst case, each node on the longest path asks every neighbor that announced the payload, one after another.
     private static readonly TimeSpan RepairedWithin = TimeSpan.FromSeconds(20);
 
     private static readonly string[] RequiredCoverage = ["Gossip", "Graft", "IHave", "Prune"];

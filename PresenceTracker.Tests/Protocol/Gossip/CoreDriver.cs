@@ -3,7 +3,8 @@ namespace PresenceTracker.Tests.Protocol.Gossip;
 /// <summary>
 /// Runs one <see cref="GossipCore"/> on virtual time, and builds the messages of fake peers. A replica is the data that one shard of one
 /// node writes, and a node's context for it is the sequence number up to which the node has applied it. A node is synced once it has caught
-/// up with the cluster after startup.
+/// up with the cluster after startup. Nodes compare their contexts in digests: one root hash over all of them, then groups of them
+/// (buckets).
 /// </summary>
 internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<GossipInput, GossipEffect>
 {
@@ -35,7 +36,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
     /// <summary>Like <see cref="Synced"/>, and the core has the replica up to <paramref name="context"/>.</summary>
     public static CoreDriver WithReplica(ReplicaId replica, ulong context, params NodeId[] peers)
     {
-        var driver = Synced(null, peers);
+        var driver = Synced(options: null, peers);
         driver.AddReplica(replica, context);
         return driver;
     }
@@ -44,11 +45,16 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
 
     public static ReplicaId Replica(NodeId node, int shard = 0) => new(node, shard, Epoch: 0);
 
-    public static PullPosition At(ulong context, ulong snapshotReceivedTo = 0) => new(context, snapshotReceivedTo, SnapshotVersion: 0);
+    public static PullPosition PositionAt(ulong context, ulong snapshotReceivedTo = 0) =>
+        new(context, snapshotReceivedTo, SnapshotVersion: 0);
 
+    /// <summary>
+    /// Builds a message with the operations (from, to]. <paramref name="latestVersion"/> is the last operation that its sender knows.
+    /// </summary>
     public static ReplicaChanges Delta(ReplicaId replica, ulong from, ulong to, ulong? latestVersion = null, int bytes = 0) =>
         new(replica, from, to, AsOf: to, latestVersion ?? to, bytes == 0 ? [] : [Presence(replica, to, bytes)], Removals: []);
 
+    /// <summary>Builds the part (from, to] of a snapshot that was taken at sequence number <paramref name="asOf"/>.</summary>
     public static ReplicaChanges Chunk(ReplicaId replica, ulong from, ulong to, ulong asOf) =>
         new(replica, from, to, asOf, LatestVersion: asOf, Entries: [], Removals: default);
 
@@ -58,7 +64,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
 
     public List<GossipEffect> Receive(NodeId from, GossipMessage message) => Feed(new GossipInput.MessageReceived(from, message));
 
-    public void AddReplica(ReplicaId replica, ulong context) => Feed(new GossipInput.ReplicaAdded(replica, At(context)));
+    public void AddReplica(ReplicaId replica, ulong context) => Feed(new GossipInput.ReplicaAdded(replica, PositionAt(context)));
 
     /// <summary>
     /// Advances the replica's context every 100 ms, and returns the recipient of each root hash that was sent meanwhile.
@@ -68,7 +74,7 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
         var roots = new List<NodeId>();
         for (var context = from; context <= to; context++)
         {
-            Feed(new GossipInput.ContextMoved(replica, At(context)));
+            Feed(new GossipInput.ContextMoved(replica, PositionAt(context)));
             roots.AddRange(Advance(TimeSpan.FromMilliseconds(100)).Receivers<GossipMessage.DigestRoot>());
         }
 
@@ -77,13 +83,13 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
 
     /// <summary>Advances time in steps, and returns the times in milliseconds at which messages of this type were sent.</summary>
     /// <param name="eachTime">Runs after each step.</param>
-    public List<double> TimesOf<T>(int step = 20, int last = 3_000, Action? eachTime = null)
+    public List<double> TimesOf<T>(int stepMs = 20, int durationMs = 3_000, Action? eachTime = null)
         where T : GossipMessage
     {
         var times = new List<double>();
-        for (var passed = step; passed <= last; passed += step)
+        for (var passed = stepMs; passed <= durationMs; passed += stepMs)
         {
-            times.AddRange(Advance(TimeSpan.FromMilliseconds(step)).Sent<T>().Select(_ => (double)passed));
+            times.AddRange(Advance(TimeSpan.FromMilliseconds(stepMs)).Sent<T>().Select(_ => (double)passed));
             eachTime?.Invoke();
         }
 
@@ -101,8 +107,8 @@ internal sealed class CoreDriver(GossipOptions? options = null) : TimedCore<Goss
     protected override (GossipInput Fired, TimeSpan After)? TimerOf(GossipEffect effect) =>
         effect is GossipEffect.ScheduleTimer(var timer, var after) ? (new GossipInput.TimerFired(timer), after) : null;
 
-    private static Presence Presence(ReplicaId replica, ulong dot, int bytes) =>
-        new(replica, dot, new PresenceId("topic", new string('k', bytes), "test:1"), "ref", Meta.Empty, TimeSpan.Zero);
+    private static Presence Presence(ReplicaId replica, ulong sequence, int bytes) =>
+        new(replica, sequence, new PresenceId("topic", new string('k', bytes), "test:1"), "ref", Meta.Empty, TimeSpan.Zero);
 }
 
 internal static class EffectExtensions

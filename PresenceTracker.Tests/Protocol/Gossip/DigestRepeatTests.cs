@@ -10,7 +10,7 @@ namespace PresenceTracker.Tests.Protocol.Gossip;
 public sealed class DigestRepeatTests
 {
     // The minimum retry timeout: a tenth of the round interval.
-    private static readonly TimeSpan ShortWait = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan TimeoutMin = TimeSpan.FromMilliseconds(20);
 
     [Fact]
     public void Bucket_hashes_are_retried_twice_with_exponential_backoff()
@@ -27,8 +27,8 @@ public sealed class DigestRepeatTests
         var core = WithContext(7);
         var first = Assert.Single(core.Receive(B, HashesOf(WithContext(8))).Sent<GossipMessage.DigestContexts>(B));
 
-        Assert.Empty(core.Advance(0.99 * ShortWait).Sent<GossipMessage.DigestContexts>());
-        var second = Assert.Single(core.Advance(0.01 * ShortWait).Sent<GossipMessage.DigestContexts>(B));
+        Assert.Empty(core.Advance(0.99 * TimeoutMin).Sent<GossipMessage.DigestContexts>());
+        var second = Assert.Single(core.Advance(0.01 * TimeoutMin).Sent<GossipMessage.DigestContexts>(B));
         Assert.True(second.Reply);
         Assert.Equal<int>(first.Buckets, second.Buckets);
         Assert.Equal<ReplicaContext>(first.Contexts, second.Contexts);
@@ -57,7 +57,7 @@ public sealed class DigestRepeatTests
         var core = WithContext(7);
         core.Receive(B, root);
         core.Receive(C, hashes);
-        core.Feed(new GossipInput.ContextMoved(Replica(D), At(8)));
+        core.Feed(new GossipInput.ContextMoved(Replica(D), PositionAt(8)));
 
         Assert.Empty(core.TimesOf<GossipMessage.DigestBuckets>());
         Assert.Empty(core.TimesOf<GossipMessage.DigestContexts>());
@@ -80,10 +80,10 @@ public sealed class DigestRepeatTests
         var core = WithContext(7);
         var hashes = HashesOf(WithContext(8));
         core.Receive(B, hashes);
-        core.Advance(0.5 * ShortWait);
+        core.Advance(0.5 * TimeoutMin);
         Assert.Single(core.Receive(B, hashes).Sent<GossipMessage.DigestContexts>(B));
 
-        Assert.Equal([10, 50], core.TimesOf<GossipMessage.DigestContexts>(step: 10));
+        Assert.Equal([10, 50], core.TimesOf<GossipMessage.DigestContexts>(stepMs: 10));
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class DigestRepeatTests
         var core = WithContext(7);
         for (var i = 0; i < 300; i++)
         {
-            core.AddReplica(Replica(Node($"node{i}", counter: 1_000)), 1);
+            core.AddReplica(Replica(Node($"node{i}", counter: 1_000)), context: 1);
         }
 
         Assert.InRange(
@@ -120,7 +120,7 @@ public sealed class DigestRepeatTests
     {
         var core = WithContext(7);
         var request = HashesAfter(core, Root(1));
-        core.Advance(2.5 * ShortWait);
+        core.Advance(2.5 * TimeoutMin);
         core.Receive(B, Contexts(reply: true, request.Question));
         core.Receive(B, Root(2));
 
@@ -133,7 +133,7 @@ public sealed class DigestRepeatTests
     {
         var core = WithContext(7);
         var request = HashesAfter(core, Root(1));
-        Assert.Equal([20, 60], core.TimesOf<GossipMessage.DigestBuckets>(last: 200));
+        Assert.Equal([20, 60], core.TimesOf<GossipMessage.DigestBuckets>(durationMs: 200));
         core.Receive(B, Contexts(reply: true, request.Question));
         core.Receive(B, Root(2));
 
@@ -149,7 +149,7 @@ public sealed class DigestRepeatTests
 
         var answer = Assert.Single(core.Receive(B, hashes).Sent<GossipMessage.DigestContexts>(B));
         Assert.Equal(hashes.Question, answer.AnswerTo);
-        var repeated = Assert.Single(core.Advance(ShortWait).Sent<GossipMessage.DigestContexts>(B));
+        var repeated = Assert.Single(core.Advance(TimeoutMin).Sent<GossipMessage.DigestContexts>(B));
         Assert.Equal(hashes.Question, repeated.AnswerTo);
         Assert.NotEqual(answer.Question, repeated.Question);
 

@@ -18,10 +18,10 @@ public sealed class DigestRoundTests
     {
         var peers = Enumerable.Range(0, 20).Select(i => Node($"peer{i:00}", counter: 1_000)).ToArray();
         var core = Synced(WithoutPushes, peers);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         core.Advance(10 * Second);
 
-        var roots = core.RootRecipientsDuringChanges(Replica(B), 1, 100);
+        var roots = core.RootRecipientsDuringChanges(Replica(B), from: 1, to: 100);
 
         Assert.InRange(roots.Count, 2 * 10_000 / 220, 2 * 10_000 / 180);
         Assert.Equal(20, roots.Distinct().Count());
@@ -32,21 +32,21 @@ public sealed class DigestRoundTests
     [Fact]
     public void With_pushes_two_random_peers_get_a_root_hash_about_once_a_second_during_changes()
     {
-        var core = WithReplica(Replica(B), 0, B, C, D);
+        var core = WithReplica(Replica(B), context: 0, B, C, D);
         core.Advance(10 * Second);
 
-        Assert.InRange(core.RootRecipientsDuringChanges(Replica(B), 1, 100).Count, 2 * 8, 2 * 12);
+        Assert.InRange(core.RootRecipientsDuringChanges(Replica(B), from: 1, to: 100).Count, 2 * 8, 2 * 12);
     }
 
     [Fact]
     public void Peer_that_sent_its_root_hash_within_the_last_second_is_skipped()
     {
-        var core = WithReplica(Replica(B), 0, B, C);
+        var core = WithReplica(Replica(B), context: 0, B, C);
         core.Advance(10 * Second);
         var roots = new List<NodeId>();
         for (var i = 1ul; i <= 100; i++)
         {
-            core.Receive(B, new GossipMessage.DigestRoot(12345, 0, Synced: true));
+            core.Receive(B, new GossipMessage.DigestRoot(Root: 12345, LastPush: 0, Synced: true));
             core.Receive(B, new GossipMessage.DigestEqual(Synced: true));
             roots.AddRange(core.RootRecipientsDuringChanges(Replica(B), i, i));
         }
@@ -54,16 +54,16 @@ public sealed class DigestRoundTests
         Assert.InRange(roots.Count(peer => peer == C), 8, 12);
         Assert.DoesNotContain(B, roots);
 
-        Assert.InRange(core.RootRecipientsDuringChanges(Replica(B), 101, 130).Count(peer => peer == B), 2, 3);
+        Assert.InRange(core.RootRecipientsDuringChanges(Replica(B), from: 101, to: 130).Count(peer => peer == B), 2, 3);
     }
 
     [Fact]
     public void Peer_with_an_overdue_acknowledgement_gets_a_root_hash_every_round_until_it_acknowledges()
     {
-        var core = WithReplica(Replica(Self), 0, B, C, D);
+        var core = WithReplica(Replica(Self), context: 0, B, C, D);
         core.Advance(10 * Second);
-        core.Feed(new GossipInput.ContextMoved(Replica(Self), At(1)));
-        var number = core.Push(Delta(Replica(Self), 0, 1)).Sent<GossipMessage.Push>(C).Single().Number;
+        core.Feed(new GossipInput.ContextMoved(Replica(Self), PositionAt(1)));
+        var number = core.Push(Delta(Replica(Self), from: 0, to: 1)).Sent<GossipMessage.Push>(C).Single().Number;
         core.Receive(B, new GossipMessage.PushAck(number));
         core.Receive(D, new GossipMessage.PushAck(number));
 
@@ -81,13 +81,13 @@ public sealed class DigestRoundTests
     public void Round_interval_has_a_jitter_of_20_percent()
     {
         var core = Synced(WithoutPushes, B);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         core.Advance(0.5 * Second);
         var gaps = new SortedSet<TimeSpan>();
         var last = core.Now;
         for (var i = 1ul; i <= 5_000; i++)
         {
-            core.Feed(new GossipInput.ContextMoved(Replica(B), At(i)));
+            core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(i)));
             if (core.Advance(TimeSpan.FromMilliseconds(1)).Sent<GossipMessage.DigestRoot>().Count > 0)
             {
                 gaps.Add(core.Now - last);
@@ -103,14 +103,16 @@ public sealed class DigestRoundTests
     [Fact]
     public void Rounds_stop_after_two_idle_seconds_and_resume_on_a_change()
     {
-        var core = WithReplica(Replica(B), 0, B, C, D);
-        core.Feed(new GossipInput.ContextMoved(Replica(B), At(1)));
+        var core = WithReplica(Replica(B), context: 0, B, C, D);
+        core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(1)));
         var root = Assert.Single(core.Advance(2.3 * Second).OfType<GossipEffect.IdleStateHashChanged>()).Root;
 
         Assert.NotNull(root);
         Assert.Empty(core.Advance(30 * Second).OfType<GossipEffect.SendMessage>());
         Assert.Null(
-            Assert.Single(core.Feed(new GossipInput.ContextMoved(Replica(B), At(2))).OfType<GossipEffect.IdleStateHashChanged>()).Root
+            Assert
+                .Single(core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(2))).OfType<GossipEffect.IdleStateHashChanged>())
+                .Root
         );
         Assert.NotEqual(root, Assert.Single(core.Advance(2.5 * Second).OfType<GossipEffect.IdleStateHashChanged>()).Root);
     }
@@ -130,7 +132,7 @@ public sealed class DigestRoundTests
     {
         var core = Idle(WithoutPushes);
 
-        core.Feed(new GossipInput.ContextMoved(Replica(B), At(1)));
+        core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(1)));
 
         Assert.NotEmpty(core.Advance(0.2 * Second).Sent<GossipMessage.DigestRoot>());
         Assert.InRange(core.Advance(1.6 * Second).Sent<GossipMessage.DigestRoot>().Count, 12, 22);
@@ -142,7 +144,7 @@ public sealed class DigestRoundTests
         var answered = Idle();
         var unanswered = Idle();
         var unequal = Idle();
-        var root = new GossipMessage.DigestRoot(12345, 0, Synced: true);
+        var root = new GossipMessage.DigestRoot(Root: 12345, LastPush: 0, Synced: true);
 
         answered.Receive(B, root);
         answered.Receive(B, new GossipMessage.DigestEqual(Synced: true));
@@ -162,7 +164,7 @@ public sealed class DigestRoundTests
     {
         GossipInput[] inputs =
         [
-            new GossipInput.ReplicaAdded(Replica(C), At(4)),
+            new GossipInput.ReplicaAdded(Replica(C), PositionAt(4)),
             new GossipInput.ReplicaRemoved(Replica(B)),
             new GossipInput.PeerUp(D),
         ];
@@ -178,10 +180,10 @@ public sealed class DigestRoundTests
     public void Inputs_that_change_nothing_do_not_resume_the_rounds()
     {
         var core = Idle();
-        core.Feed(new GossipInput.ContextMoved(Replica(B), At(0)));
-        core.Feed(new GossipInput.ContextMoved(Replica(D), At(5)));
+        core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(0)));
+        core.Feed(new GossipInput.ContextMoved(Replica(D), PositionAt(5)));
         core.Receive(B, new GossipMessage.DigestEqual(Synced: true));
-        core.Receive(B, Contexts(0, new ReplicaContext(Replica(B), 0)));
+        core.Receive(B, Contexts(bucket: 0, new ReplicaContext(Replica(B), 0)));
 
         Assert.Empty(core.Advance(5 * Second).OfType<GossipEffect.SendMessage>());
     }
@@ -190,10 +192,10 @@ public sealed class DigestRoundTests
     public void Suspect_peer_is_excluded_from_rounds_and_gets_one_root_hash_per_second()
     {
         var core = Synced(WithoutPushes, B, C);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         core.Feed(new GossipInput.PeerSuspected(B));
 
-        var roots = core.RootRecipientsDuringChanges(Replica(B), 1, 50);
+        var roots = core.RootRecipientsDuringChanges(Replica(B), from: 1, to: 50);
 
         Assert.Equal(5, roots.Count(peer => peer == B));
         Assert.InRange(roots.Count(peer => peer == C), 20, 30);
@@ -204,7 +206,7 @@ public sealed class DigestRoundTests
     {
         var core = new CoreDriver();
         core.Feed(new GossipInput.PeerUp(B));
-        core.AddReplica(Replica(B), 4);
+        core.AddReplica(Replica(B), context: 4);
 
         Assert.Empty(core.Advance(10 * Second));
     }
@@ -231,7 +233,7 @@ public sealed class DigestRoundTests
     private static CoreDriver Idle(GossipOptions? options = null)
     {
         var core = Synced(options, B, C);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         core.Advance(4.5 * Second);
         Assert.Empty(core.Advance(3 * Second).OfType<GossipEffect.SendMessage>());
         return core;

@@ -23,7 +23,7 @@ public sealed class DigestTests
     [Fact]
     public void Unknown_replica_of_a_known_peer_is_reported_to_the_membership()
     {
-        var core = WithReplica(Replica(C), 7, B, C);
+        var core = WithReplica(Replica(C), context: 7, B, C);
         var next = new ReplicaId(C, 0, Epoch: 1);
 
         var effects = core.Receive(
@@ -45,30 +45,30 @@ public sealed class DigestTests
     [Fact]
     public void Equal_contexts_give_equal_root_hashes_regardless_of_the_order_of_updates()
     {
-        var one = Synced(null, D);
-        one.AddReplica(Replica(B), 7);
-        one.AddReplica(Replica(C, shard: 2), 9);
-        var other = Synced(null, D);
-        other.AddReplica(Replica(C, shard: 2), 0);
-        other.AddReplica(Replica(B), 3);
-        other.AddReplica(Replica(B, shard: 5), 0);
-        other.AddReplica(Replica(B, shard: 6), 4);
-        other.Feed(new GossipInput.ContextMoved(Replica(B), At(7)));
-        other.Feed(new GossipInput.ContextMoved(Replica(C, shard: 2), At(9)));
+        var one = Synced(options: null, D);
+        one.AddReplica(Replica(B), context: 7);
+        one.AddReplica(Replica(C, shard: 2), context: 9);
+        var other = Synced(options: null, D);
+        other.AddReplica(Replica(C, shard: 2), context: 0);
+        other.AddReplica(Replica(B), context: 3);
+        other.AddReplica(Replica(B, shard: 5), context: 0);
+        other.AddReplica(Replica(B, shard: 6), context: 4);
+        other.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(7)));
+        other.Feed(new GossipInput.ContextMoved(Replica(C, shard: 2), PositionAt(9)));
         other.Feed(new GossipInput.ReplicaRemoved(Replica(B, shard: 6)));
 
         Assert.Equal(RootOf(one), RootOf(other));
-        other.Feed(new GossipInput.ContextMoved(Replica(B), At(8)));
+        other.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(8)));
         Assert.NotEqual(RootOf(one), RootOf(other));
     }
 
     [Fact]
     public void Equal_root_hash_is_answered_only_with_DigestEqual()
     {
-        var core = WithReplica(Replica(B), 7, B);
+        var core = WithReplica(Replica(B), context: 7, B);
         core.Advance(TimeSpan.FromSeconds(5));
 
-        var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core), 0, Synced: true));
+        var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core), LastPush: 0, Synced: true));
 
         Assert.Equal([new GossipEffect.SendMessage(B, new GossipMessage.DigestEqual(Synced: true, ToSynced: true))], effects);
     }
@@ -76,9 +76,11 @@ public sealed class DigestTests
     [Fact]
     public void An_unequal_root_is_answered_by_a_hash_per_shard_and_bucket()
     {
-        var core = WithReplica(Replica(B, shard: 3), 7, B);
+        var core = WithReplica(Replica(B, shard: 3), context: 7, B);
 
-        var buckets = Assert.Single(core.Receive(B, new GossipMessage.DigestRoot(1, 0, Synced: true)).Sent<GossipMessage.DigestBuckets>(B));
+        var buckets = Assert.Single(
+            core.Receive(B, new GossipMessage.DigestRoot(Root: 1, LastPush: 0, Synced: true)).Sent<GossipMessage.DigestBuckets>(B)
+        );
 
         Assert.Equal(1, buckets.BucketsPerShard);
         Assert.Equal(ShardCount, buckets.Hashes.Length);
@@ -88,15 +90,15 @@ public sealed class DigestTests
     [Fact]
     public void Only_the_contexts_of_unequal_buckets_are_sent()
     {
-        var (one, other) = (Synced(null, B), Synced(null, B));
+        var (one, other) = (Synced(options: null, B), Synced(options: null, B));
         foreach (var core in (CoreDriver[])[one, other])
         {
-            core.AddReplica(Replica(B, shard: 0), 7);
-            core.AddReplica(Replica(B, shard: 1), 8);
-            core.AddReplica(Replica(C, shard: 1), 0);
+            core.AddReplica(Replica(B, shard: 0), context: 7);
+            core.AddReplica(Replica(B, shard: 1), context: 8);
+            core.AddReplica(Replica(C, shard: 1), context: 0);
         }
 
-        one.AddReplica(Replica(Self, shard: 1), 5);
+        one.AddReplica(Replica(Self, shard: 1), context: 5);
         var hashes = BucketsOf(other);
         var contexts = Assert.Single(one.Receive(B, hashes).Sent<GossipMessage.DigestContexts>(B));
 
@@ -108,7 +110,7 @@ public sealed class DigestTests
     [Fact]
     public void Equal_bucket_hashes_are_answered_with_DigestEqual()
     {
-        var core = WithReplica(Replica(B), 7, B);
+        var core = WithReplica(Replica(B), context: 7, B);
 
         Assert.Equal([new GossipMessage.DigestEqual(Synced: true, ToSynced: true)], core.Receive(B, BucketsOf(core)).Sent<GossipMessage>());
     }
@@ -116,9 +118,9 @@ public sealed class DigestTests
     [Fact]
     public void Local_contexts_of_the_same_buckets_are_sent_only_if_a_reply_is_requested()
     {
-        var core = WithReplica(Replica(B, shard: 1), 8, B);
-        core.AddReplica(Replica(Self, shard: 2), 5);
-        core.AddReplica(Replica(Self, shard: 3), 6);
+        var core = WithReplica(Replica(B, shard: 1), context: 8, B);
+        core.AddReplica(Replica(Self, shard: 2), context: 5);
+        core.AddReplica(Replica(Self, shard: 3), context: 6);
 
         var effects = core.Receive(B, new GossipMessage.DigestContexts(1, [1, 2], [], Reply: true, Synced: true));
         var reply = Assert.Single(effects.Sent<GossipMessage.DigestContexts>(B));
@@ -132,10 +134,10 @@ public sealed class DigestTests
     [Fact]
     public void Replica_that_is_missing_from_a_digest_stays_unchanged()
     {
-        var core = WithReplica(Replica(C), 7, B);
+        var core = WithReplica(Replica(C), context: 7, B);
         var root = RootOf(core);
 
-        core.Receive(B, Contexts(0));
+        core.Receive(B, Contexts(bucket: 0));
 
         Assert.Equal(root, RootOf(core));
         Assert.Equal<ReplicaContext>([new(Replica(C), 7)], ContextsIn(core, bucket: 0));
@@ -144,10 +146,10 @@ public sealed class DigestTests
     [Fact]
     public void Unknown_and_removed_replicas_are_neither_pulled_nor_included_in_digests()
     {
-        var core = WithReplica(Replica(C), 7, B);
+        var core = WithReplica(Replica(C), context: 7, B);
         core.Feed(new GossipInput.ReplicaRemoved(Replica(C)));
 
-        var effects = core.Receive(B, Contexts(0, new(Replica(C), 9), new(Replica(D), 9)));
+        var effects = core.Receive(B, Contexts(bucket: 0, new(Replica(C), 9), new(Replica(D), 9)));
 
         Assert.Empty(effects.Sent<GossipMessage.Pull>());
         Assert.Empty(effects.Violations());
@@ -157,9 +159,9 @@ public sealed class DigestTests
     [Fact]
     public void Digest_that_is_ahead_of_the_local_replica_is_a_violation_and_causes_no_pull()
     {
-        var core = WithReplica(Replica(Self), 7, B);
+        var core = WithReplica(Replica(Self), context: 7, B);
 
-        var effects = core.Receive(B, Contexts(0, new ReplicaContext(Replica(Self), 8)));
+        var effects = core.Receive(B, Contexts(bucket: 0, new ReplicaContext(Replica(Self), 8)));
 
         Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.OwnReplica, B)], effects);
     }
@@ -167,26 +169,34 @@ public sealed class DigestTests
     [Fact]
     public void Digest_may_include_local_operations_that_were_served_but_not_yet_flushed()
     {
-        var core = WithReplica(Replica(Self), 7, B, C);
-        core.Feed(new GossipInput.PullServed(B, Token: 1, Replica(Self), [Delta(Replica(Self), 5, 8), Delta(Replica(Self), 8, 9)]));
+        var core = WithReplica(Replica(Self), context: 7, B, C);
+        core.Feed(
+            new GossipInput.PullServed(
+                B,
+                Token: 1,
+                Replica(Self),
+                [Delta(Replica(Self), from: 5, to: 8), Delta(Replica(Self), from: 8, to: 9)]
+            )
+        );
 
         Assert.Empty(ReceiveContext(9).Violations());
         Assert.Equal([GossipViolation.OwnReplica], ReceiveContext(10).Violations());
-        core.Feed(new GossipInput.ContextMoved(Replica(Self), At(12)));
+        core.Feed(new GossipInput.ContextMoved(Replica(Self), PositionAt(12)));
         Assert.Empty(ReceiveContext(12).Violations());
 
         // C may have received those operations from B.
-        List<GossipEffect> ReceiveContext(ulong context) => core.Receive(C, Contexts(0, new ReplicaContext(Replica(Self), context)));
+        List<GossipEffect> ReceiveContext(ulong context) =>
+            core.Receive(C, Contexts(bucket: 0, new ReplicaContext(Replica(Self), context)));
     }
 
     [Fact]
     public void Replica_of_a_raised_local_incarnation_is_recognized_as_local()
     {
-        var core = Synced(null, B);
+        var core = Synced(options: null, B);
         var raised = Self with { Incarnation = Self.Incarnation with { Counter = 999 } };
-        core.Feed(new GossipInput.ReplicaAdded(new ReplicaId(raised, 0, Epoch: 1), At(3)));
+        core.Feed(new GossipInput.ReplicaAdded(new ReplicaId(raised, 0, Epoch: 1), PositionAt(3)));
 
-        var effects = core.Receive(B, new GossipMessage.Push(1, Delta(new ReplicaId(raised, 0, Epoch: 1), 3, 4)));
+        var effects = core.Receive(B, new GossipMessage.Push(1, Delta(new ReplicaId(raised, 0, Epoch: 1), from: 3, to: 4)));
 
         Assert.Equal([GossipViolation.OwnReplica], effects.Violations());
     }
@@ -202,7 +212,7 @@ public sealed class DigestTests
     [InlineData(1 << 30, 8)]
     public void Invalid_bucket_count_is_a_violation_and_gets_no_response(int bucketsPerShard, int hashes)
     {
-        var core = Synced(null, B);
+        var core = Synced(options: null, B);
 
         var effects = core.Receive(B, new GossipMessage.DigestBuckets(bucketsPerShard, [.. Enumerable.Repeat(1ul, hashes)], Synced: true));
 
@@ -217,7 +227,7 @@ public sealed class DigestTests
     [InlineData(1, new[] { 2, 2 })]
     public void Contexts_with_invalid_buckets_are_a_violation_and_are_ignored(int bucketsPerShard, int[] buckets)
     {
-        var core = WithReplica(Replica(B), 0, B);
+        var core = WithReplica(Replica(B), context: 0, B);
 
         var effects = core.Receive(
             B,
@@ -235,7 +245,7 @@ public sealed class DigestTests
     [InlineData(300, 8)]
     public void Bucket_count_grows_with_the_number_of_live_nodes(int peers, int bucketsPerShard)
     {
-        var core = Synced(null, [.. ManyNodes(peers)]);
+        var core = Synced(options: null, [.. ManyNodes(peers)]);
 
         Assert.Equal(bucketsPerShard, BucketsOf(core, from: ManyNodes(1)[0]).BucketsPerShard);
     }
@@ -244,12 +254,12 @@ public sealed class DigestTests
     public void Digest_stays_within_its_size_limit_and_later_digests_cover_the_remaining_buckets()
     {
         var nodes = ManyNodes(900);
-        var core = Synced(null, B);
+        var core = Synced(options: null, B);
         foreach (var node in nodes)
         {
             for (var shard = 0; shard < ShardCount; shard++)
             {
-                core.AddReplica(Replica(node, shard), 5);
+                core.AddReplica(Replica(node, shard), context: 5);
             }
 
             core.Feed(new GossipInput.PeerUp(node));
@@ -274,7 +284,7 @@ public sealed class DigestTests
         var core = Synced(new GossipOptions { DigestBytesMax = 500 }, B);
         foreach (var node in ManyNodes(50))
         {
-            core.AddReplica(Replica(node), 5);
+            core.AddReplica(Replica(node), context: 5);
         }
 
         Assert.InRange(ContextsIn(core, bucket: 0).Length, 1, 10);
@@ -284,13 +294,13 @@ public sealed class DigestTests
     public void Contexts_of_a_new_peer_are_reported_once_after_its_first_digest_is_complete()
     {
         var core = Synced();
-        core.AddReplica(Replica(B, shard: 0), 5);
+        core.AddReplica(Replica(B, shard: 0), context: 5);
         core.Feed(new GossipInput.PeerUp(B));
-        var other = Synced(null, D);
-        other.AddReplica(Replica(B, shard: 0), 9);
-        other.AddReplica(Replica(B, shard: 1), 3);
-        other.AddReplica(Replica(B, shard: 2), 6);
-        core.AddReplica(Replica(B, shard: 2), 6);
+        var other = Synced(options: null, D);
+        other.AddReplica(Replica(B, shard: 0), context: 9);
+        other.AddReplica(Replica(B, shard: 1), context: 3);
+        other.AddReplica(Replica(B, shard: 2), context: 6);
+        core.AddReplica(Replica(B, shard: 2), context: 6);
 
         Assert.Empty(core.Receive(B, BucketsOf(other, from: D)).OfType<GossipEffect.ShowWhenCaughtUp>());
         Assert.Empty(Read(0, new(Replica(B, shard: 0), 9), new(Replica(C), 4)).OfType<GossipEffect.ShowWhenCaughtUp>());
@@ -309,13 +319,13 @@ public sealed class DigestTests
     [Fact]
     public void Contexts_of_a_returned_peer_are_reported_again_even_if_its_root_hash_is_equal()
     {
-        var core = WithReplica(Replica(B, shard: 0), 5, B);
-        core.AddReplica(Replica(B, shard: 1), 0);
-        core.AddReplica(Replica(C), 7);
+        var core = WithReplica(Replica(B, shard: 0), context: 5, B);
+        core.AddReplica(Replica(B, shard: 1), context: 0);
+        core.AddReplica(Replica(C), context: 7);
         core.Feed(new GossipInput.PeerGone(B));
         core.Feed(new GossipInput.PeerUp(B));
 
-        var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core, D), 0, Synced: true));
+        var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core, D), LastPush: 0, Synced: true));
 
         Assert.Equal<ReplicaContext>(
             [new(Replica(B, shard: 0), 5)],
@@ -342,7 +352,7 @@ public sealed class DigestTests
     }
 
     private static GossipMessage.DigestBuckets BucketsOf(CoreDriver core, NodeId? from = null) =>
-        core.Receive(from ?? B, new GossipMessage.DigestRoot(RootOf(core) + 1, 0, Synced: true))
+        core.Receive(from ?? B, new GossipMessage.DigestRoot(RootOf(core) + 1, LastPush: 0, Synced: true))
             .Sent<GossipMessage.DigestBuckets>()
             .Single();
 }

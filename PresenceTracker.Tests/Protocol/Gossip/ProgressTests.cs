@@ -4,28 +4,29 @@ namespace PresenceTracker.Tests.Protocol.Gossip;
 
 /// <summary>
 /// Tests the replication lag and flow control figures that the gossip core reports for monitoring. A digest summarizes how much a node has
-/// replicated. A replica is the data that one shard of one node writes.
+/// replicated. A replica is the data that one shard of one node writes. Its context is the sequence number up to which a node has applied
+/// it.
 /// </summary>
 public sealed class ProgressTests
 {
     [Fact]
     public void Lag_counts_unapplied_operations_that_any_peer_has_reported()
     {
-        var core = WithReplica(Replica(B), 5, B, C);
-        core.AddReplica(Replica(B, shard: 1), 0);
-        core.AddReplica(Replica(C), 3);
+        var core = WithReplica(Replica(B), context: 5, B, C);
+        core.AddReplica(Replica(B, shard: 1), context: 0);
+        core.AddReplica(Replica(C), context: 3);
 
-        core.Receive(B, new GossipMessage.Push(1, Delta(Replica(B), 5, 7)));
+        core.Receive(B, new GossipMessage.Push(1, Delta(Replica(B), from: 5, to: 7)));
         Assert.Equal((2, 0), (LagOf(core, B), LagOf(core, C)));
 
         core.Receive(C, Digest(new(Replica(B, shard: 1), 4), new(Replica(B), 6), new(Replica(C), 3)));
         Assert.Equal((6, 0), (LagOf(core, B), LagOf(core, C)));
 
-        core.Receive(B, new GossipMessage.PullReply(99, Replica(C), Delta(Replica(C), 3, 4, latestVersion: 10), Last: true));
+        core.Receive(B, new GossipMessage.PullReply(99, Replica(C), Delta(Replica(C), from: 3, to: 4, latestVersion: 10), Last: true));
         Assert.Equal((6, 7), (LagOf(core, B), LagOf(core, C)));
 
-        core.Feed(new GossipInput.ContextMoved(Replica(B), At(6)));
-        core.Feed(new GossipInput.ContextMoved(Replica(C), At(10)));
+        core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(6)));
+        core.Feed(new GossipInput.ContextMoved(Replica(C), PositionAt(10)));
         Assert.Equal((5, 0), (LagOf(core, B), LagOf(core, C)));
         core.Feed(new GossipInput.ReplicaRemoved(Replica(B, shard: 1)));
         Assert.Equal(1, LagOf(core, B));
@@ -36,8 +37,8 @@ public sealed class ProgressTests
     [Fact]
     public void Lag_ignores_invalid_digests_and_local_or_unknown_replicas()
     {
-        var core = WithReplica(Replica(B), 5, B);
-        core.AddReplica(Replica(Self), 5);
+        var core = WithReplica(Replica(B), context: 5, B);
+        core.AddReplica(Replica(Self), context: 5);
 
         core.Receive(C, Digest(new ReplicaContext(Replica(B), 9)));
         core.Receive(B, Digest(new(Replica(Self), 9), new(Replica(C), 9)));
@@ -49,26 +50,26 @@ public sealed class ProgressTests
     [Fact]
     public void Lag_duration_grows_during_a_stall_but_not_under_steady_load()
     {
-        var core = WithReplica(Replica(B), 0, B);
+        var core = WithReplica(Replica(B), context: 0, B);
         for (var context = 1UL; context <= 50; context++)
         {
             core.Receive(B, Digest(new ReplicaContext(Replica(B), context)));
-            core.Feed(new GossipInput.ContextMoved(Replica(B), At(context - 1)));
+            core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(context - 1)));
             core.Advance(TimeSpan.FromMilliseconds(100));
             Assert.InRange(core.Progress().Single().Behind, TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(200));
         }
 
         core.Advance(TimeSpan.FromSeconds(3));
         Assert.InRange(core.Progress().Single().Behind, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(3.2));
-        core.Feed(new GossipInput.ContextMoved(Replica(B), At(50)));
+        core.Feed(new GossipInput.ContextMoved(Replica(B), PositionAt(50)));
         Assert.Equal(TimeSpan.Zero, core.Progress().Single().Behind);
     }
 
     [Fact]
     public void Progress_reports_unacknowledged_pushes_without_side_effects()
     {
-        var core = Synced(null, B);
-        core.Push(Delta(Replica(Self), 0, 1, bytes: 1_000), Delta(Replica(Self), 1, 2));
+        var core = Synced(options: null, B);
+        core.Push(Delta(Replica(Self), from: 0, to: 1, bytes: 1_000), Delta(Replica(Self), from: 1, to: 2));
         var progress = core.Progress().Single();
         Assert.Equal((2, false), (progress.UnacknowledgedPushes, progress.IsBlocked));
         Assert.InRange(progress.UnacknowledgedBytes, 1_000, 1_500);
@@ -87,7 +88,7 @@ public sealed class ProgressTests
     [Fact]
     public void Rounds_are_counted()
     {
-        var core = Synced(null, B);
+        var core = Synced(options: null, B);
 
         core.Advance(TimeSpan.FromSeconds(1));
 

@@ -14,15 +14,16 @@ internal static class PullSteps
     public static readonly ReplicaId Wanted = Replica(D);
 
     /// <summary>Creates a core that has the replica up to sequence 5.</summary>
-    public static CoreDriver Puller(params NodeId[] peers) => WithReplica(Wanted, 5, peers);
+    public static CoreDriver CoreAtSequence5(params NodeId[] peers) => WithReplica(Wanted, context: 5, peers);
 
-    public static List<GossipEffect> Offer(CoreDriver core, NodeId from, ulong context) =>
-        core.Receive(from, Contexts(0, new ReplicaContext(Wanted, context)));
+    public static List<GossipEffect> PeerReportsSequence(CoreDriver core, NodeId from, ulong context) =>
+        core.Receive(from, Contexts(bucket: 0, new ReplicaContext(Wanted, context)));
 
     public static ulong PullToken(IEnumerable<GossipEffect> effects) => effects.Sent<GossipMessage.Pull>().Single().Token;
 
     public static List<GossipEffect> Reply(CoreDriver core, NodeId from, ulong token, ReplicaChanges? changes, bool isLast = false) =>
         core.Receive(from, new GossipMessage.PullReply(token, Wanted, changes, isLast));
 
-    public static List<GossipEffect> Move(CoreDriver core, ulong context) => core.Feed(new GossipInput.ContextMoved(Wanted, At(context)));
+    public static List<GossipEffect> ShardAppliesUpTo(CoreDriver core, ulong context) =>
+        core.Feed(new GossipInput.ContextMoved(Wanted, PositionAt(context)));
 }

@@ -6,7 +6,8 @@ namespace PresenceTracker.Tests.Protocol.Gossip;
 /// <summary>
 /// Tests pulls, which request missing changes from a peer. A replica is the data that one shard of one node writes, and a node's context
 /// for it is the sequence number up to which the node has applied it. A violation is invalid input from a peer, which the node counts
-/// instead of throwing.
+/// instead of throwing. A response consists of deltas (ranges of changes) or chunks (parts of a snapshot). Its <c>latestVersion</c> is the
+/// last change that the peer has.
 /// </summary>
 public sealed class PullTests
 {
@@ -15,37 +16,37 @@ public sealed class PullTests
     [Fact]
     public void Higher_context_is_pulled_from_the_current_position()
     {
-        var core = Synced(null, B);
-        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, snapshotReceivedTo: 8)));
+        var core = Synced(options: null, B);
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, PositionAt(5, snapshotReceivedTo: 8)));
 
-        var pull = Assert.Single(Offer(core, B, 9).Sent<GossipMessage.Pull>(B));
+        var pull = Assert.Single(PeerReportsSequence(core, B, 9).Sent<GossipMessage.Pull>(B));
 
-        Assert.Equal((Wanted, At(5, snapshotReceivedTo: 8)), (pull.Replica, pull.Position));
+        Assert.Equal((Wanted, PositionAt(5, snapshotReceivedTo: 8)), (pull.Replica, pull.Position));
     }
 
     [Fact]
     public void An_equal_or_lower_context_is_not_pulled()
     {
-        var core = Puller(B);
+        var core = CoreAtSequence5(B);
 
-        Assert.Empty(Offer(core, B, 5).Sent<GossipMessage.Pull>());
-        Assert.Empty(Offer(core, B, 4).Sent<GossipMessage.Pull>());
+        Assert.Empty(PeerReportsSequence(core, B, 5).Sent<GossipMessage.Pull>());
+        Assert.Empty(PeerReportsSequence(core, B, 4).Sent<GossipMessage.Pull>());
     }
 
     [Fact]
     public void One_pull_is_outstanding_per_replica()
     {
-        var core = Puller(B, C);
-        Assert.Single(Offer(core, B, 9).Sent<GossipMessage.Pull>());
+        var core = CoreAtSequence5(B, C);
+        Assert.Single(PeerReportsSequence(core, B, 9).Sent<GossipMessage.Pull>());
 
-        Assert.Empty(Offer(core, C, 10).Sent<GossipMessage.Pull>());
+        Assert.Empty(PeerReportsSequence(core, C, 10).Sent<GossipMessage.Pull>());
         Assert.Empty(core.Feed(new GossipInput.GapFound(Wanted, C)).Sent<GossipMessage.Pull>());
     }
 
     [Fact]
     public void Gap_is_pulled_immediately_from_the_sender_of_the_push()
     {
-        var core = Puller(B, C);
+        var core = CoreAtSequence5(B, C);
 
         Assert.Equal([C], core.Feed(new GossipInput.GapFound(Wanted, C)).Receivers<GossipMessage.Pull>());
     }
@@ -53,7 +54,7 @@ public sealed class PullTests
     [Fact]
     public void Gap_is_not_pulled_for_an_unknown_replica_or_from_an_unknown_peer()
     {
-        var core = Puller(B);
+        var core = CoreAtSequence5(B);
 
         Assert.Empty(core.Feed(new GossipInput.GapFound(Wanted, C)));
         Assert.Empty(core.Feed(new GossipInput.GapFound(Replica(C), B)));
@@ -62,66 +63,68 @@ public sealed class PullTests
     [Fact]
     public void Pull_ends_when_the_shard_has_applied_all_parts_of_the_response()
     {
-        var core = Puller(B);
-        var token = PullToken(Offer(core, B, 9));
+        var core = CoreAtSequence5(B);
+        var token = PullToken(PeerReportsSequence(core, B, 9));
 
         Assert.Equal(
-            [new GossipEffect.DeliverChanges(Delta(Wanted, 5, 7, latestVersion: 9), B, 0)],
-            Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9))
+            [new GossipEffect.DeliverChanges(Delta(Wanted, from: 5, to: 7, latestVersion: 9), B, PushNumber: 0)],
+            Reply(core, B, token, Delta(Wanted, from: 5, to: 7, latestVersion: 9))
         );
-        Reply(core, B, token, Delta(Wanted, 7, 9), isLast: true);
-        Assert.Empty(Move(core, 7).Sent<GossipMessage.Pull>());
-        Assert.Empty(Move(core, 9).Sent<GossipMessage.Pull>());
+        Reply(core, B, token, Delta(Wanted, from: 7, to: 9), isLast: true);
+        Assert.Empty(ShardAppliesUpTo(core, 7).Sent<GossipMessage.Pull>());
+        Assert.Empty(ShardAppliesUpTo(core, 9).Sent<GossipMessage.Pull>());
         Assert.Empty(core.Advance(5 * Second).Sent<GossipMessage.Pull>());
     }
 
     [Fact]
     public void Pull_continues_from_the_new_position_if_the_peer_has_more()
     {
-        var core = Puller(B, C);
-        var token = PullToken(Offer(core, B, 9));
-        Offer(core, C, 30);
-        Assert.Empty(Reply(core, B, token, Chunk(Wanted, 0, 4, asOf: 20), isLast: true).Sent<GossipMessage.Pull>());
+        var core = CoreAtSequence5(B, C);
+        var token = PullToken(PeerReportsSequence(core, B, 9));
+        PeerReportsSequence(core, C, 30);
+        Assert.Empty(Reply(core, B, token, Chunk(Wanted, from: 0, to: 4, asOf: 20), isLast: true).Sent<GossipMessage.Pull>());
 
-        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(5, snapshotReceivedTo: 5)));
+        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, PositionAt(5, snapshotReceivedTo: 5)));
 
-        Assert.Equal(At(5, snapshotReceivedTo: 5), Assert.Single(effects.Sent<GossipMessage.Pull>(B)).Position);
+        Assert.Equal(PositionAt(5, snapshotReceivedTo: 5), Assert.Single(effects.Sent<GossipMessage.Pull>(B)).Position);
     }
 
     [Fact]
     public void Next_pull_waits_for_the_last_part_of_the_response()
     {
-        var core = Puller(B);
-        var token = PullToken(Offer(core, B, 9));
-        Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9));
+        var core = CoreAtSequence5(B);
+        var token = PullToken(PeerReportsSequence(core, B, 9));
+        Reply(core, B, token, Delta(Wanted, from: 5, to: 7, latestVersion: 9));
 
-        Assert.Empty(Move(core, 7).Sent<GossipMessage.Pull>());
-        Assert.Single(Reply(core, B, token, changes: Delta(Wanted, 5, 7, latestVersion: 9), isLast: true).Sent<GossipMessage.Pull>());
+        Assert.Empty(ShardAppliesUpTo(core, 7).Sent<GossipMessage.Pull>());
+        Assert.Single(
+            Reply(core, B, token, changes: Delta(Wanted, from: 5, to: 7, latestVersion: 9), isLast: true).Sent<GossipMessage.Pull>()
+        );
     }
 
     [Fact]
     public void Next_pull_waits_until_the_context_reaches_the_end_of_the_delta()
     {
-        var core = Synced(null, B);
-        core.Feed(new GossipInput.ReplicaAdded(Wanted, At(5, snapshotReceivedTo: 100)));
-        var token = PullToken(Offer(core, B, 9));
-        Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 9, latestVersion: 20), isLast: true).Sent<GossipMessage.Pull>());
+        var core = Synced(options: null, B);
+        core.Feed(new GossipInput.ReplicaAdded(Wanted, PositionAt(5, snapshotReceivedTo: 100)));
+        var token = PullToken(PeerReportsSequence(core, B, 9));
+        Assert.Empty(Reply(core, B, token, Delta(Wanted, from: 5, to: 9, latestVersion: 20), isLast: true).Sent<GossipMessage.Pull>());
 
-        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, At(9, snapshotReceivedTo: 100)));
+        var effects = core.Feed(new GossipInput.ContextMoved(Wanted, PositionAt(9, snapshotReceivedTo: 100)));
         Assert.Single(effects.Sent<GossipMessage.Pull>(B));
     }
 
     [Fact]
     public void Late_response_is_applied_but_does_not_end_the_retry_to_another_peer()
     {
-        var core = Puller(B, C);
-        var stale = PullToken(Offer(core, B, FarAhead));
-        Offer(core, C, FarAhead);
+        var core = CoreAtSequence5(B, C);
+        var stale = PullToken(PeerReportsSequence(core, B, FarAhead));
+        PeerReportsSequence(core, C, FarAhead);
         var current = PullToken(core.Advance(Second));
 
-        var effects = Reply(core, B, stale, Delta(Wanted, 5, 6, latestVersion: 9), isLast: true);
-        Assert.Equal([new GossipEffect.DeliverChanges(Delta(Wanted, 5, 6, latestVersion: 9), B, 0)], effects);
-        Assert.Empty(Move(core, 6).Sent<GossipMessage.Pull>());
+        var effects = Reply(core, B, stale, Delta(Wanted, from: 5, to: 6, latestVersion: 9), isLast: true);
+        Assert.Equal([new GossipEffect.DeliverChanges(Delta(Wanted, from: 5, to: 6, latestVersion: 9), B, PushNumber: 0)], effects);
+        Assert.Empty(ShardAppliesUpTo(core, 6).Sent<GossipMessage.Pull>());
 
         // Another peer cannot end it either, even if it guesses the token.
         Assert.Empty(Reply(core, B, current, changes: null, isLast: true));
@@ -131,11 +134,11 @@ public sealed class PullTests
     [Fact]
     public void Late_response_does_not_end_a_later_pull_from_the_same_peer()
     {
-        var core = Puller(B, C);
-        var stale = PullToken(Offer(core, B, FarAhead));
+        var core = CoreAtSequence5(B, C);
+        var stale = PullToken(PeerReportsSequence(core, B, FarAhead));
         core.Advance(Second);
-        Offer(core, B, FarAhead);
-        Offer(core, C, FarAhead);
+        PeerReportsSequence(core, B, FarAhead);
+        PeerReportsSequence(core, C, FarAhead);
 
         Assert.Empty(Reply(core, B, stale, changes: null, isLast: true));
     }
@@ -143,13 +146,13 @@ public sealed class PullTests
     [Fact]
     public void Timer_of_a_completed_pull_is_ignored()
     {
-        var core = Puller(B, C);
-        var token = PullToken(Offer(core, B, FarAhead));
+        var core = CoreAtSequence5(B, C);
+        var token = PullToken(PeerReportsSequence(core, B, FarAhead));
         core.Advance(0.5 * Second);
-        Reply(core, B, token, Delta(Wanted, 5, FarAhead), isLast: true);
-        Move(core, FarAhead);
-        Offer(core, B, 2 * FarAhead);
-        Offer(core, C, 2 * FarAhead);
+        Reply(core, B, token, Delta(Wanted, from: 5, FarAhead), isLast: true);
+        ShardAppliesUpTo(core, FarAhead);
+        PeerReportsSequence(core, B, 2 * FarAhead);
+        PeerReportsSequence(core, C, 2 * FarAhead);
 
         // The first pull's timer would be due now.
         Assert.Empty(core.Advance(0.6 * Second).Sent<GossipMessage.Pull>());
@@ -159,9 +162,9 @@ public sealed class PullTests
     [Fact]
     public void Empty_response_moves_the_pull_to_another_peer()
     {
-        var core = Puller(B, C);
-        var token = PullToken(Offer(core, B, FarAhead + 1));
-        Offer(core, C, FarAhead);
+        var core = CoreAtSequence5(B, C);
+        var token = PullToken(PeerReportsSequence(core, B, FarAhead + 1));
+        PeerReportsSequence(core, C, FarAhead);
 
         Assert.Equal([C], Reply(core, B, token, changes: null, isLast: true).Receivers<GossipMessage.Pull>());
         Assert.Empty(core.Advance(5 * Second).Receivers<GossipMessage.Pull>());
@@ -170,18 +173,18 @@ public sealed class PullTests
     [Fact]
     public void Response_without_new_data_does_not_cause_another_pull()
     {
-        var core = Puller(B);
-        var token = PullToken(Offer(core, B, 9));
+        var core = CoreAtSequence5(B);
+        var token = PullToken(PeerReportsSequence(core, B, 9));
 
-        Assert.Empty(Reply(core, B, token, Delta(Wanted, 0, 5, latestVersion: 9), isLast: true).Sent<GossipMessage.Pull>());
+        Assert.Empty(Reply(core, B, token, Delta(Wanted, from: 0, to: 5, latestVersion: 9), isLast: true).Sent<GossipMessage.Pull>());
     }
 
     [Fact]
     public void Pull_moves_to_another_peer_immediately_when_its_source_is_gone()
     {
-        var core = Puller(B, C);
-        Offer(core, B, 9);
-        Offer(core, C, 8);
+        var core = CoreAtSequence5(B, C);
+        PeerReportsSequence(core, B, 9);
+        PeerReportsSequence(core, C, 8);
 
         Assert.Equal([C], core.Feed(new GossipInput.PeerGone(B)).Receivers<GossipMessage.Pull>());
         Assert.Empty(core.Feed(new GossipInput.PeerGone(C)).Receivers<GossipMessage.Pull>());
@@ -190,12 +193,12 @@ public sealed class PullTests
     [Fact]
     public void Pulls_stop_when_their_replica_is_removed()
     {
-        var core = Puller(B, C);
-        var token = PullToken(Offer(core, B, 9));
-        Offer(core, C, 9);
+        var core = CoreAtSequence5(B, C);
+        var token = PullToken(PeerReportsSequence(core, B, 9));
+        PeerReportsSequence(core, C, 9);
         core.Feed(new GossipInput.ReplicaRemoved(Wanted));
 
-        Assert.Empty(Reply(core, B, token, Delta(Wanted, 5, 7, latestVersion: 9), isLast: true));
+        Assert.Empty(Reply(core, B, token, Delta(Wanted, from: 5, to: 7, latestVersion: 9), isLast: true));
         Assert.Empty(core.Advance(5 * Second).Sent<GossipMessage.Pull>());
     }
 
@@ -205,7 +208,7 @@ public sealed class PullTests
         var core = Synced(new GossipOptions { PullsMax = 2 }, B);
         for (var shard = 0; shard < 4; shard++)
         {
-            core.AddReplica(Replica(D, shard), 0);
+            core.AddReplica(Replica(D, shard), context: 0);
         }
 
         ReplicaContext[] offers = [.. Enumerable.Range(0, 4).Select(shard => new ReplicaContext(Replica(D, shard), 3))];
@@ -213,8 +216,8 @@ public sealed class PullTests
             .Sent<GossipMessage.Pull>();
         Assert.Equal([0, 1], first.Select(pull => pull.Replica.Shard));
 
-        core.Receive(B, new GossipMessage.PullReply(first[1].Token, Replica(D, 1), Delta(Replica(D, 1), 0, 3), Last: true));
-        var second = core.Feed(new GossipInput.ContextMoved(Replica(D, 1), At(3))).Sent<GossipMessage.Pull>();
+        core.Receive(B, new GossipMessage.PullReply(first[1].Token, Replica(D, 1), Delta(Replica(D, 1), from: 0, to: 3), Last: true));
+        var second = core.Feed(new GossipInput.ContextMoved(Replica(D, 1), PositionAt(3))).Sent<GossipMessage.Pull>();
         Assert.Equal([2], second.Select(pull => pull.Replica.Shard));
 
         Assert.Equal(
@@ -226,12 +229,12 @@ public sealed class PullTests
     [Fact]
     public void Pull_is_served_by_the_shard_in_parts_and_the_last_part_is_marked()
     {
-        var core = Puller(B);
+        var core = CoreAtSequence5(B);
 
-        var effects = core.Receive(B, new GossipMessage.Pull(77, Wanted, At(2, snapshotReceivedTo: 3)));
-        Assert.Equal([new GossipEffect.ServePull(B, 77, Wanted, At(2, snapshotReceivedTo: 3))], effects);
+        var effects = core.Receive(B, new GossipMessage.Pull(77, Wanted, PositionAt(2, snapshotReceivedTo: 3)));
+        Assert.Equal([new GossipEffect.ServePull(B, 77, Wanted, PositionAt(2, snapshotReceivedTo: 3))], effects);
 
-        var (first, second) = (Delta(Wanted, 2, 4, latestVersion: 5), Delta(Wanted, 4, 5));
+        var (first, second) = (Delta(Wanted, from: 2, to: 4, latestVersion: 5), Delta(Wanted, from: 4, to: 5));
         Assert.Equal(
             [new GossipMessage.PullReply(77, Wanted, first, Last: false), new GossipMessage.PullReply(77, Wanted, second, Last: true)],
             core.Feed(new GossipInput.PullServed(B, 77, Wanted, [first, second])).Sent<GossipMessage.PullReply>(B)
@@ -241,36 +244,36 @@ public sealed class PullTests
     [Fact]
     public void Pull_gets_an_empty_response_if_there_is_no_newer_data()
     {
-        var core = Puller(B);
+        var core = CoreAtSequence5(B);
         GossipEffect Nothing(ReplicaId replica) =>
             new GossipEffect.SendMessage(B, new GossipMessage.PullReply(77, replica, null, Last: true));
 
-        Assert.Equal([Nothing(Wanted)], core.Receive(B, new GossipMessage.Pull(77, Wanted, At(5))));
-        Assert.Equal([Nothing(Replica(C))], core.Receive(B, new GossipMessage.Pull(77, Replica(C), At(0))));
+        Assert.Equal([Nothing(Wanted)], core.Receive(B, new GossipMessage.Pull(77, Wanted, PositionAt(5))));
+        Assert.Equal([Nothing(Replica(C))], core.Receive(B, new GossipMessage.Pull(77, Replica(C), PositionAt(0))));
         Assert.Equal([Nothing(Wanted)], core.Feed(new GossipInput.PullServed(B, 77, Wanted, [])));
     }
 
     [Fact]
     public void Response_is_not_sent_to_a_peer_that_is_gone()
     {
-        var core = Puller(B);
+        var core = CoreAtSequence5(B);
         core.Feed(new GossipInput.PeerGone(B));
 
-        Assert.Empty(core.Feed(new GossipInput.PullServed(B, 77, Wanted, [Delta(Wanted, 2, 4)])));
+        Assert.Empty(core.Feed(new GossipInput.PullServed(B, 77, Wanted, [Delta(Wanted, from: 2, to: 4)])));
     }
 
     [Fact]
     public void Response_for_a_different_or_local_replica_is_dropped_as_a_violation()
     {
-        var core = Puller(B);
-        core.AddReplica(Replica(Self), 3);
-        core.AddReplica(Replica(C), 0);
-        var token = PullToken(Offer(core, B, 9));
+        var core = CoreAtSequence5(B);
+        core.AddReplica(Replica(Self), context: 3);
+        core.AddReplica(Replica(C), context: 0);
+        var token = PullToken(PeerReportsSequence(core, B, 9));
 
-        var mismatch = core.Receive(B, new GossipMessage.PullReply(token, Wanted, Delta(Replica(C), 0, 1), Last: true));
+        var mismatch = core.Receive(B, new GossipMessage.PullReply(token, Wanted, Delta(Replica(C), from: 0, to: 1), Last: true));
         Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.ReplicaMismatch, B)], mismatch);
 
-        var own = core.Receive(B, new GossipMessage.PullReply(token, Replica(Self), Delta(Replica(Self), 3, 4), Last: true));
+        var own = core.Receive(B, new GossipMessage.PullReply(token, Replica(Self), Delta(Replica(Self), from: 3, to: 4), Last: true));
         Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.OwnReplica, B)], own);
     }
 }

@@ -15,9 +15,9 @@ public sealed class PushReceiptTests
     public void A_push_goes_to_its_shard_and_is_acknowledged_250_ms_after_the_shard_is_done()
     {
         var core = Receiver();
-        var changes = Delta(Replica(B), 0, 1);
+        var changes = Delta(Replica(B), from: 0, to: 1);
 
-        Assert.Equal([new GossipEffect.DeliverChanges(changes, B, 1)], core.Receive(B, new GossipMessage.Push(1, changes)));
+        Assert.Equal([new GossipEffect.DeliverChanges(changes, B, PushNumber: 1)], core.Receive(B, new GossipMessage.Push(1, changes)));
         Assert.Empty(core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
         core.Feed(new GossipInput.PushHandled(B, 1));
@@ -72,9 +72,9 @@ public sealed class PushReceiptTests
     {
         var core = Receiver();
 
-        Assert.Empty(core.Receive(B, new GossipMessage.Push(1, Delta(Replica(B), 0, 1))).Sent<GossipMessage.DigestRoot>());
-        Assert.Single(core.Receive(B, new GossipMessage.Push(3, Delta(Replica(B), 1, 2))).Sent<GossipMessage.DigestRoot>(B));
-        Assert.Empty(core.Receive(B, new GossipMessage.Push(4, Delta(Replica(B), 2, 3))).Sent<GossipMessage.DigestRoot>());
+        Assert.Empty(core.Receive(B, new GossipMessage.Push(1, Delta(Replica(B), from: 0, to: 1))).Sent<GossipMessage.DigestRoot>());
+        Assert.Single(core.Receive(B, new GossipMessage.Push(3, Delta(Replica(B), from: 1, to: 2))).Sent<GossipMessage.DigestRoot>(B));
+        Assert.Empty(core.Receive(B, new GossipMessage.Push(4, Delta(Replica(B), from: 2, to: 3))).Sent<GossipMessage.DigestRoot>());
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class PushReceiptTests
         Push(core, 1);
         core.Feed(new GossipInput.PushHandled(B, 1));
 
-        Assert.Equal([new GossipMessage.PushAck(3)], Root(core, lastPush: 3).Sent<GossipMessage.PushAck>(B));
+        Assert.Equal([new GossipMessage.PushAck(3)], ReceiveDigest(core, lastPush: 3).Sent<GossipMessage.PushAck>(B));
         Assert.Empty(core.Advance(2 * AckDelay).Sent<GossipMessage.PushAck>());
     }
 
@@ -94,11 +94,11 @@ public sealed class PushReceiptTests
         var core = Receiver();
         Push(core, 1);
 
-        Assert.Empty(Root(core, lastPush: 1).Sent<GossipMessage.PushAck>());
+        Assert.Empty(ReceiveDigest(core, lastPush: 1).Sent<GossipMessage.PushAck>());
 
         Push(core, 2);
         core.Feed(new GossipInput.PushHandled(B, 1));
-        Assert.Equal([new GossipMessage.PushAck(1)], Root(core, lastPush: 4).Sent<GossipMessage.PushAck>());
+        Assert.Equal([new GossipMessage.PushAck(1)], ReceiveDigest(core, lastPush: 4).Sent<GossipMessage.PushAck>());
     }
 
     [Fact]
@@ -109,8 +109,8 @@ public sealed class PushReceiptTests
         core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Single(core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
-        Assert.Equal([new GossipMessage.PushAck(1)], Root(core, lastPush: 1).Sent<GossipMessage.PushAck>());
-        Assert.Empty(Root(core, lastPush: 0).Sent<GossipMessage.PushAck>());
+        Assert.Equal([new GossipMessage.PushAck(1)], ReceiveDigest(core, lastPush: 1).Sent<GossipMessage.PushAck>());
+        Assert.Empty(ReceiveDigest(core, lastPush: 0).Sent<GossipMessage.PushAck>());
     }
 
     [Fact]
@@ -146,7 +146,7 @@ public sealed class PushReceiptTests
         core.Feed(new GossipInput.PushHandled(B, 1));
         Assert.Equal([new GossipMessage.PushAck(1)], core.Advance(AckDelay).Sent<GossipMessage.PushAck>());
 
-        Assert.Equal([new GossipMessage.PushAck(1)], Root(core, lastPush: 1).Sent<GossipMessage.PushAck>());
+        Assert.Equal([new GossipMessage.PushAck(1)], ReceiveDigest(core, lastPush: 1).Sent<GossipMessage.PushAck>());
     }
 
     [Fact]
@@ -154,7 +154,7 @@ public sealed class PushReceiptTests
     {
         var core = Receiver();
 
-        var effects = core.Receive(B, new GossipMessage.Push(1, Delta(Replica(D), 0, 1)));
+        var effects = core.Receive(B, new GossipMessage.Push(1, Delta(Replica(D), from: 0, to: 1)));
 
         Assert.Empty(effects.OfType<GossipEffect.DeliverChanges>());
         Assert.Empty(effects.Violations());
@@ -165,9 +165,9 @@ public sealed class PushReceiptTests
     public void Push_for_a_local_replica_is_dropped_as_a_violation()
     {
         var core = Receiver();
-        core.AddReplica(Replica(Self), 5);
+        core.AddReplica(Replica(Self), context: 5);
 
-        var effects = core.Receive(B, new GossipMessage.Push(1, Delta(Replica(Self), 5, 6)));
+        var effects = core.Receive(B, new GossipMessage.Push(1, Delta(Replica(Self), from: 5, to: 6)));
 
         Assert.Empty(effects.OfType<GossipEffect.DeliverChanges>());
         Assert.Equal([GossipViolation.OwnReplica], effects.Violations());
@@ -176,7 +176,7 @@ public sealed class PushReceiptTests
     [Fact]
     public void Push_with_number_zero_is_dropped_as_a_violation()
     {
-        var effects = Receiver().Receive(B, new GossipMessage.Push(0, Delta(Replica(B), 0, 1)));
+        var effects = Receiver().Receive(B, new GossipMessage.Push(0, Delta(Replica(B), from: 0, to: 1)));
 
         Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.MalformedPush, B)], effects);
     }
@@ -190,11 +190,13 @@ public sealed class PushReceiptTests
             Push(core, number);
         }
 
-        var effects = core.Receive(B, new GossipMessage.Push(8_193, Delta(Replica(B), 0, 1)));
+        var effects = core.Receive(B, new GossipMessage.Push(8_193, Delta(Replica(B), from: 0, to: 1)));
         Assert.Equal([new GossipEffect.ReportViolation(GossipViolation.MalformedPush, B)], effects);
 
         core.Feed(new GossipInput.PushHandled(B, 1));
-        Assert.Single(core.Receive(B, new GossipMessage.Push(8_194, Delta(Replica(B), 0, 1))).OfType<GossipEffect.DeliverChanges>());
+        Assert.Single(
+            core.Receive(B, new GossipMessage.Push(8_194, Delta(Replica(B), from: 0, to: 1))).OfType<GossipEffect.DeliverChanges>()
+        );
     }
 
     [Fact]
@@ -203,14 +205,14 @@ public sealed class PushReceiptTests
         var core = Receiver();
         GossipMessage[] messages =
         [
-            new GossipMessage.Push(1, Delta(Replica(B), 0, 1)),
+            new GossipMessage.Push(1, Delta(Replica(B), from: 0, to: 1)),
             new GossipMessage.PushAck(1),
-            new GossipMessage.DigestRoot(1, 0, Synced: true),
+            new GossipMessage.DigestRoot(Root: 1, LastPush: 0, Synced: true),
             new GossipMessage.DigestEqual(Synced: true),
             new GossipMessage.DigestBuckets(1, [1, 2, 3, 4, 5, 6, 7, 8], Synced: true),
             new GossipMessage.DigestContexts(1, [0], [new ReplicaContext(Replica(B), 9)], Reply: true, Synced: true),
-            new GossipMessage.Pull(1, Replica(B), At(0)),
-            new GossipMessage.PullReply(1, Replica(B), Delta(Replica(B), 0, 1), Last: true),
+            new GossipMessage.Pull(1, Replica(B), PositionAt(0)),
+            new GossipMessage.PullReply(1, Replica(B), Delta(Replica(B), from: 0, to: 1), Last: true),
         ];
 
         foreach (var message in messages)
@@ -221,7 +223,7 @@ public sealed class PushReceiptTests
 
     private static CoreDriver Receiver()
     {
-        var core = WithReplica(Replica(B), 0, B);
+        var core = WithReplica(Replica(B), context: 0, B);
         core.Advance(TimeSpan.FromSeconds(5));
         return core;
     }
@@ -229,6 +231,6 @@ public sealed class PushReceiptTests
     private static void Push(CoreDriver core, ulong number) =>
         core.Receive(B, new GossipMessage.Push(number, Delta(Replica(B), number - 1, number)));
 
-    private static List<GossipEffect> Root(CoreDriver core, ulong lastPush) =>
-        core.Receive(B, new GossipMessage.DigestRoot(0, lastPush, Synced: true));
+    private static List<GossipEffect> ReceiveDigest(CoreDriver core, ulong lastPush) =>
+        core.Receive(B, new GossipMessage.DigestRoot(Root: 0, lastPush, Synced: true));
 }

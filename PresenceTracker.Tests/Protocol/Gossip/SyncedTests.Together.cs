@@ -2,15 +2,16 @@ using static PresenceTracker.Tests.Protocol.Gossip.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Gossip;
 
-// Tests a cold start, in which no node is synced yet. The oldest node, which has the lowest incarnation, must declare itself synced.
+// Tests a cold start, in which no node is synced (caught up with the cluster) yet, so the oldest node must declare itself synced. It is the
+// one with the lowest incarnation, a number that identifies one run of a process. A digest is a summary of a peer's state.
 public sealed partial class SyncedTests
 {
     [Fact]
     public void Oldest_node_of_a_cold_start_is_synced_when_all_seeds_have_responded()
     {
         var core = Joiner(seeds: 2, B, C);
-        ReceiveEqual(core, B, isSynced: false);
-        Assert.Empty(ReceiveEqual(core, C, isSynced: false).SyncedEffects());
+        ReceiveEqualDigest(core, B, isSynced: false);
+        Assert.Empty(ReceiveEqualDigest(core, C, isSynced: false).SyncedEffects());
 
         Assert.Empty(core.Feed(new GossipInput.SeedsPending(1)).SyncedEffects());
         Assert.Equal([SyncedNotAlone], core.Feed(new GossipInput.SeedsPending(0)).SyncedEffects());
@@ -23,7 +24,7 @@ public sealed partial class SyncedTests
         core.Advance(3 * Second);
         core.Feed(new GossipInput.PeerUp(B));
         core.Advance(1 * Second);
-        ReceiveEqual(core, B, isSynced: false);
+        ReceiveEqualDigest(core, B, isSynced: false);
 
         Assert.Empty(core.Advance(0.99 * Second).SyncedEffects());
         Assert.Equal([SyncedNotAlone], core.Advance(0.01 * Second).SyncedEffects());
@@ -34,7 +35,7 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 2, B, C);
         core.Feed(new GossipInput.SeedsPending(0));
-        Assert.Empty(ReceiveEqual(core, B, isSynced: false).SyncedEffects());
+        Assert.Empty(ReceiveEqualDigest(core, B, isSynced: false).SyncedEffects());
         Assert.Empty(core.Advance(5 * Second).SyncedEffects());
 
         // The failure detector eventually removes a peer that never responds.
@@ -47,11 +48,11 @@ public sealed partial class SyncedTests
         var older = Node("z", counter: 1);
         var core = Joiner(seeds: 1, older, B);
         core.Feed(new GossipInput.SeedsPending(0));
-        ReceiveEqual(core, older, isSynced: false);
-        ReceiveEqual(core, B, isSynced: false);
+        ReceiveEqualDigest(core, older, isSynced: false);
+        ReceiveEqualDigest(core, B, isSynced: false);
         Assert.Empty(core.Advance(30 * Second).SyncedEffects());
 
-        Assert.Equal([SyncedNotAlone], ReceiveEqual(core, older, isSynced: true).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], ReceiveEqualDigest(core, older, isSynced: true).SyncedEffects());
     }
 
     [Fact]
@@ -59,11 +60,11 @@ public sealed partial class SyncedTests
     {
         var before = Joiner(seeds: 1, Self with { Address = "a" });
         before.Feed(new GossipInput.SeedsPending(0));
-        Assert.Empty(ReceiveEqual(before, Self with { Address = "a" }, isSynced: false).SyncedEffects());
+        Assert.Empty(ReceiveEqualDigest(before, Self with { Address = "a" }, isSynced: false).SyncedEffects());
 
         var after = Joiner(seeds: 1, Self with { Address = "z" });
         after.Feed(new GossipInput.SeedsPending(0));
-        Assert.Equal([SyncedNotAlone], ReceiveEqual(after, Self with { Address = "z" }, isSynced: false).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], ReceiveEqualDigest(after, Self with { Address = "z" }, isSynced: false).SyncedEffects());
     }
 
     [Fact]
@@ -71,9 +72,9 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B);
         var raised = Self with { Incarnation = Self.Incarnation with { Counter = 999 } };
-        core.AddReplica(new ReplicaId(raised, 0, Epoch: 1), 0);
+        core.AddReplica(new ReplicaId(raised, 0, Epoch: 1), context: 0);
         core.Feed(new GossipInput.SeedsPending(0));
 
-        Assert.Empty(ReceiveEqual(core, B, isSynced: false).SyncedEffects());
+        Assert.Empty(ReceiveEqualDigest(core, B, isSynced: false).SyncedEffects());
     }
 }

@@ -73,10 +73,10 @@ public sealed partial class SyncedTests
     public void Node_is_synced_when_its_root_hash_equals_that_of_a_synced_peer()
     {
         var answered = Joiner(seeds: 1, B);
-        Assert.Equal([SyncedNotAlone], ReceiveEqual(answered, B, isSynced: true).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], ReceiveEqualDigest(answered, B, isSynced: true).SyncedEffects());
 
         var asked = Joiner(seeds: 1, B);
-        Assert.Equal([SyncedNotAlone], asked.Receive(B, new GossipMessage.DigestRoot(0, 0, Synced: true)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], asked.Receive(B, new GossipMessage.DigestRoot(Root: 0, LastPush: 0, Synced: true)).SyncedEffects());
     }
 
     [Fact]
@@ -104,15 +104,15 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B);
 
-        Assert.Empty(core.Receive(B, new GossipMessage.DigestRoot(12345, 0, Synced: true)).SyncedEffects());
+        Assert.Empty(core.Receive(B, new GossipMessage.DigestRoot(Root: 12345, LastPush: 0, Synced: true)).SyncedEffects());
     }
 
     [Fact]
     public void Node_is_synced_only_after_reaching_all_contexts_of_a_synced_peer()
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(B), 0);
-        core.AddReplica(Replica(B, shard: 1), 0);
+        core.AddReplica(Replica(B), context: 0);
+        core.AddReplica(Replica(B, shard: 1), context: 0);
         Assert.Empty(ReceiveDigest(core, B, isSynced: true, new(Replica(B), 10), new(Replica(B, shard: 1), 20)).SyncedEffects());
 
         Assert.Empty(MoveContext(core, Replica(B), 10).SyncedEffects());
@@ -124,7 +124,7 @@ public sealed partial class SyncedTests
     public void Sync_target_ignores_later_changes_of_a_peer()
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 1_000));
 
@@ -142,7 +142,7 @@ public sealed partial class SyncedTests
     public void Sync_target_rises_to_the_latest_version_of_a_message_that_starts_below_the_target(ulong from, ulong target)
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
 
         core.Receive(
@@ -158,26 +158,26 @@ public sealed partial class SyncedTests
     public void Sync_waits_for_the_contexts_of_all_unequal_buckets()
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(B), 10);
-        core.Receive(B, new GossipMessage.DigestBuckets(1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
+        core.AddReplica(Replica(B), context: 10);
+        core.Receive(B, new GossipMessage.DigestBuckets(BucketsPerShard: 1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
 
-        var first = core.Receive(B, Contexts(0, new ReplicaContext(Replica(B), 10)));
+        var first = core.Receive(B, Contexts(bucket: 0, new ReplicaContext(Replica(B), 10)));
         Assert.Empty(first.SyncedEffects());
 
         // The remaining bucket is requested immediately, without waiting for the next round.
         Assert.Equal<int>([1], Assert.Single(first.Sent<GossipMessage.DigestContexts>(B)).Buckets);
-        Assert.Equal([SyncedNotAlone], core.Receive(B, Contexts(1)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Receive(B, Contexts(bucket: 1)).SyncedEffects());
     }
 
     [Fact]
     public void Sync_does_not_reread_buckets_that_change_during_the_exchange()
     {
         var core = Joiner(seeds: 1, B);
-        core.Receive(B, new GossipMessage.DigestBuckets(1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
-        core.Receive(B, Contexts(0));
-        core.Receive(B, new GossipMessage.DigestBuckets(1, [9, 2, 9, 0, 0, 0, 0, 0], Synced: true));
+        core.Receive(B, new GossipMessage.DigestBuckets(BucketsPerShard: 1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
+        core.Receive(B, Contexts(bucket: 0));
+        core.Receive(B, new GossipMessage.DigestBuckets(BucketsPerShard: 1, [9, 2, 9, 0, 0, 0, 0, 0], Synced: true));
 
-        Assert.Equal([SyncedNotAlone], core.Receive(B, Contexts(1)).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], core.Receive(B, Contexts(bucket: 1)).SyncedEffects());
     }
 
     [Fact]
@@ -185,17 +185,17 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B, C, D, Node("e", counter: 500));
 
-        Assert.Empty(ReceiveEqual(core, B, isSynced: true).SyncedEffects());
-        Assert.Empty(ReceiveEqual(core, B, isSynced: true).SyncedEffects());
-        Assert.Empty(ReceiveEqual(core, C, isSynced: true).SyncedEffects());
-        Assert.Equal([SyncedNotAlone], ReceiveEqual(core, D, isSynced: true).SyncedEffects());
+        Assert.Empty(ReceiveEqualDigest(core, B, isSynced: true).SyncedEffects());
+        Assert.Empty(ReceiveEqualDigest(core, B, isSynced: true).SyncedEffects());
+        Assert.Empty(ReceiveEqualDigest(core, C, isSynced: true).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], ReceiveEqualDigest(core, D, isSynced: true).SyncedEffects());
     }
 
     [Fact]
     public void Sync_target_is_the_highest_context_that_any_peer_reports()
     {
         var core = Joiner(seeds: 1, B, C);
-        core.AddReplica(Replica(D), 0);
+        core.AddReplica(Replica(D), context: 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
         Assert.Empty(MoveContext(core, Replica(D), 10).SyncedEffects());
         Assert.Empty(ReceiveDigest(core, C, isSynced: true, new ReplicaContext(Replica(D), 12)).SyncedEffects());
@@ -206,9 +206,9 @@ public sealed partial class SyncedTests
     public void Nodes_that_join_at_the_same_time_do_not_wait_for_each_other()
     {
         var core = Joiner(seeds: 1, B, C);
-        Assert.Empty(ReceiveEqual(core, B, isSynced: true).SyncedEffects());
+        Assert.Empty(ReceiveEqualDigest(core, B, isSynced: true).SyncedEffects());
 
-        Assert.Equal([SyncedNotAlone], ReceiveEqual(core, C, isSynced: false).SyncedEffects());
+        Assert.Equal([SyncedNotAlone], ReceiveEqualDigest(core, C, isSynced: false).SyncedEffects());
     }
 
     [Fact]
@@ -216,7 +216,7 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, Node("elder", counter: 1));
         var older = Node("elder", counter: 1);
-        core.AddReplica(Replica(older), 0);
+        core.AddReplica(Replica(older), context: 0);
         ReceiveDigest(core, older, isSynced: false, new ReplicaContext(Replica(older), 5));
         Assert.Empty(MoveContext(core, Replica(older), 5).SyncedEffects());
 
@@ -228,13 +228,13 @@ public sealed partial class SyncedTests
     public void Sync_needs_a_new_digest_from_a_peer_that_was_gone()
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
         core.Feed(new GossipInput.PeerGone(B));
         core.Feed(new GossipInput.ReplicaRemoved(Replica(B)));
 
         Assert.Empty(core.Feed(new GossipInput.PeerUp(B)).SyncedEffects());
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         Assert.Empty(ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 12)).SyncedEffects());
         Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 12).SyncedEffects());
     }
@@ -243,11 +243,11 @@ public sealed partial class SyncedTests
     public void Sync_needs_new_digests_after_a_shard_restart()
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
 
         Assert.Empty(core.Feed(new GossipInput.ReplicaRemoved(Replica(B))).SyncedEffects());
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         Assert.Empty(ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10)).SyncedEffects());
         Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 10).SyncedEffects());
     }
@@ -256,7 +256,7 @@ public sealed partial class SyncedTests
     public void Removed_replica_is_dropped_from_the_sync_target()
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(D), 0);
+        core.AddReplica(Replica(D), context: 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10));
 
         Assert.Equal([SyncedNotAlone], core.Feed(new GossipInput.ReplicaRemoved(Replica(D))).SyncedEffects());
@@ -268,7 +268,7 @@ public sealed partial class SyncedTests
         var core = Joiner(seeds: 1, B);
         Assert.Empty(ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(D), 10)).SyncedEffects());
         core.Advance(1.5 * Second);
-        core.AddReplica(Replica(D), 0);
+        core.AddReplica(Replica(D), context: 0);
 
         Assert.Empty(core.Advance(10 * Second).SyncedEffects());
         Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(D), 10).SyncedEffects());
@@ -291,16 +291,17 @@ public sealed partial class SyncedTests
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B), 10));
         Assert.Empty(core.Advance(9 * Second).SyncedEffects());
 
-        core.AddReplica(Replica(B), 0);
+        core.AddReplica(Replica(B), context: 0);
         Assert.Empty(core.Advance(10 * Second).SyncedEffects());
         Assert.Equal([SyncedNotAlone], MoveContext(core, Replica(B), 10).SyncedEffects());
     }
 
+    /// <summary>A shard starts a new epoch when it restarts. The peer still reports the data from before that restart.</summary>
     [Fact]
     public void Sync_waits_at_most_2_s_for_a_superseded_epoch()
     {
         var core = Joiner(seeds: 1, B);
-        core.AddReplica(Replica(B) with { Epoch = 2 }, 0);
+        core.AddReplica(Replica(B) with { Epoch = 2 }, context: 0);
         ReceiveDigest(core, B, isSynced: true, new ReplicaContext(Replica(B) with { Epoch = 1 }, 10));
 
         Assert.Empty(core.Advance(1.99 * Second).SyncedEffects());
@@ -312,8 +313,8 @@ public sealed partial class SyncedTests
     {
         var core = Joiner(seeds: 1, B, C);
         core.Feed(new GossipInput.SeedsPending(0));
-        core.Receive(B, new GossipMessage.DigestBuckets(1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
-        ReceiveEqual(core, C, isSynced: false);
+        core.Receive(B, new GossipMessage.DigestBuckets(BucketsPerShard: 1, [1, 2, 0, 0, 0, 0, 0, 0], Synced: true));
+        ReceiveEqualDigest(core, C, isSynced: false);
 
         Assert.Empty(core.Feed(new GossipInput.PeerGone(B)).SyncedEffects());
         Assert.Empty(core.Advance(9.99 * Second).SyncedEffects());
@@ -324,15 +325,23 @@ public sealed partial class SyncedTests
     public void Digests_report_whether_their_sender_is_synced()
     {
         var core = Joiner(seeds: 1, B, C);
-        core.AddReplica(Replica(B), 4);
+        core.AddReplica(Replica(B), context: 4);
         Assert.False(
-            Assert.Single(core.Receive(B, new GossipMessage.DigestRoot(1, 0, Synced: false)).Sent<GossipMessage.DigestBuckets>()).Synced
+            Assert
+                .Single(
+                    core.Receive(B, new GossipMessage.DigestRoot(Root: 1, LastPush: 0, Synced: false)).Sent<GossipMessage.DigestBuckets>()
+                )
+                .Synced
         );
 
-        ReceiveEqual(core, B, isSynced: true);
-        ReceiveEqual(core, C, isSynced: true);
+        ReceiveEqualDigest(core, B, isSynced: true);
+        ReceiveEqualDigest(core, C, isSynced: true);
         Assert.True(
-            Assert.Single(core.Receive(B, new GossipMessage.DigestRoot(1, 0, Synced: false)).Sent<GossipMessage.DigestBuckets>()).Synced
+            Assert
+                .Single(
+                    core.Receive(B, new GossipMessage.DigestRoot(Root: 1, LastPush: 0, Synced: false)).Sent<GossipMessage.DigestBuckets>()
+                )
+                .Synced
         );
     }
 
@@ -358,17 +367,20 @@ public sealed partial class SyncedTests
         return core;
     }
 
-    private static List<GossipEffect> ReceiveEqual(CoreDriver core, NodeId from, bool isSynced) =>
+    private static List<GossipEffect> ReceiveEqualDigest(CoreDriver core, NodeId from, bool isSynced) =>
         core.Receive(from, new GossipMessage.DigestEqual(isSynced));
 
     /// <summary>Delivers a peer's complete digest: hashes that differ in every bucket, and then its contexts.</summary>
     private static List<GossipEffect> ReceiveDigest(CoreDriver core, NodeId from, bool isSynced, params ReplicaContext[] contexts)
     {
         ImmutableArray<int> all = [0, 1, 2, 3, 4, 5, 6, 7];
-        core.Receive(from, new GossipMessage.DigestBuckets(1, [.. all.Select(bucket => 1_000ul + (ulong)bucket)], isSynced));
+        core.Receive(
+            from,
+            new GossipMessage.DigestBuckets(BucketsPerShard: 1, [.. all.Select(bucket => 1_000ul + (ulong)bucket)], isSynced)
+        );
         return core.Receive(from, new GossipMessage.DigestContexts(1, all, [.. contexts], Reply: false, isSynced));
     }
 
     private static List<GossipEffect> MoveContext(CoreDriver core, ReplicaId replica, ulong context) =>
-        core.Feed(new GossipInput.ContextMoved(replica, At(context)));
+        core.Feed(new GossipInput.ContextMoved(replica, PositionAt(context)));
 }

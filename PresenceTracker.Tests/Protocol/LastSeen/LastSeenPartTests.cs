@@ -4,8 +4,8 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Tests.Protocol.LastSeen;
 
 /// <summary>
-/// Which time wins when a node sees a leave late, or sees one that its own node will never report. A report is a last-seen time received
-/// from a peer.
+/// Which last-seen time wins: a report, which a peer sends, or the time at which this node sees the user leave. This node may see the leave
+/// late, and a node of release 0.2 sends no report for its users.
 /// </summary>
 public sealed class LastSeenPartTests : IPartContext
 {
@@ -14,7 +14,7 @@ public sealed class LastSeenPartTests : IPartContext
 
     private static readonly NodeId Self = new("a:1", new Incarnation(1, 1));
     private static readonly NodeId Peer = new("b:1", new Incarnation(1, 2));
-    private static readonly NodeId Old = new("c:1", new Incarnation(1, 3));
+    private static readonly NodeId Release02Node = new("c:1", new Incarnation(1, 3));
 
     private readonly LastSeenPart _part;
     private long _now = Start;
@@ -23,7 +23,7 @@ public sealed class LastSeenPartTests : IPartContext
     {
         _part = new LastSeenPart(new LastSeenOptions(), Self, () => _now);
         _part.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { ReplicatesTables = true }), this);
-        _part.Receive(new MembershipEffect.NodeUp(new NodeRecord(Old, 1, [])), this);
+        _part.Receive(new MembershipEffect.NodeUp(new NodeRecord(Release02Node, 1, [])), this);
     }
 
     MonotonicTime IPartContext.Now => default;
@@ -36,10 +36,10 @@ public sealed class LastSeenPartTests : IPartContext
         _now += 600 * Second;
 
         if (reportArrivesFirst)
-            Report(Start + (30 * Second));
+            ReceiveReport(Start + (30 * Second));
         Leave(Peer, LeaveReason.NodeDown);
         if (!reportArrivesFirst)
-            Report(Start + (30 * Second));
+            ReceiveReport(Start + (30 * Second));
 
         Assert.Equal(Start + (30 * Second), _part.Find("ann"));
     }
@@ -47,10 +47,10 @@ public sealed class LastSeenPartTests : IPartContext
     [Fact]
     public void A_leave_on_a_node_of_release_0_2_replaces_an_earlier_report()
     {
-        Report(Start);
+        ReceiveReport(Start);
         _now += 20 * Second;
 
-        Leave(Old, LeaveReason.Untracked);
+        Leave(Release02Node, LeaveReason.Untracked);
 
         Assert.Equal(("ann", _now), Assert.Single(_part.Shared));
     }
@@ -65,7 +65,7 @@ public sealed class LastSeenPartTests : IPartContext
 
     void IPartContext.Unwatch(object actor) => throw new NotSupportedException();
 
-    private void Report(long at)
+    private void ReceiveReport(long at)
     {
         var page = new TablePage<string, LastSeenValue>(Self.Incarnation.ProcessId, 1, [new("ann", new(at, at))], IsLast: true);
         _part.Receive(new TableMessageReceived(Peer, new TableMessage.LastSeenPage(page)), this);

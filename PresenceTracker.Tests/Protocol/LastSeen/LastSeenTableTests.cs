@@ -28,13 +28,13 @@ public sealed class LastSeenTableTests
     public void A_leave_during_a_partition_has_the_time_of_its_own_node_after_the_heal(double leavesAfter, double healsAfter)
     {
         var cluster = new TableCluster(nodes: 5);
-        var home = cluster.Nodes[0];
-        Write(cluster, home, new WriteOperation.Track(Ann, home.NextRef(), Meta.Empty, TimeSpan.Zero, OrUpdate: false));
-        cluster.Isolate(home);
+        var annsNode = cluster.Nodes[0];
+        Write(cluster, annsNode, new WriteOperation.Track(Ann, annsNode.NextRef(), Meta.Empty, TimeSpan.Zero, OrUpdate: false));
+        cluster.Isolate(annsNode);
 
         cluster.Pass(leavesAfter);
-        Write(cluster, home, new WriteOperation.Untrack(Ann, RemovalCause.Untracked));
-        var left = home.LastSeen.Find("ann");
+        Write(cluster, annsNode, new WriteOperation.Untrack(Ann, RemovalCause.Untracked));
+        var left = annsNode.LastSeen.Find("ann");
         cluster.Pass(healsAfter - leavesAfter);
         cluster.Heal();
         cluster.Pass(seconds: 15);
@@ -47,13 +47,13 @@ public sealed class LastSeenTableTests
     public void Expired_lease_was_last_seen_at_its_last_renewal()
     {
         var cluster = new TableCluster(nodes: 3);
-        var home = cluster.Nodes[0];
-        var renewal = Track(home) with { Id = Ann with { Owner = "lease:1" }, Lease = TimeSpan.FromSeconds(30) };
-        Write(cluster, home, renewal);
+        var annsNode = cluster.Nodes[0];
+        var renewal = Track(annsNode) with { Id = Ann with { Owner = "lease:1" }, Lease = TimeSpan.FromSeconds(30) };
+        Write(cluster, annsNode, renewal);
         cluster.Pass(seconds: 20);
-        var renewedAt = SimulatedTable.UtcNowOf(home);
+        var renewedAt = SimulatedTable.UtcNowOf(annsNode);
 
-        Write(cluster, home, renewal);
+        Write(cluster, annsNode, renewal);
         cluster.Pass(seconds: 30.5);
 
         AssertLastSeen(cluster.Nodes, renewedAt);
@@ -86,15 +86,15 @@ public sealed class LastSeenTableTests
     public void Connection_that_returns_and_is_lost_again_was_last_seen_before_its_second_leave_grace()
     {
         var cluster = new TableCluster(nodes: 2);
-        var home = cluster.Nodes[0];
-        var track = Track(home) with { LeaveGrace = TimeSpan.FromSeconds(20) };
-        Write(cluster, home, track);
-        Write(cluster, home, new WriteOperation.Disconnect(Ann));
-        Write(cluster, home, track);
-        var lostAt = SimulatedTable.UtcNowOf(home);
+        var annsNode = cluster.Nodes[0];
+        var track = Track(annsNode) with { LeaveGrace = TimeSpan.FromSeconds(20) };
+        Write(cluster, annsNode, track);
+        Write(cluster, annsNode, new WriteOperation.Disconnect(Ann));
+        Write(cluster, annsNode, track);
+        var lostAt = SimulatedTable.UtcNowOf(annsNode);
 
-        Write(cluster, home, new WriteOperation.Disconnect(Ann));
-        Write(cluster, home, new WriteOperation.Disconnect(Ann));
+        Write(cluster, annsNode, new WriteOperation.Disconnect(Ann));
+        Write(cluster, annsNode, new WriteOperation.Disconnect(Ann));
         cluster.Pass(seconds: 21);
 
         AssertLastSeen(cluster.Nodes, lostAt);
@@ -104,11 +104,11 @@ public sealed class LastSeenTableTests
     public void User_of_a_crashed_node_was_last_seen_when_the_node_stopped_responding()
     {
         var cluster = new TableCluster(nodes: 3);
-        var home = cluster.Nodes[0];
-        Write(cluster, home, Track(home) with { LeaveGrace = TimeSpan.FromSeconds(20) });
-        var crashedAt = SimulatedTable.UtcNowOf(home);
+        var annsNode = cluster.Nodes[0];
+        Write(cluster, annsNode, Track(annsNode) with { LeaveGrace = TimeSpan.FromSeconds(20) });
+        var crashedAt = SimulatedTable.UtcNowOf(annsNode);
 
-        home.End("crash");
+        annsNode.End("crash");
         cluster.Pass(seconds: 40);
 
         AssertLastSeen(cluster.Nodes.Skip(1), crashedAt, toleranceSeconds: 3);

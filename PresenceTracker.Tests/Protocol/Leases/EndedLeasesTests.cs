@@ -2,7 +2,7 @@ namespace PresenceTracker.Tests.Protocol.Leases;
 
 /// <summary>
 /// Which ends of leases are remembered, and for how long. An end is an untrack of a lease. It is remembered in case the node that tracks
-/// the lease missed it. In a takeover, another node starts tracking the lease.
+/// the lease missed it. In a takeover, another node starts tracking the lease. That raises the lease's term.
 /// </summary>
 public sealed class EndedLeasesTests
 {
@@ -13,10 +13,10 @@ public sealed class EndedLeasesTests
     [Fact]
     public void Latest_end_of_a_lease_is_kept_when_an_earlier_one_is_evicted()
     {
-        Assert.False(End("alice", 1));
-        Assert.False(End("alice", 2));
-        Assert.False(End("bob", 3));
-        Assert.False(End("carol", 4));
+        Assert.False(End("alice", seconds: 1));
+        Assert.False(End("alice", seconds: 2));
+        Assert.False(End("bob", seconds: 3));
+        Assert.False(End("carol", seconds: 4));
 
         Assert.Equal([At(2), At(3), At(4), null], Ends("alice", "bob", "carol", "dave"));
         Assert.Equal(["alice", "bob", "carol"], _ended.Ids(At(4)).Select(id => id.Key));
@@ -25,10 +25,10 @@ public sealed class EndedLeasesTests
     [Fact]
     public void Oldest_end_is_evicted_at_the_limit()
     {
-        End("alice", 1);
-        End("bob", 2);
-        End("carol", 3);
-        Assert.True(End("dave", 4));
+        End("alice", seconds: 1);
+        End("bob", seconds: 2);
+        End("carol", seconds: 3);
+        Assert.True(End("dave", seconds: 4));
 
         Assert.Equal([null, At(2), At(3), At(4)], Ends("alice", "bob", "carol", "dave"));
         Assert.Equal(3, _ended.Ids(At(4)).Count());
@@ -37,9 +37,9 @@ public sealed class EndedLeasesTests
     [Fact]
     public void Expired_end_does_not_count_as_evicted()
     {
-        End("alice", 1);
-        End("bob", 2);
-        End("carol", 3);
+        End("alice", seconds: 1);
+        End("bob", seconds: 2);
+        End("carol", seconds: 3);
 
         Assert.False(End("dave", 2 + KeptFor.TotalSeconds));
         Assert.Equal([null, null, At(3)], Ends("alice", "bob", "carol"));
@@ -48,7 +48,7 @@ public sealed class EndedLeasesTests
     [Fact]
     public void End_expires_even_if_no_other_lease_ends()
     {
-        End("alice", 1);
+        End("alice", seconds: 1);
         Assert.Equal(At(1), EndOf("alice", KeptFor.TotalSeconds));
         Assert.Null(EndOf("alice", 1 + KeptFor.TotalSeconds));
 
@@ -60,8 +60,8 @@ public sealed class EndedLeasesTests
     [Fact]
     public void Forgetting_an_end_keeps_a_later_end_of_the_same_lease()
     {
-        End("alice", 1);
-        End("alice", 2);
+        End("alice", seconds: 1);
+        End("alice", seconds: 2);
 
         Assert.False(_ended.Forget(new LeaseEnd(Id("alice"), At(1))));
         Assert.Equal(At(2), EndOf("alice"));
@@ -73,11 +73,11 @@ public sealed class EndedLeasesTests
     [Fact]
     public void End_does_not_apply_to_a_takeover_of_a_lease_that_was_tracked_again()
     {
-        End("alice", 1);
+        End("alice", seconds: 1);
         _ended.TrackedAgain(Id("alice"), term: 3);
 
         Assert.Equal([At(1), null], new[] { 3, 4 }.Select(term => _ended.EndOf(Id("alice"), term, At(2))?.At));
-        End("alice", 3);
+        End("alice", seconds: 3);
         Assert.Equal(At(3), _ended.EndOf(Id("alice"), term: 4, At(3))?.At);
     }
 
@@ -85,6 +85,7 @@ public sealed class EndedLeasesTests
 
     private static PresenceId Id(string key) => new("room:1", key, "lease:http");
 
+    /// <returns>Whether another end was evicted to make room.</returns>
     private bool End(string key, double seconds) => _ended.Add(new LeaseEnd(Id(key), At(seconds)));
 
     private MonotonicTime? EndOf(string key, double seconds = 4) => _ended.EndOf(Id(key), term: 1, At(seconds))?.At;

@@ -6,7 +6,9 @@ using PresenceTracker.Simulator.Workloads;
 
 namespace PresenceTracker.Tests.Protocol.Leases;
 
-/// <summary>A few simulated nodes that know each other, and one lease.</summary>
+/// <summary>
+/// A few simulated nodes that know each other, and one lease. It is a checker only so that the simulator passes it every event.
+/// </summary>
 internal sealed class LeaseCluster : Checker
 {
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);

@@ -23,7 +23,7 @@ public sealed class LeaseCoreTests
         new(TrackStatus.NotTracked, null),
     ];
 
-    // Both peers report the maximum clock value, so that renewals get no deadline.
+    // The constructor uses two request tokens to read the peers' clocks. Both report the maximum value, so renewals get no deadline.
     private readonly LeaseCore _core = new(Options, FirstToken - 2);
 
     private MonotonicTime Now { get; set; } = new(TimeSpan.FromSeconds(500).Ticks);
@@ -63,6 +63,7 @@ public sealed class LeaseCoreTests
         AnswerWithClock(B, request, clock);
         Now += TimeSpan.FromSeconds(2);
 
+        // The time since the clock was requested, plus the timeout of 1 s, plus 5% for clock drift.
         var until = clock + (TimeSpan.FromSeconds(0.25 + 2 + 1) * 1.05);
         Assert.Equal<LeaseCall>([Calls[0] with { RenewUntil = until }, Calls[1]], RequestSentTo(B, Calls).Calls);
         Assert.Equal<LeaseCall>(Calls, RequestSentTo(C, Calls).Calls);
@@ -79,6 +80,7 @@ public sealed class LeaseCoreTests
         Feed(new LeaseInput.PeerUp(B));
         Assert.Equal<LeaseCall>([Calls[1]], RequestSentTo(B, [Calls[1]]).Calls);
 
+        // To read the holder's clock, the core sends a call that has no effect: end the lease unless it was renewed since time zero.
         var clockRequest = RequestSentTo(B, Calls);
         Assert.Equal<LeaseCall>([LeaseCall.EndAgain(Calls[0].Id, default)], clockRequest.Calls);
 
@@ -279,6 +281,7 @@ public sealed class LeaseCoreTests
         Assert.Equal([new LeaseEffect.Serve(B, 4, Calls)], Feed(RequestFrom(B, 4)));
     }
 
+    /// <summary>A holder call, such as a kick, acts on presences with any kind of owner.</summary>
     [Fact]
     public void Holder_calls_are_sent_served_and_completed_like_lease_calls()
     {
@@ -348,6 +351,8 @@ public sealed class LeaseCoreTests
 
         Now += TimeSpan.FromSeconds(0.5);
         var clock = new MonotonicTime(TimeSpan.FromSeconds(20).Ticks);
+
+        // The lease ended 10.5 s ago. The core adds 0.1% for clock drift.
         var since = new MonotonicTime((TimeSpan.FromSeconds(20) - (TimeSpan.FromSeconds(10.5) * 1.001)).Ticks);
         var second = Feed(AnswerToResentEnd(FirstToken, TrackStatus.AlreadyTracked, clock));
         Assert.Equal(

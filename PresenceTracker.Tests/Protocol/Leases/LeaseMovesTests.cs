@@ -5,7 +5,9 @@ namespace PresenceTracker.Tests.Protocol.Leases;
 /// <see cref="RandomLeaseTests"/> checks the same with random faults. A lease's holder is the node that tracks its presence, and an end is
 /// an untrack of the lease.
 /// </summary>
-/// <remarks>A lease's term rises each time another node takes the lease over. The holder with the lower term yields.</remarks>
+/// <remarks>
+/// A lease's term rises each time another node takes the lease over. The holder with the lower term yields: it removes its presence.
+/// </remarks>
 public sealed class LeaseMovesTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

@@ -32,7 +32,7 @@ public sealed class AwaitedSeedsTests
 
         var effects = driver.Feed(new MembershipInput.SeedsChanged(["b:1", "c:1"]));
 
-        Assert.Equal(["c:1"], Assert.IsType<MembershipEffect.SeedsContacted>(Assert.Single(effects.Decisions())).Unanswered.ToArray());
+        Assert.Equal(["c:1"], Assert.IsType<MembershipEffect.SeedsContacted>(Assert.Single(effects.ExceptMessages())).Unanswered.ToArray());
         Assert.Equal(["c:1"], effects.ReceiversOf<MembershipMessage.Hello>());
         Assert.Equal(2, effects.Count);
     }
@@ -47,7 +47,8 @@ public sealed class AwaitedSeedsTests
             Started(Awaiting).Receive(new MembershipMessage.Refused("shard count", "16", "8")).CauseOfStop()
         );
 
-    // An older node may discover the new one first. A misconfigured new node must not stop it, so it sends a hello and gets rejected.
+    // A rejected joiner stops. If the settings differ, the younger node should be the one that stops, so it answers an older node's hello
+    // (handshake request) with its own hello, for the older node to reject. This node's counter is 100, and a lower counter is older.
     [Theory]
     [InlineData(99, 0, 1)]
     [InlineData(101, 1, 0)]

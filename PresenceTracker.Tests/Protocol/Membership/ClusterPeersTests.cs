@@ -45,7 +45,7 @@ public sealed class ClusterPeersTests
     {
         var nodes = Started("a:1", "b:1");
         _cluster.Configure = options => options;
-        var outsider = _cluster.Start("s:1", 7, "a:1");
+        var outsider = _cluster.Start("s:1", counter: 7, "a:1");
 
         _cluster.Run(5 * Second);
 
@@ -219,7 +219,7 @@ public sealed class ClusterPeersTests
     /// <summary>Starts a listener at the address. It knows no cluster members, so it would report any handshake as a violation.</summary>
     private void AssertNoHandshake(string address)
     {
-        var listener = _cluster.Start(address, 1);
+        var listener = _cluster.Start(address, counter: 1);
         _cluster.Run(30 * Second);
         Assert.Empty(listener.Events.OfType<MembershipEffect.ReportViolation>());
     }

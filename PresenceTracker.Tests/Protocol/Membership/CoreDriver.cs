@@ -1,16 +1,20 @@
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>Runs one <see cref="MembershipCore"/> on virtual time, and simulates the messages of its peers.</summary>
+/// <summary>
+/// Runs one <see cref="MembershipCore"/> on virtual time, and simulates the messages of its peers. A hello and its welcome form the
+/// handshake. A node id has an incarnation counter, which is higher for a later process at the same address. A node refutes a suspicion
+/// that it has failed by announcing a higher refutation number. The accuser is the node that raised the suspicion.
+/// </summary>
 internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
 {
     public const string OwnAddress = "a:1";
     public static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    public static readonly NodeId B = Node("b:1", 5);
-    public static readonly NodeId C = Node("c:1", 6);
-    public static readonly NodeId D = Node("d:1", 7);
-    public static readonly NodeId E = Node("e:1", 8);
-    public static readonly NodeId F = Node("f:1", 9);
+    public static readonly NodeId B = Node("b:1", counter: 5);
+    public static readonly NodeId C = Node("c:1", counter: 6);
+    public static readonly NodeId D = Node("d:1", counter: 7);
+    public static readonly NodeId E = Node("e:1", counter: 8);
+    public static readonly NodeId F = Node("f:1", counter: 9);
 
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(50);
 
@@ -18,7 +22,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
 
     public CoreDriver(MembershipOptions? options = null, NodeId? self = null)
     {
-        Core = new MembershipCore(options ?? Options(), self ?? Node(OwnAddress, 100), new Prng(1));
+        Core = new MembershipCore(options ?? Options(), self ?? Node(OwnAddress, counter: 100), new Prng(1));
         Pause(TimeSpan.FromHours(5));
     }
 
@@ -81,7 +85,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
     }
 
     /// <summary>Like <see cref="WithMembers"/>, with an empty queue of membership updates.</summary>
-    public static CoreDriver Settled(params NodeId[] members)
+    public static CoreDriver WithMembersAndNoPendingUpdates(params NodeId[] members)
     {
         var driver = WithMembers(members);
         driver.DrainUpdates(members[0]);
@@ -171,7 +175,7 @@ internal sealed class CoreDriver : TimedCore<MembershipInput, MembershipEffect>
         }
 
         Assert.Equal(MemberState.Down, StateOf(member.Address));
-        return [.. effects.Decisions()];
+        return [.. effects.ExceptMessages()];
     }
 
     public MemberState? StateOf(string address) => Core.Members.SingleOrDefault(view => view.Node.Address == address)?.State;
@@ -246,7 +250,7 @@ internal static class MembershipEffects
         Assert.IsType<MembershipEffect.ReportViolation>(Assert.Single(effects)).Violation.Kind;
 
     /// <summary>Returns all effects except messages.</summary>
-    public static IEnumerable<MembershipEffect> Decisions(this IEnumerable<MembershipEffect> effects) =>
+    public static IEnumerable<MembershipEffect> ExceptMessages(this IEnumerable<MembershipEffect> effects) =>
         effects.Where(effect => effect is not MembershipEffect.SendMessage);
 
     /// <summary>Returns why the node has stopped, or null if it is still running.</summary>

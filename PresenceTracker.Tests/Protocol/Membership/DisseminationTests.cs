@@ -3,7 +3,8 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 namespace PresenceTracker.Tests.Protocol.Membership;
 
 /// <summary>
-/// Tests the gossip of membership updates between probes (Lifeguard §III). A refutation is a suspected node's proof that it is alive.
+/// Tests the gossip of membership updates between probes (Lifeguard §III). A refutation is a suspected node's proof that it is alive. An
+/// announcement is a message that only carries such updates.
 /// </summary>
 public sealed class DisseminationTests
 {
@@ -12,7 +13,7 @@ public sealed class DisseminationTests
     [Fact]
     public void Update_is_sent_to_three_members_every_200_ms_until_its_transmission_limit()
     {
-        var driver = Settled([.. Enumerable.Range(0, 9).Select(i => Node($"m{i}:1", 5))]);
+        var driver = WithMembersAndNoPendingUpdates([.. Enumerable.Range(0, 9).Select(i => Node($"m{i}:1", counter: 5))]);
         driver.AdvanceRefuting(Second, [.. driver.Core.Members.Select(member => member.Node)]);
         driver.Receive(new MembershipMessage.Leaving(driver.Core.Members[8].Node));
 
@@ -32,13 +33,13 @@ public sealed class DisseminationTests
     [Fact]
     public void No_announcements_are_sent_without_updates()
     {
-        Assert.Empty(Settled(B, C).AdvanceAcking(60 * Second, B, C).Sent<MembershipMessage.Announcement>());
+        Assert.Empty(WithMembersAndNoPendingUpdates(B, C).AdvanceAcking(60 * Second, B, C).Sent<MembershipMessage.Announcement>());
     }
 
     [Fact]
     public void No_announcements_are_sent_without_members()
     {
-        var driver = Settled(B);
+        var driver = WithMembersAndNoPendingUpdates(B);
         driver.Receive(new MembershipMessage.Leaving(B));
 
         Assert.Empty(driver.Advance(60 * Second).Sent<MembershipMessage.Announcement>());
@@ -50,7 +51,7 @@ public sealed class DisseminationTests
         var cluster = new VirtualCluster();
         for (var i = 0; i < 20; i++)
         {
-            cluster.Start($"n{i:d2}:1", 5, "n00:1");
+            cluster.Start($"n{i:d2}:1", counter: 5, "n00:1");
         }
 
         cluster.Events.RunUntil(cluster.AllSeeEachOther, 10 * Second, "all nodes see each other");

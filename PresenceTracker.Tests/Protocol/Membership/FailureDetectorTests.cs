@@ -4,7 +4,7 @@ namespace PresenceTracker.Tests.Protocol.Membership;
 
 /// <summary>
 /// Tests the order and timing of probes (SWIM §3.1 and §4.3), and local health (Lifeguard §IV-A). A helper probes a target on this node's
-/// behalf, and sends a nack if it gets no response.
+/// behalf, and sends a nack if it gets no response. Local health slows down the probing when there are signs that this node itself is slow.
 /// </summary>
 public sealed class FailureDetectorTests
 {
@@ -39,7 +39,7 @@ public sealed class FailureDetectorTests
     [Fact]
     public void Silent_member_is_probed_indirectly_after_the_timeout_and_suspected_at_the_end_of_the_period()
     {
-        var driver = Settled(B, C, D, E, F);
+        var driver = WithMembersAndNoPendingUpdates(B, C, D, E, F);
         var (target, token) = FirstProbe(driver);
 
         Assert.Empty(driver.Advance(TimeSpan.FromMilliseconds(499)));
@@ -52,7 +52,7 @@ public sealed class FailureDetectorTests
 
         Assert.Empty(driver.Advance(TimeSpan.FromMilliseconds(499)));
         effects = driver.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.Equal([new MembershipEffect.NodeSuspected(NodeAt(target))], effects.Decisions());
+        Assert.Equal([new MembershipEffect.NodeSuspected(NodeAt(target))], effects.ExceptMessages());
         var (to, announced) = Assert.Single(effects.Sent<MembershipMessage.Announcement>());
         Assert.Equal((target, UpdateKind.Suspect, OwnAddress), (to, announced.Updates[0].Kind, announced.Updates[0].Accuser));
     }
@@ -109,7 +109,7 @@ public sealed class FailureDetectorTests
     [Fact]
     public void Broken_connection_triggers_an_immediate_probe_at_most_once_per_period()
     {
-        var driver = Settled(B, C, D);
+        var driver = WithMembersAndNoPendingUpdates(B, C, D);
         var (first, token) = FirstProbe(driver);
         driver.Receive(new MembershipMessage.Ack(token, Record(NodeAt(first)), []));
         var others = new[] { B, C, D }.Where(node => node.Address != first).ToList();

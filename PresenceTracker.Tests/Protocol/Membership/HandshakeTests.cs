@@ -18,7 +18,7 @@ public sealed class HandshakeTests
         var effects = new CoreDriver(Options("c:1", OwnAddress, "b:1")).Feed(new MembershipInput.Started());
 
         Assert.Equal(["b:1", "c:1"], effects.ReceiversOf<MembershipMessage.Hello>());
-        Assert.Equal(["b:1", "c:1"], Unanswered(Assert.Single(effects.Decisions())));
+        Assert.Equal(["b:1", "c:1"], Unanswered(Assert.Single(effects.ExceptMessages())));
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class HandshakeTests
 
         var effects = driver.Receive(Hello(B));
 
-        Assert.Equal([Up(B)], effects.Decisions());
+        Assert.Equal([Up(B)], effects.ExceptMessages());
         var (to, welcome) = Assert.Single(effects.Sent<MembershipMessage.Welcome>());
         Assert.Equal(("b:1", driver.Core.Self, OwnAddress, 0UL), (to, welcome.Self, welcome.Target, welcome.KnownCounter));
         Assert.Equal([C, D], welcome.Members.ToArray());
@@ -91,10 +91,13 @@ public sealed class HandshakeTests
         Assert.Equal(MemberState.Up, driver.StateOf("b:1"));
     }
 
+    /// <summary>
+    /// A hello lists the restart count (epoch) of each restarted shard. Here that is shard 12, which this node does not have.
+    /// </summary>
     [Fact]
     public void Joiner_with_more_shards_is_rejected_for_its_shard_count_and_not_for_its_epochs()
     {
-        var joiner = Record(B, 1, new ShardEpoch(12, 1, 0));
+        var joiner = Record(B, refutation: 1, new ShardEpoch(Shard: 12, Epoch: 1, CompleteAt: 0));
 
         var effects = Started().Receive(new MembershipMessage.Hello(joiner, OwnAddress, ProtocolVersions.Own, "test", 16));
 
@@ -139,6 +142,7 @@ public sealed class HandshakeTests
         );
     }
 
+    /// <summary>This node's incarnation counter is 100, and a younger node has a higher one.</summary>
     [Theory]
     [InlineData(99, 0)]
     [InlineData(101, 1)]
@@ -163,7 +167,7 @@ public sealed class HandshakeTests
         Assert.Equal(Up(C), effects[0]);
         AssertIdentityConfirmed(driver, effects[1..]);
 
-        Assert.Empty(driver.AdvanceRefuting(TimeSpan.FromSeconds(3), B, C).Decisions());
+        Assert.Empty(driver.AdvanceRefuting(TimeSpan.FromSeconds(3), B, C).ExceptMessages());
     }
 
     [Fact]
@@ -171,7 +175,7 @@ public sealed class HandshakeTests
     {
         var driver = Started("b:1");
 
-        Assert.Empty(driver.Advance(TimeSpan.FromSeconds(2) - TimeSpan.FromTicks(1)).Decisions());
+        Assert.Empty(driver.Advance(TimeSpan.FromSeconds(2) - TimeSpan.FromTicks(1)).ExceptMessages());
         Assert.Single(driver.Advance(TimeSpan.FromTicks(1)).OfType<MembershipEffect.IdentityConfirmed>());
 
         var effects = driver.Advance(TimeSpan.FromSeconds(5));
@@ -192,7 +196,7 @@ public sealed class HandshakeTests
     [Fact]
     public void Seed_that_advertises_a_different_address_is_contacted_again_only_after_it_fails()
     {
-        var b = Node("b.example:1", 5);
+        var b = Node("b.example:1", counter: 5);
         var driver = Started("b:1");
 
         var effects = driver.Receive(Welcome(b) with { Target = "b:1" });
@@ -210,7 +214,10 @@ public sealed class HandshakeTests
         var driver = Started("b:1");
         driver.Receive(Hello(C));
 
-        Assert.Equal(["d:1"], driver.Receive(Welcome(B, 0, Node(OwnAddress, 3), B, C, D)).ReceiversOf<MembershipMessage.Hello>());
+        Assert.Equal(
+            ["d:1"],
+            driver.Receive(Welcome(B, knownCounter: 0, Node(OwnAddress, counter: 3), B, C, D)).ReceiversOf<MembershipMessage.Hello>()
+        );
 
         Assert.Null(driver.StateOf("d:1"));
         driver.Receive(Welcome(D));
@@ -222,7 +229,7 @@ public sealed class HandshakeTests
     {
         var driver = Started("b:1");
 
-        Assert.Equal(MembershipViolationKind.UnaskedWelcome, driver.Receive(Welcome(C, 500, D)).OnlyViolation());
+        Assert.Equal(MembershipViolationKind.UnaskedWelcome, driver.Receive(Welcome(C, knownCounter: 500, D)).OnlyViolation());
         Assert.Empty(driver.Core.Members);
         Assert.Equal(100UL, driver.Core.Self.Node.Incarnation.Counter);
     }
@@ -234,7 +241,7 @@ public sealed class HandshakeTests
 
         var effects = driver.Receive(Welcome(B, knownCounter: 100));
 
-        Assert.Equal([Up(B)], effects.Decisions());
+        Assert.Equal([Up(B)], effects.ExceptMessages());
         Assert.Equal(101UL, Assert.Single(effects.Sent<MembershipMessage.Announcement>()).Message.Self.Node.Incarnation.Counter);
         Assert.Equal(101UL, Assert.Single(effects.Sent<MembershipMessage.Hello>()).Message.Self.Node.Incarnation.Counter);
         Assert.Equal(3, effects.Count);
@@ -250,14 +257,15 @@ public sealed class HandshakeTests
         var driver = Started("b:1");
         driver.Advance(TimeSpan.FromSeconds(2));
         var old = driver.Core.Self.Node;
-        var raised = Node(OwnAddress, 701, old.Incarnation.ProcessId);
+        var raised = Node(OwnAddress, counter: 701, old.Incarnation.ProcessId);
 
         Assert.Contains(new MembershipEffect.IncarnationRaised(old, raised), driver.Receive(Welcome(B, knownCounter: 700)));
         Assert.Equal(raised, driver.Core.Self.Node);
     }
 
     /// <summary>
-    /// The same process is sent its known counter minus one, so that it returns to that counter instead of exceeding it.
+    /// The known incarnation has counter 50. Another process must exceed 50. If the hello is from the same process, it must only exceed 49,
+    /// so that it keeps the counter that this node already knows.
     /// </summary>
     [Theory]
     [InlineData(1, 2, 50)]
@@ -268,12 +276,12 @@ public sealed class HandshakeTests
         ulong knownCounter
     )
     {
-        var latest = Node("b:1", 50, process);
+        var latest = Node("b:1", counter: 50, process);
         var driver = WithMembers(latest);
 
         Assert.Equal(
             knownCounter,
-            driver.Receive(Hello(Node("b:1", 40, earlier))).OnlySent<MembershipMessage.Welcome>().Message.KnownCounter
+            driver.Receive(Hello(Node("b:1", counter: 40, earlier))).OnlySent<MembershipMessage.Welcome>().Message.KnownCounter
         );
         Assert.Equal(latest, Assert.Single(driver.Core.Members).Node);
     }
@@ -281,13 +289,13 @@ public sealed class HandshakeTests
     [Fact]
     public void Hello_from_a_later_incarnation_removes_the_earlier_one_first()
     {
-        var latest = Node("b:1", 60);
+        var latest = Node("b:1", counter: 60);
         var driver = WithMembers(B);
 
         var effects = driver.Receive(Hello(latest));
 
         Assert.Single(effects.Sent<MembershipMessage.Welcome>());
-        Assert.Equal([new MembershipEffect.NodeRemoved(B, LeaveReason.NodeDown), Up(latest)], effects.Decisions());
+        Assert.Equal([new MembershipEffect.NodeRemoved(B, LeaveReason.NodeDown), Up(latest)], effects.ExceptMessages());
         Assert.Equal(latest, Assert.Single(driver.Core.Members).Node);
     }
 

@@ -83,15 +83,15 @@ public sealed class HandshakeTokenTests
         [
             hello with
             {
-                Self = Record(Node("c:1", 5)),
+                Self = Record(Node("c:1", counter: 5)),
             },
             hello with
             {
-                Self = Record(Node("b:1", 6)),
+                Self = Record(Node("b:1", counter: 6)),
             },
             hello with
             {
-                Self = Record(Node("b:1", 5, processId: 1)),
+                Self = Record(Node("b:1", counter: 5, processId: 1)),
             },
             hello with
             {
@@ -133,14 +133,14 @@ public sealed class HandshakeTokenTests
         var a = StartedWith(Token);
         Assert.Single(a.Receive(HelloOf("b:1", Token)).Sent<MembershipMessage.Welcome>());
 
-        Assert.Empty(a.Receive(new MembershipMessage.Ping(1, Record(Node("b:1", 6, processId: 1)), [])));
+        Assert.Empty(a.Receive(new MembershipMessage.Ping(1, Record(Node("b:1", counter: 6, processId: 1)), [])));
         Assert.Equal(B, Assert.Single(a.Core.Members).Node);
     }
 
     [Fact]
     public void Joiner_does_not_contact_the_address_in_a_hello_with_a_wrong_token()
     {
-        var hello = HelloOf("b:1", Other) with { Self = Record(Node("b:1", 0)) };
+        var hello = HelloOf("b:1", Other) with { Self = Record(Node("b:1", counter: 0)) };
 
         Assert.Equal(MembershipViolationKind.OtherToken, StartedWith(Token, "c:1").Receive(hello).OnlyViolation());
     }
@@ -156,7 +156,7 @@ public sealed class HandshakeTokenTests
 
     private static MembershipMessage.Hello HelloOf(string address, SharedToken? token, string target = OwnAddress)
     {
-        var sender = new CoreDriver(Options(address == target ? "x:1" : target) with { Token = token }, Node(address, 5));
+        var sender = new CoreDriver(Options(address == target ? "x:1" : target) with { Token = token }, Node(address, counter: 5));
         return Assert.Single(sender.Feed(new MembershipInput.Started()).Sent<MembershipMessage.Hello>()).Message;
     }
 }

@@ -3,7 +3,8 @@ using static PresenceTracker.Tests.Protocol.Membership.CoreDriver;
 namespace PresenceTracker.Tests.Protocol.Membership;
 
 /// <summary>
-/// Tests a node in the role of a helper, which probes a target for another node (SWIM §3.1) and sends nacks (Lifeguard §IV-A).
+/// Tests a node in the role of a helper, which probes a target for another node (SWIM §3.1) and sends nacks (Lifeguard §IV-A). A nack tells
+/// the requester that the helper is alive but the target has not responded. An incarnation is one run of a process at an address.
 /// </summary>
 public sealed class IndirectProbeTests
 {
@@ -77,7 +78,7 @@ public sealed class IndirectProbeTests
     [Fact]
     public void Oldest_request_is_dropped_above_the_limit()
     {
-        NodeId[] targets = [.. Enumerable.Range(0, 257).Select(i => Node($"m{i:d3}:1", 5))];
+        NodeId[] targets = [.. Enumerable.Range(0, 257).Select(i => Node($"m{i:d3}:1", counter: 5))];
         var driver = WithMembers([B, .. targets]);
         var pings = targets.Select(target => RequestProbe(driver, target)).ToList();
 

@@ -2,7 +2,7 @@ namespace PresenceTracker.Tests.Protocol.Membership;
 
 /// <summary>
 /// Tests several membership cores together, on virtual time. An incarnation identifies one run of a process at an address. A shard starts a
-/// new epoch each time it restarts.
+/// new epoch each time it restarts. An incarnation's counter comes from the clock at startup, and the higher counter wins.
 /// </summary>
 public sealed class MembershipClusterTests
 {
@@ -12,10 +12,10 @@ public sealed class MembershipClusterTests
     public void Three_nodes_that_know_one_seed_see_each_other_within_a_second()
     {
         var cluster = new VirtualCluster();
-        var a = cluster.Start("a:1", 100, "a:1");
-        var b = cluster.Start("b:1", 100, "a:1");
+        var a = cluster.Start("a:1", counter: 100, "a:1");
+        var b = cluster.Start("b:1", counter: 100, "a:1");
         cluster.Run(TimeSpan.FromMilliseconds(500));
-        var c = cluster.Start("c:1", 100, "a:1");
+        var c = cluster.Start("c:1", counter: 100, "a:1");
         cluster.Run(TimeSpan.FromMilliseconds(500));
 
         Assert.True(cluster.AllSeeEachOther());
@@ -33,7 +33,7 @@ public sealed class MembershipClusterTests
         string[] all = ["a:1", "b:1", "c:1", "d:1", "e:1"];
         foreach (var address in all)
         {
-            cluster.Start(address, 100, all);
+            cluster.Start(address, counter: 100, all);
         }
 
         cluster.Run(TimeSpan.FromMinutes(5));
@@ -52,7 +52,7 @@ public sealed class MembershipClusterTests
     [Fact]
     public void A_killed_node_is_suspect_then_down_then_removed()
     {
-        var (cluster, nodes) = Joined(3);
+        var (cluster, nodes) = StartCluster(3);
 
         cluster.Kill(nodes[2]);
         cluster.Events.RunUntil(() => nodes[0].MembersIn(MemberState.Suspect).Any(), TimeSpan.FromSeconds(5), "c is suspected");
@@ -77,7 +77,7 @@ public sealed class MembershipClusterTests
     [InlineData(40UL)]
     public void Restarted_node_supersedes_its_earlier_incarnation_regardless_of_its_clock(ulong counter)
     {
-        var (cluster, nodes) = Joined(3);
+        var (cluster, nodes) = StartCluster(3);
         var former = nodes[2].Core.Self.Node;
 
         cluster.Kill(nodes[2]);
@@ -98,10 +98,10 @@ public sealed class MembershipClusterTests
     [Fact]
     public void Restarted_seed_without_other_seeds_is_rediscovered_by_its_peers()
     {
-        var (cluster, nodes) = Joined(3);
+        var (cluster, nodes) = StartCluster(3);
 
         cluster.Kill(nodes[0]);
-        var restarted = cluster.Start("a:1", 7, "a:1");
+        var restarted = cluster.Start("a:1", counter: 7, "a:1");
         cluster.Run(TimeSpan.FromSeconds(3));
 
         Assert.True(cluster.AllSeeEachOther());
@@ -111,7 +111,7 @@ public sealed class MembershipClusterTests
     [Fact]
     public void Graceful_shutdown_removes_the_node_immediately_as_NodeLeft()
     {
-        var (cluster, nodes) = Joined(3);
+        var (cluster, nodes) = StartCluster(3);
         var left = nodes[2].Core.Self.Node;
 
         cluster.Leave(nodes[2]);
@@ -119,7 +119,7 @@ public sealed class MembershipClusterTests
 
         Assert.Equal([new MembershipEffect.NodeRemoved(left, LeaveReason.NodeLeft)], nodes[0].Events);
         Assert.Equal([new MembershipEffect.NodeRemoved(left, LeaveReason.NodeLeft)], nodes[1].Events);
-        cluster.Start("c:1", 50, "a:1");
+        cluster.Start("c:1", counter: 50, "a:1");
         cluster.Run(2 * Second);
         Assert.True(cluster.AllSeeEachOther());
     }
@@ -127,7 +127,7 @@ public sealed class MembershipClusterTests
     [Fact]
     public void Late_messages_never_restore_a_removed_incarnation()
     {
-        var (cluster, nodes) = Joined(3);
+        var (cluster, nodes) = StartCluster(3);
         var old = nodes[2].Core.Self;
         cluster.Kill(nodes[2]);
         cluster.Run(TimeSpan.FromMinutes(21));
@@ -137,7 +137,8 @@ public sealed class MembershipClusterTests
         {
             nodes[0].Feed(new MembershipInput.MessageReceived("c:1", new MembershipMessage.Announcement(old, [])));
             nodes[0].Feed(new MembershipInput.MessageReceived("c:1", CoreDriver.Hello(old.Node)));
-            nodes[1].Feed(new MembershipInput.MessageReceived("a:1", CoreDriver.Welcome(nodes[0].Core.Self.Node, 0, old.Node)));
+            nodes[1]
+                .Feed(new MembershipInput.MessageReceived("a:1", CoreDriver.Welcome(nodes[0].Core.Self.Node, knownCounter: 0, old.Node)));
             cluster.Run(Second);
         }
 
@@ -149,9 +150,9 @@ public sealed class MembershipClusterTests
     [Fact]
     public void One_of_two_processes_at_the_same_address_stops_with_AddressTaken()
     {
-        var (cluster, nodes) = Joined(3);
+        var (cluster, nodes) = StartCluster(3);
 
-        var second = cluster.Start("c:1", 100, "a:1", "b:1");
+        var second = cluster.Start("c:1", counter: 100, "a:1", "b:1");
         cluster.Run(TimeSpan.FromMinutes(1));
 
         var causes = new[] { nodes[2].StopCause, second.StopCause }.Where(cause => cause is not null).ToArray();
@@ -166,10 +167,10 @@ public sealed class MembershipClusterTests
     public void Only_the_younger_of_two_seeds_with_mismatched_settings_stops(int secondsBetween)
     {
         var cluster = new VirtualCluster();
-        var first = cluster.Start("b:1", 100, "a:1", "b:1");
+        var first = cluster.Start("b:1", counter: 100, "a:1", "b:1");
         cluster.Run(TimeSpan.FromSeconds(secondsBetween));
         cluster.Configure = options => options with { ShardCount = 16 };
-        var second = cluster.Start("a:1", 101, "a:1", "b:1");
+        var second = cluster.Start("a:1", counter: 101, "a:1", "b:1");
         cluster.Run(TimeSpan.FromSeconds(30));
 
         Assert.Equal(new StopCause.SettingDiffers("shard count", "8", "16", "b:1"), second.StopCause);
@@ -179,10 +180,10 @@ public sealed class MembershipClusterTests
     [Fact]
     public void Joiner_with_another_cluster_name_stops_without_affecting_the_running_nodes()
     {
-        var (cluster, nodes) = Joined(2);
+        var (cluster, nodes) = StartCluster(2);
         cluster.Configure = options => options with { ClusterName = "other" };
 
-        var joiner = cluster.Start("c:1", 100, "a:1", "b:1");
+        var joiner = cluster.Start("c:1", counter: 100, "a:1", "b:1");
         cluster.Run(TimeSpan.FromSeconds(10));
 
         var cause = Assert.IsType<StopCause.SettingDiffers>(joiner.StopCause);
@@ -198,12 +199,12 @@ public sealed class MembershipClusterTests
     [Fact]
     public void New_epoch_reaches_current_peers_immediately_and_later_joiners_in_the_handshake()
     {
-        var (cluster, nodes) = Joined(2);
-        var epoch = new ShardEpoch(3, 1, 77);
+        var (cluster, nodes) = StartCluster(2);
+        var epoch = new ShardEpoch(Shard: 3, Epoch: 1, CompleteAt: 77);
 
         nodes[0].Feed(new MembershipInput.ShardEpochCompleted(epoch));
         cluster.Run(TimeSpan.FromMilliseconds(20));
-        var joiner = cluster.Start("c:1", 100, "b:1");
+        var joiner = cluster.Start("c:1", counter: 100, "b:1");
         cluster.Run(Second);
 
         Assert.Equal([new MembershipEffect.EpochRaised(nodes[0].Core.Self.Node, epoch)], nodes[1].Events.Take(1));
@@ -216,7 +217,7 @@ public sealed class MembershipClusterTests
     [InlineData(12)]
     public void Idle_cluster_sends_one_ping_and_one_ack_per_node_and_period_at_any_size(int count)
     {
-        var (cluster, _) = Joined(count);
+        var (cluster, _) = StartCluster(count);
         var before = cluster.Delivered;
 
         cluster.Run(TimeSpan.FromSeconds(100));
@@ -231,7 +232,7 @@ public sealed class MembershipClusterTests
         string[] all = ["a:1", "b:1", "c:1"];
         foreach (var address in all)
         {
-            cluster.Start(address, 100, all);
+            cluster.Start(address, counter: 100, all);
             cluster.Run(TimeSpan.FromMilliseconds(500));
         }
 
@@ -244,12 +245,12 @@ public sealed class MembershipClusterTests
         Assert.InRange(cluster.Delivered - before, 3 * 2 * 99, 3 * 2 * 101);
     }
 
-    internal static (VirtualCluster Cluster, VirtualNode[] Nodes) Joined(int count)
+    internal static (VirtualCluster Cluster, VirtualNode[] Nodes) StartCluster(int count)
     {
         var cluster = new VirtualCluster();
         var nodes = Enumerable
             .Range(0, count)
-            .Select(i => cluster.Start($"{(char)('a' + (i % 26))}{(i < 26 ? "" : i / 26)}:1", 100, "a:1"))
+            .Select(i => cluster.Start($"{(char)('a' + (i % 26))}{(i < 26 ? "" : i / 26)}:1", counter: 100, "a:1"))
             .ToArray();
         cluster.Run(3 * Second);
         Assert.True(cluster.AllSeeEachOther());

@@ -30,7 +30,7 @@ public sealed class MembershipCoreTests
         Assert.Contains("ShardCount must be 1 to 256, but is 257", message, StringComparison.Ordinal);
         Assert.Contains("SuspicionAlpha must be 1 to 100, but is 0", message, StringComparison.Ordinal);
         Assert.Contains("b", Assert.Throws<ArgumentException>(() => new CoreDriver(Options("b"))).Message, StringComparison.Ordinal);
-        Assert.Throws<ArgumentException>(() => new CoreDriver(self: Node("no-port", 1)));
+        Assert.Throws<ArgumentException>(() => new CoreDriver(self: Node("no-port", counter: 1)));
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class MembershipCoreTests
     [Fact]
     public void Core_that_starts_at_time_zero_contacts_its_seeds()
     {
-        var core = new MembershipCore(Options("b:1"), Node(OwnAddress, 1), new(1));
+        var core = new MembershipCore(Options("b:1"), Node(OwnAddress, counter: 1), new(1));
         var effects = new List<MembershipEffect>();
         core.Handle(new MembershipInput.Started(), new MonotonicTime(0), effects);
         Assert.Contains(effects, effect => effect is MembershipEffect.SendMessage { Address: "b:1" });

@@ -13,7 +13,7 @@ public sealed class OverlayMembershipTests
     [Fact]
     public void Neighbors_are_probed_every_period_and_one_more_member_every_tenth_period()
     {
-        var driver = Settled(All);
+        var driver = WithMembersAndNoPendingUpdates(All);
         driver.Feed(new MembershipInput.NeighborsChanged([B, C]));
         driver.AdvanceRefuting(Second, All);
 
@@ -32,7 +32,7 @@ public sealed class OverlayMembershipTests
     [Fact]
     public void Extra_member_is_probed_in_each_of_the_ten_periods_after_a_failure()
     {
-        var driver = Settled(All);
+        var driver = WithMembersAndNoPendingUpdates(All);
         driver.Feed(new MembershipInput.NeighborsChanged([B]));
         driver.Receive(UpdateFrom(B, UpdateKind.Suspect, C));
         driver.MarkDown(B, C);
@@ -48,8 +48,8 @@ public sealed class OverlayMembershipTests
     [Fact]
     public void New_neighbor_is_notified_once_of_all_down_members()
     {
-        var dead = Enumerable.Range(0, 20).Select(number => Node($"x{number}:1", 9)).ToArray();
-        var driver = Settled([.. All, .. dead]);
+        var dead = Enumerable.Range(0, 20).Select(number => Node($"x{number}:1", counter: 9)).ToArray();
+        var driver = WithMembersAndNoPendingUpdates([.. All, .. dead]);
         driver.Feed(new MembershipInput.NeighborsChanged([B]));
         driver.AdvanceRefuting(2 * Second, All);
         foreach (var node in dead)
@@ -73,7 +73,7 @@ public sealed class OverlayMembershipTests
     [Fact]
     public void Returned_member_is_notified_of_earlier_failures_when_it_becomes_a_neighbor()
     {
-        var driver = Settled(All);
+        var driver = WithMembersAndNoPendingUpdates(All);
         driver.Feed(new MembershipInput.NeighborsChanged([B]));
         driver.MarkDown(B, D);
         driver.MarkDown(B, C);
@@ -90,7 +90,7 @@ public sealed class OverlayMembershipTests
     [Fact]
     public void Silent_neighbor_is_probed_through_its_own_neighbors_and_the_suspicion_is_broadcast_once()
     {
-        var driver = Settled(All);
+        var driver = WithMembersAndNoPendingUpdates(All);
         driver.Feed(new MembershipInput.NeighborsChanged([B]));
         driver.Receive(new MembershipMessage.Ack(NextProbeOf(driver, B), Record(B), [], Neighbors: ["a:1", "e:1", "f:1"]));
         NextProbeOf(driver, B);
@@ -114,7 +114,7 @@ public sealed class OverlayMembershipTests
         Assert.Empty(Broadcast(accuser, accuser.Receive(UpdateFrom(D, UpdateKind.Suspect, B))));
         Assert.Contains(new MemberUpdate(B, 1, UpdateKind.Down), Broadcast(accuser, accuser.Advance(30 * Second)));
 
-        var observer = Settled(All);
+        var observer = WithMembersAndNoPendingUpdates(All);
         observer.Feed(new MembershipInput.NeighborsChanged([C]));
         var effects = observer.Receive(UpdateFrom(C, UpdateKind.Suspect, B));
 
@@ -138,7 +138,7 @@ public sealed class OverlayMembershipTests
     [Fact]
     public void Refutation_is_broadcast_only_in_the_overlay()
     {
-        var driver = Settled(All);
+        var driver = WithMembersAndNoPendingUpdates(All);
         Assert.Empty(Broadcast(driver, driver.Receive(UpdateFrom(B, UpdateKind.Suspect, driver.Core.Self.Node))));
 
         driver.Feed(new MembershipInput.NeighborsChanged([B]));
@@ -149,7 +149,7 @@ public sealed class OverlayMembershipTests
     [Fact]
     public void Acks_list_the_neighbors_and_updates_are_gossiped_only_to_them()
     {
-        var driver = Settled(All);
+        var driver = WithMembersAndNoPendingUpdates(All);
         driver.Feed(new MembershipInput.NeighborsChanged([C, E]));
         Assert.Equal(["c:1", "e:1"], driver.Ping(B).Neighbors.ToArray());
 
@@ -163,7 +163,7 @@ public sealed class OverlayMembershipTests
     /// <summary>Creates a node whose probe of its only neighbor, B, has failed.</summary>
     private static CoreDriver Accuser()
     {
-        var accuser = Settled(All);
+        var accuser = WithMembersAndNoPendingUpdates(All);
         accuser.Feed(new MembershipInput.NeighborsChanged([B]));
         NextProbeOf(accuser, B);
         accuser.Advance(Second);

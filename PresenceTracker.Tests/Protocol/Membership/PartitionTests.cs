@@ -2,7 +2,8 @@ namespace PresenceTracker.Tests.Protocol.Membership;
 
 /// <summary>
 /// Tests membership during and after network partitions and process pauses. An incarnation identifies one run of a process at an address. A
-/// node refutes a suspicion or removal by announcing a higher refutation number.
+/// node refutes a suspicion or removal by announcing a higher refutation number. An incarnation's counter comes from the clock at startup,
+/// and the higher counter wins.
 /// </summary>
 public sealed class PartitionTests
 {
@@ -11,7 +12,7 @@ public sealed class PartitionTests
     [Fact]
     public void Paused_node_suspects_no_peer_and_returns_with_the_same_incarnation()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(3);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(3);
 
         nodes[2].Suspend();
         cluster.Run(TimeSpan.FromSeconds(60));
@@ -28,7 +29,7 @@ public sealed class PartitionTests
     [Fact]
     public void A_node_that_outlives_its_own_removal_refutes_it_and_is_up_again_within_two_seconds()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(3);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(3);
 
         nodes[2].Suspend();
         cluster.Run(TimeSpan.FromMinutes(21));
@@ -49,7 +50,7 @@ public sealed class PartitionTests
     [InlineData(50 * 60)]
     public void Cluster_recovers_within_two_seconds_after_a_partition_of_up_to_50_minutes(int seconds)
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(3);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(3);
 
         cluster.Isolate(nodes[0]);
         cluster.Run(TimeSpan.FromSeconds(seconds));
@@ -69,7 +70,7 @@ public sealed class PartitionTests
     [InlineData(50)]
     public void Isolated_node_learns_of_a_missed_failure_within_ten_seconds_after_the_partition_heals(int count)
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(count);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(count);
         var (isolated, dead) = (nodes[3], nodes[7]);
         cluster.Isolate(isolated);
         cluster.Run(Second);
@@ -91,7 +92,7 @@ public sealed class PartitionTests
     [Fact]
     public void Healing_a_partition_marks_no_node_down()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(12);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(12);
         var (left, right) = (nodes[..6], nodes[6..]);
         foreach (var node in left)
         {
@@ -110,7 +111,7 @@ public sealed class PartitionTests
     [Fact]
     public void Nodes_that_could_always_reach_each_other_stay_up_when_a_partition_heals()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(3);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(3);
 
         for (var heal = 0; heal < 20; heal++)
         {
@@ -127,7 +128,7 @@ public sealed class PartitionTests
     [Fact]
     public void Cluster_recovers_from_a_partition_that_outlasts_the_removal_records()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(3);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(3);
 
         cluster.Isolate(nodes[0]);
         cluster.Run(TimeSpan.FromHours(25));
@@ -142,12 +143,12 @@ public sealed class PartitionTests
     [InlineData(25 * 60)]
     public void Nodes_that_joined_different_sides_of_a_partition_connect_when_it_heals(int seconds)
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(2);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(2);
 
         cluster.Partition(nodes[0], nodes[1]);
         cluster.Run(TimeSpan.FromSeconds(seconds));
-        var left = cluster.Start("c:1", 100, "a:1");
-        var right = cluster.Start("d:1", 100, "b:1");
+        var left = cluster.Start("c:1", counter: 100, "a:1");
+        var right = cluster.Start("d:1", counter: 100, "b:1");
         cluster.Partition(left, nodes[1]);
         cluster.Partition(left, right);
         cluster.Partition(right, nodes[0]);
@@ -163,7 +164,7 @@ public sealed class PartitionTests
     [Fact]
     public void One_way_link_failure_causes_no_suspicion_if_indirect_probes_succeed()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(3);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(3);
 
         cluster.PartitionOneWay(nodes[0], nodes[1]);
         cluster.Run(TimeSpan.FromMinutes(2));
@@ -175,7 +176,7 @@ public sealed class PartitionTests
     [Fact]
     public void One_way_link_failure_between_the_only_two_nodes_marks_both_down_until_it_heals()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(2);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(2);
 
         cluster.PartitionOneWay(nodes[0], nodes[1]);
         cluster.Run(TimeSpan.FromSeconds(30));
@@ -190,20 +191,20 @@ public sealed class PartitionTests
     [Fact]
     public void Partitions_that_know_different_incarnations_of_an_address_converge_on_the_live_one()
     {
-        var (cluster, nodes) = MembershipClusterTests.Joined(3);
+        var (cluster, nodes) = MembershipClusterTests.StartCluster(3);
         var (a, b, c) = (nodes[0], nodes[1], nodes[2]);
         cluster.Isolate(a);
         cluster.Run(TimeSpan.FromSeconds(20));
 
         // Only b sees an incarnation of c with counter 900. The next process at that address starts lower, at 110.
         cluster.Kill(c);
-        var later = cluster.Start("c:1", 900, "b:1");
+        var later = cluster.Start("c:1", counter: 900, "b:1");
         cluster.Run(5 * Second);
         cluster.Kill(later);
         cluster.Run(Second);
         cluster.Heal();
         cluster.Partition(b, later);
-        var present = cluster.Start("c:1", 110, "a:1");
+        var present = cluster.Start("c:1", counter: 110, "a:1");
         cluster.Run(5 * Second);
         Assert.Equal(110UL, present.Core.Self.Node.Incarnation.Counter);
         cluster.Heal();

@@ -32,12 +32,12 @@ public sealed class PeerContactTests
         driver.AdvanceRefuting(TimeSpan.FromSeconds(10), B);
 
         Assert.Empty(ReportReplica(B, epoch: 0));
-        Assert.Empty(ReportReplica(Node("b:1", 4), epoch: 1));
+        Assert.Empty(ReportReplica(Node("b:1", counter: 4), epoch: 1));
         Assert.Equal(["b:1"], ReportReplica(B, epoch: 1).ReceiversOf<MembershipMessage.Hello>());
 
         Assert.Contains(
             new MembershipEffect.EpochRaised(B, new(3, 1, 10)),
-            driver.Receive(Welcome(B) with { Self = Record(B, 1, new ShardEpoch(3, 1, 10)) })
+            driver.Receive(Welcome(B) with { Self = Record(B, refutation: 1, new ShardEpoch(Shard: 3, Epoch: 1, CompleteAt: 10)) })
         );
         Assert.Empty(ReportReplica(B, epoch: 1));
 
@@ -84,7 +84,7 @@ public sealed class PeerContactTests
         driver.Receive(new MembershipMessage.Leaving(B));
         driver.Advance(TimeSpan.FromSeconds(5));
 
-        Assert.Equal(["b:1"], driver.Receive(Hello(Node("b:1", 60))).ReceiversOf<MembershipMessage.Hello>());
+        Assert.Equal(["b:1"], driver.Receive(Hello(Node("b:1", counter: 60))).ReceiversOf<MembershipMessage.Hello>());
     }
 
     [Fact]
@@ -93,17 +93,17 @@ public sealed class PeerContactTests
         var driver = Started("b:1");
         driver.Receive(Hello(C));
         driver.Receive(new MembershipMessage.Leaving(C));
-        Assert.Empty(driver.Receive(Welcome(B, 0, C)).Sent<MembershipMessage.Hello>());
+        Assert.Empty(driver.Receive(Welcome(B, knownCounter: 0, C)).Sent<MembershipMessage.Hello>());
 
         driver.Advance(Second);
-        var contacted = driver.Receive(Welcome(B, 0, Node("c:1", 4))).ReceiversOf<MembershipMessage.Hello>();
+        var contacted = driver.Receive(Welcome(B, knownCounter: 0, Node("c:1", counter: 4))).ReceiversOf<MembershipMessage.Hello>();
         Assert.Equal(3, contacted.Concat(ContactedIn(driver, TimeSpan.FromSeconds(3))).Count());
     }
 
     [Fact]
     public void Slow_rotation_starts_after_the_local_address_and_alternates_with_the_seeds()
     {
-        var driver = new CoreDriver(Options("s:1", "t:1") with { SlowContactAfter = Second }, Node("c:1", 100));
+        var driver = new CoreDriver(Options("s:1", "t:1") with { SlowContactAfter = Second }, Node("c:1", counter: 100));
         driver.Feed(new MembershipInput.Started());
         foreach (var node in new[] { B, D, E })
         {
@@ -130,7 +130,7 @@ public sealed class PeerContactTests
     public void Full_address_book_evicts_the_member_that_has_been_down_longest()
     {
         var driver = Started(Options("s:1") with { AddressesMax = 4 });
-        var seed = Node("s:1", 1);
+        var seed = Node("s:1", counter: 1);
         driver.Join(seed, B, C, D);
         foreach (var down in new[] { seed, C, B })
         {
@@ -138,7 +138,7 @@ public sealed class PeerContactTests
             driver.Advance(TimeSpan.FromMilliseconds(1));
         }
 
-        Assert.Equal([new MembershipEffect.NodeRemoved(C, LeaveReason.NodeDown), Up(E)], driver.Receive(Hello(E)).Decisions());
+        Assert.Equal([new MembershipEffect.NodeRemoved(C, LeaveReason.NodeDown), Up(E)], driver.Receive(Hello(E)).ExceptMessages());
         Assert.Equal(MemberState.Down, driver.StateOf("s:1"));
         Assert.Equal(MemberState.Down, driver.StateOf("b:1"));
     }

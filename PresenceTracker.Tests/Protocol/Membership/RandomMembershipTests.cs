@@ -23,8 +23,8 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
         "EpochRaised",
     ];
 
-    // A suspect learns of a second-hand suspicion from the next probe between the two nodes. That takes at most 2N - 1 periods, or longer
-    // with poor local health.
+    // A node that is wrongly suspected of failure learns of it at its next probe with the suspecting node, and then refutes it. With N
+    // nodes, that takes at most 2N - 1 probe periods, or longer if missed responses have slowed down the probing.
     private static readonly TimeSpan RefutedWithin = TimeSpan.FromSeconds(30);
 
     // Adds the longest suspicion timeout, which applies if too few nodes are left to confirm a suspicion.
@@ -109,7 +109,7 @@ public sealed class RandomMembershipTests(ITestOutputHelper output)
         }
     }
 
-    // A random counter simulates a wrong clock on every machine.
+    // The counter in a node's id normally comes from its clock, so a random one simulates a wrong clock on every machine.
     private static void StartIfFree(VirtualCluster cluster, string address, Prng prng)
     {
         if (cluster.Nodes.Exists(node => node.Address == address))

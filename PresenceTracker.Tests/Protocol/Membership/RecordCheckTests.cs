@@ -8,6 +8,7 @@ namespace PresenceTracker.Tests.Protocol.Membership;
 /// </summary>
 public sealed class RecordCheckTests
 {
+    // Invalid addresses, counters that cannot be raised any further, and invalid lists of shard restarts (epochs) for a node with 8 shards.
     public static TheoryData<NodeRecord> MalformedRecords() =>
         [
             Record(new NodeId("", new Incarnation(1, 1))),
@@ -19,11 +20,11 @@ public sealed class RecordCheckTests
             Record(new NodeId(new string('b', 254) + ":1", new Incarnation(1, 1))),
             Record(new NodeId("b:1", new Incarnation(ulong.MaxValue, 1))),
             Record(B, ulong.MaxValue),
-            Record(B, 1, new ShardEpoch(8, 1, 0)),
-            Record(B, 1, new ShardEpoch(-1, 1, 0)),
-            Record(B, 1, new ShardEpoch(1, 0, 0)),
-            Record(B, 1, new ShardEpoch(2, 1, 0), new ShardEpoch(1, 1, 0)),
-            Record(B, 1, new ShardEpoch(1, 1, 0), new ShardEpoch(1, 2, 0)),
+            Record(B, refutation: 1, new ShardEpoch(Shard: 8, Epoch: 1, CompleteAt: 0)),
+            Record(B, refutation: 1, new ShardEpoch(Shard: -1, Epoch: 1, CompleteAt: 0)),
+            Record(B, refutation: 1, new ShardEpoch(Shard: 1, Epoch: 0, CompleteAt: 0)),
+            Record(B, refutation: 1, new ShardEpoch(Shard: 2, Epoch: 1, CompleteAt: 0), new ShardEpoch(Shard: 1, Epoch: 1, CompleteAt: 0)),
+            Record(B, refutation: 1, new ShardEpoch(Shard: 1, Epoch: 1, CompleteAt: 0), new ShardEpoch(Shard: 1, Epoch: 2, CompleteAt: 0)),
             new NodeRecord(B, 1, default),
         ];
 
@@ -35,7 +36,7 @@ public sealed class RecordCheckTests
             new MembershipMessage.Hello(record, OwnAddress, ProtocolVersions.Own, "test", 8),
             new MembershipMessage.Welcome(record, "b:1", [], 0),
             new MembershipMessage.Ping(1, record, []),
-            new MembershipMessage.PingRequest(1, record, Node("c:1", 6), []),
+            new MembershipMessage.PingRequest(1, record, Node("c:1", counter: 6), []),
             new MembershipMessage.Ack(1, record, []),
             new MembershipMessage.Nack(1, record, []),
             new MembershipMessage.Announcement(record, []),
@@ -51,8 +52,8 @@ public sealed class RecordCheckTests
             {
                 Members = default,
             },
-            Welcome(B, 0, new NodeId("nowhere", new Incarnation(1, 1))),
-            Welcome(B, 0, [.. Enumerable.Range(1, 1001).Select(i => Node($"n:{i}", 1))]),
+            Welcome(B, knownCounter: 0, new NodeId("nowhere", new Incarnation(1, 1))),
+            Welcome(B, knownCounter: 0, [.. Enumerable.Range(1, 1001).Select(i => Node($"n:{i}", counter: 1))]),
         ]);
     }
 
@@ -72,7 +73,7 @@ public sealed class RecordCheckTests
         foreach (var updates in malformed)
         {
             var driver = WithMembers(B, C);
-            var effects = driver.Receive(new MembershipMessage.Announcement(Record(B, 2), updates));
+            var effects = driver.Receive(new MembershipMessage.Announcement(Record(B, refutation: 2), updates));
             Assert.Equal(MembershipViolationKind.MalformedRecord, effects.OnlyViolation());
             Assert.All(driver.Core.Members, member => Assert.Equal((MemberState.Up, 1UL), (member.State, member.Refutation)));
         }

@@ -15,7 +15,7 @@ public sealed class RefutationTests
         var driver = WithMembers(B);
         var self = driver.Core.Self.Node;
 
-        var (to, hello) = driver.Receive(new MembershipMessage.RemovalNotice(self, 1)).OnlySent<MembershipMessage.Hello>();
+        var (to, hello) = driver.Receive(new MembershipMessage.RemovalNotice(self, Refutation: 1)).OnlySent<MembershipMessage.Hello>();
 
         Assert.Equal(("b:1", 2UL, self), (to, hello.Self.Refutation, hello.Self.Node));
     }
@@ -40,8 +40,8 @@ public sealed class RefutationTests
         var driver = WithMembers(B);
         var self = driver.Core.Self.Node;
 
-        Assert.Empty(driver.Receive(new MembershipMessage.RemovalNotice(self, 0)));
-        Assert.Empty(driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, 99), 5)));
+        Assert.Empty(driver.Receive(new MembershipMessage.RemovalNotice(self, Refutation: 0)));
+        Assert.Empty(driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, counter: 99), Refutation: 5)));
         Assert.Equal(1UL, driver.Core.Self.Refutation);
     }
 
@@ -53,7 +53,7 @@ public sealed class RefutationTests
 
         Assert.Equal(
             MembershipViolationKind.MisaddressedNotice,
-            driver.Receive(new MembershipMessage.RemovalNotice(Node("c:1", 900), 1)).OnlyViolation()
+            driver.Receive(new MembershipMessage.RemovalNotice(Node("c:1", counter: 900), Refutation: 1)).OnlyViolation()
         );
         driver.Receive(new MembershipMessage.RemovalNotice(self.Node, ulong.MaxValue)).OnlyViolation();
         Assert.Equal(self, driver.Core.Self);
@@ -64,11 +64,11 @@ public sealed class RefutationTests
     {
         var driver = WithMembers(B, C);
         var old = driver.Core.Self.Node;
-        var raised = Node(OwnAddress, 701, old.Incarnation.ProcessId);
+        var raised = Node(OwnAddress, counter: 701, old.Incarnation.ProcessId);
 
-        var effects = driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, 700), 0));
+        var effects = driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, counter: 700), Refutation: 0));
 
-        Assert.Equal([new MembershipEffect.IncarnationRaised(old, raised)], effects.Decisions());
+        Assert.Equal([new MembershipEffect.IncarnationRaised(old, raised)], effects.ExceptMessages());
         Assert.Equal(["b:1", "c:1"], effects.ReceiversOf<MembershipMessage.Announcement>());
         Assert.Equal(raised, Assert.Single(effects.Sent<MembershipMessage.Hello>()).Message.Self.Node);
         Assert.Equal(4, effects.Count);
@@ -151,7 +151,7 @@ public sealed class RefutationTests
     {
         var driver = WithMembers(B);
 
-        var effects = driver.Receive(Announcement(Node(OwnAddress, 700)));
+        var effects = driver.Receive(Announcement(Node(OwnAddress, counter: 700)));
 
         Assert.Equal(MembershipViolationKind.AddressClaimed, effects[..1].OnlyViolation());
         Assert.Equal(701UL, Assert.IsType<MembershipEffect.IncarnationRaised>(effects[1]).Node.Incarnation.Counter);
@@ -161,6 +161,6 @@ public sealed class RefutationTests
     private static StopCause? ForceRaise(CoreDriver driver, ulong processId)
     {
         var above = driver.Core.Self.Node.Incarnation.Counter + 1;
-        return driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, above, processId), 0)).CauseOfStop();
+        return driver.Receive(new MembershipMessage.RemovalNotice(Node(OwnAddress, above, processId), Refutation: 0)).CauseOfStop();
     }
 }

@@ -12,9 +12,11 @@ public sealed class RemovalTests
     public void Messages_from_a_removed_incarnation_are_answered_with_a_removal_notice()
     {
         var driver = WithRemovedB();
-        MembershipMessage[] messages = [Announcement(B), Hello(B), Announcement(B, 0), Welcome(B)];
+        MembershipMessage[] messages = [Announcement(B), Hello(B), Announcement(B, refutation: 0), Welcome(B)];
 
-        Assert.All(messages, message => Assert.Equal([Sent("b:1", new MembershipMessage.RemovalNotice(B, 1))], driver.Receive(message)));
+        Assert.All(messages, message =>
+            Assert.Equal([Sent("b:1", new MembershipMessage.RemovalNotice(B, Refutation: 1))], driver.Receive(message))
+        );
         Assert.Equal(MemberState.Removed, driver.StateOf("b:1"));
     }
 
@@ -50,8 +52,8 @@ public sealed class RemovalTests
     {
         var driver = WithRemovedB();
 
-        Assert.Equal(5UL, driver.Receive(Hello(Node("b:1", 4))).OnlySent<MembershipMessage.Welcome>().Message.KnownCounter);
-        Assert.Contains(Up(Node("b:1", 6)), driver.Receive(Hello(Node("b:1", 6))));
+        Assert.Equal(5UL, driver.Receive(Hello(Node("b:1", counter: 4))).OnlySent<MembershipMessage.Welcome>().Message.KnownCounter);
+        Assert.Contains(Up(Node("b:1", counter: 6)), driver.Receive(Hello(Node("b:1", counter: 6))));
     }
 
     [Fact]
@@ -72,7 +74,9 @@ public sealed class RemovalTests
     {
         var driver = WithMembers(B);
 
-        Assert.All([Node("b:1", 4), C, driver.Core.Self.Node], node => Assert.Empty(driver.Receive(new MembershipMessage.Leaving(node))));
+        Assert.All([Node("b:1", counter: 4), C, driver.Core.Self.Node], node =>
+            Assert.Empty(driver.Receive(new MembershipMessage.Leaving(node)))
+        );
         Assert.Equal(B, Assert.Single(driver.Core.Members).Node);
     }
 
@@ -80,7 +84,7 @@ public sealed class RemovalTests
     public void Leave_of_a_later_incarnation_removes_the_known_one_as_down_and_blocks_both()
     {
         var driver = WithMembers(B);
-        var later = Node("b:1", 60);
+        var later = Node("b:1", counter: 60);
 
         Assert.Equal([new MembershipEffect.NodeRemoved(B, LeaveReason.NodeDown)], driver.Receive(new MembershipMessage.Leaving(later)));
         Assert.All([later, B], node =>
@@ -119,13 +123,13 @@ public sealed class RemovalTests
         string[] addresses = ["d:1", "a:1", "c:1", "b:1"];
         for (var i = 0; i < addresses.Length; i++)
         {
-            records.Add(new RemovalRecord(Node(addresses[i], 1), 1, LeaveReason.NodeDown, new MonotonicTime(i)));
+            records.Add(new RemovalRecord(Node(addresses[i], counter: 1), 1, LeaveReason.NodeDown, new MonotonicTime(i)));
         }
 
         Assert.Equal(["a:1", "b:1", "c:1"], records.All.Select(record => record.Node.Address));
 
-        records.Add(new RemovalRecord(Node("a:1", 1), 2, LeaveReason.NodeDown, new MonotonicTime(9)));
-        records.Add(new RemovalRecord(Node("e:1", 1), 1, LeaveReason.NodeDown, new MonotonicTime(10)));
+        records.Add(new RemovalRecord(Node("a:1", counter: 1), 2, LeaveReason.NodeDown, new MonotonicTime(9)));
+        records.Add(new RemovalRecord(Node("e:1", counter: 1), 1, LeaveReason.NodeDown, new MonotonicTime(10)));
         Assert.Equal(["a:1", "b:1", "e:1"], records.All.Select(record => record.Node.Address));
     }
 
@@ -133,11 +137,11 @@ public sealed class RemovalTests
     public void Removal_record_is_not_replaced_by_a_lower_incarnation_or_refutation()
     {
         var records = new RemovalRecords(3, TimeSpan.FromHours(24));
-        var left = new RemovalRecord(Node("a:1", 2), RemovalRecord.Permanent, LeaveReason.NodeLeft, new MonotonicTime(1));
+        var left = new RemovalRecord(Node("a:1", counter: 2), RemovalRecord.Permanent, LeaveReason.NodeLeft, new MonotonicTime(1));
         records.Add(left);
 
-        records.Add(new RemovalRecord(Node("a:1", 2), 7, LeaveReason.NodeDown, new MonotonicTime(2)));
-        records.Add(new RemovalRecord(Node("a:1", 1), 9, LeaveReason.NodeDown, new MonotonicTime(3)));
+        records.Add(new RemovalRecord(Node("a:1", counter: 2), 7, LeaveReason.NodeDown, new MonotonicTime(2)));
+        records.Add(new RemovalRecord(Node("a:1", counter: 1), 9, LeaveReason.NodeDown, new MonotonicTime(3)));
 
         Assert.Equal(left, Assert.Single(records.All));
     }

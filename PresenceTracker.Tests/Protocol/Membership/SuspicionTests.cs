@@ -12,8 +12,8 @@ public sealed class SuspicionTests
     private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// With α = 4, β = 6 and 10 nodes, the timeout is 24 s without confirmations and 4 s with two. Three nodes are too few to confirm, so
-    /// they always use the minimum.
+    /// With the default settings (Lifeguard's α = 4 and β = 6) and 10 nodes, the timeout is 24 s without confirmations and 4 s with two.
+    /// Three nodes are too few to confirm, so they always use the minimum.
     /// </summary>
     [Theory]
     [InlineData(3, 0, 4_000)]
@@ -25,7 +25,7 @@ public sealed class SuspicionTests
     public void Suspicion_timeout_depends_on_the_cluster_size_and_the_confirmations(int nodes, int confirmations, int milliseconds)
     {
         var members = Members(nodes - 1);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
         for (var accuser = 2; accuser < 2 + confirmations; accuser++)
         {
@@ -43,7 +43,7 @@ public sealed class SuspicionTests
     public void Accuser_counts_once_even_if_several_nodes_relay_its_accusation()
     {
         var members = Members(9);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         foreach (var relay in members[1..])
         {
             driver.Receive(UpdateFrom(relay, UpdateKind.Suspect, members[0], accuser: members[1].Address));
@@ -58,7 +58,7 @@ public sealed class SuspicionTests
     public void Accusations_are_forwarded_only_up_to_the_confirmation_limit()
     {
         var members = Members(9);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         foreach (var accuser in members[1..4])
         {
             driver.Receive(UpdateFrom(accuser, UpdateKind.Suspect, members[0]));
@@ -73,7 +73,7 @@ public sealed class SuspicionTests
     public void Refutation_ends_a_suspicion_and_outdated_reports_do_not_restart_it()
     {
         var members = Members(3);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
         driver.Receive(UpdateFrom(members[2], UpdateKind.Alive, members[0], refutation: 2));
         Assert.Equal(MemberState.Up, driver.StateOf(members[0].Address));
@@ -90,7 +90,7 @@ public sealed class SuspicionTests
     public void A_member_that_is_reported_down_has_the_shortest_timeout_to_refute_it()
     {
         var members = Members(9);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(UpdateFrom(members[1], UpdateKind.Down, members[0]));
         driver.Receive(UpdateFrom(members[2], UpdateKind.Down, members[0]));
 
@@ -106,7 +106,7 @@ public sealed class SuspicionTests
     public void Suspect_is_notified_directly_before_and_after_the_shortest_timeout()
     {
         var members = Members(9);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
 
         // Let the ordinary gossip about the suspicion finish, because it may also go to the suspect.
@@ -126,7 +126,7 @@ public sealed class SuspicionTests
     public void Missed_refutation_is_sent_to_the_accuser_but_not_to_a_node_that_relays_the_accusation()
     {
         var members = Members(3);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(UpdateFrom(members[1], UpdateKind.Alive, members[0], refutation: 2));
         driver.AdvanceAcking(TimeSpan.FromSeconds(10), members);
 
@@ -147,19 +147,22 @@ public sealed class SuspicionTests
     public void Refutation_is_not_resent_for_a_member_that_has_since_gone_down()
     {
         var members = Members(3);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.MarkDown(members[1], members[0], refutation: 2);
         driver.AdvanceAcking(TimeSpan.FromSeconds(10), members[1..]);
 
         Assert.Empty(driver.Receive(UpdateFrom(members[2], UpdateKind.Suspect, members[0])).Sent<MembershipMessage.Announcement>());
     }
 
-    /// <summary>Accusations are broadcast in the overlay, so otherwise every node would respond.</summary>
+    /// <summary>
+    /// In the overlay of a large cluster, each node has a few neighbors, but accusations are broadcast. Without this rule, every node would
+    /// respond.
+    /// </summary>
     [Fact]
     public void Only_neighbors_send_a_missed_refutation_to_an_accuser_in_the_overlay()
     {
         var members = Members(3);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(UpdateFrom(members[1], UpdateKind.Alive, members[0], refutation: 2));
         driver.AdvanceAcking(TimeSpan.FromSeconds(10), members);
         driver.Feed(new MembershipInput.NeighborsChanged([members[1]]));
@@ -175,7 +178,7 @@ public sealed class SuspicionTests
     public void Local_pause_extends_running_suspicions()
     {
         var members = Members(3);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(UpdateFrom(members[1], UpdateKind.Suspect, members[0]));
 
         driver.Pause(TimeSpan.FromMinutes(1));
@@ -190,7 +193,7 @@ public sealed class SuspicionTests
     public void Update_is_piggybacked_exactly_up_to_its_transmission_limit()
     {
         var members = Members(9);
-        var driver = Settled(members);
+        var driver = WithMembersAndNoPendingUpdates(members);
         driver.Receive(new MembershipMessage.Leaving(members[8]));
 
         Assert.Equal(
@@ -216,7 +219,7 @@ public sealed class SuspicionTests
         Assert.Equal(60, seen.Take(60).Distinct().Count());
     }
 
-    private static NodeId[] Members(int count) => [.. Enumerable.Range(0, count).Select(i => Node($"m{i:d2}:1", 5))];
+    private static NodeId[] Members(int count) => [.. Enumerable.Range(0, count).Select(i => Node($"m{i:d2}:1", counter: 5))];
 
     /// <summary>Pings the node repeatedly, and returns the accusers of the first member that its acks report.</summary>
     private static string[] GossipedAccusers(CoreDriver driver, NodeId[] members) =>

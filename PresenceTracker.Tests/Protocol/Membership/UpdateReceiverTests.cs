@@ -29,7 +29,7 @@ public sealed class UpdateReceiverTests
 
         Assert.Equal(
             [new MembershipEffect.StateHashDiffers(B)],
-            driver.Receive(new MembershipMessage.Ping(4, Record(B), [], Root: 8)).Decisions()
+            driver.Receive(new MembershipMessage.Ping(4, Record(B), [], Root: 8)).ExceptMessages()
         );
         Assert.Equal([new MembershipEffect.StateHashDiffers(B)], driver.Receive(new MembershipMessage.Ack(5, Record(B), [], Root: 9)));
         Assert.Equal(7UL, driver.Advance(Second).Sent<MembershipMessage.Ping>()[0].Message.Root);
@@ -120,12 +120,15 @@ public sealed class UpdateReceiverTests
     {
         var driver = WithMembers(B, C);
 
-        Assert.Empty(driver.Receive(UpdateFrom(C, UpdateKind.Down, Node("b:1", 4))));
-        Assert.Empty(driver.Receive(UpdateFrom(C, UpdateKind.Suspect, Node("b:1", 4))));
-        Assert.Empty(driver.Receive(UpdateFrom(C, UpdateKind.Down, Node("b:1", 6))));
+        Assert.Empty(driver.Receive(UpdateFrom(C, UpdateKind.Down, Node("b:1", counter: 4))));
+        Assert.Empty(driver.Receive(UpdateFrom(C, UpdateKind.Suspect, Node("b:1", counter: 4))));
+        Assert.Empty(driver.Receive(UpdateFrom(C, UpdateKind.Down, Node("b:1", counter: 6))));
 
         driver.Advance(Second);
-        Assert.Equal("b:1", driver.Receive(UpdateFrom(C, UpdateKind.Alive, Node("b:1", 6))).OnlySent<MembershipMessage.Hello>().To);
+        Assert.Equal(
+            "b:1",
+            driver.Receive(UpdateFrom(C, UpdateKind.Alive, Node("b:1", counter: 6))).OnlySent<MembershipMessage.Hello>().To
+        );
         Assert.Equal(B, driver.Core.Members[0].Node);
     }
 
@@ -177,27 +180,33 @@ public sealed class UpdateReceiverTests
     {
         var driver = WithMembers(B);
 
-        Assert.Equal([new MembershipEffect.NodeSuspected(B)], driver.Advance(TimeSpan.FromSeconds(4)).Decisions());
-        Assert.Equal([Sent("b:1", new MembershipMessage.RemovalNotice(B, 0))], driver.Receive(Announcement(Node("b:1", 4), refutation: 9)));
+        Assert.Equal([new MembershipEffect.NodeSuspected(B)], driver.Advance(TimeSpan.FromSeconds(4)).ExceptMessages());
+        Assert.Equal(
+            [Sent("b:1", new MembershipMessage.RemovalNotice(B, Refutation: 0))],
+            driver.Receive(Announcement(Node("b:1", counter: 4), refutation: 9))
+        );
         Assert.Equal(MemberState.Suspect, driver.StateOf("b:1"));
     }
 
     [Fact]
     public void Later_incarnation_replaces_the_earlier_one_only_through_a_handshake()
     {
-        var latest = Node("b:1", 60);
+        var latest = Node("b:1", counter: 60);
         var driver = WithMembers(B);
 
-        Assert.Empty(driver.Receive(Announcement(latest)).Decisions());
-        Assert.Equal([new MembershipEffect.NodeRemoved(B, LeaveReason.NodeDown), Up(latest)], driver.Receive(Welcome(latest)).Decisions());
+        Assert.Empty(driver.Receive(Announcement(latest)).ExceptMessages());
+        Assert.Equal(
+            [new MembershipEffect.NodeRemoved(B, LeaveReason.NodeDown), Up(latest)],
+            driver.Receive(Welcome(latest)).ExceptMessages()
+        );
     }
 
     [Fact]
     public void The_same_process_under_a_higher_counter_is_renamed_and_not_removed()
     {
-        var (old, latest) = (Node("b:1", 50, 7), Node("b:1", 60, 7));
+        var (old, latest) = (Node("b:1", counter: 50, processId: 7), Node("b:1", counter: 60, processId: 7));
         var driver = WithMembers(old);
-        var announcement = Announcement(latest, 1, new ShardEpoch(2, 1, 30));
+        var announcement = Announcement(latest, refutation: 1, new ShardEpoch(Shard: 2, Epoch: 1, CompleteAt: 30));
 
         Assert.Equal([new MembershipEffect.NodeRenamed(old, announcement.Self)], driver.Receive(announcement));
         Assert.Empty(driver.Receive(Announcement(old)));
@@ -211,9 +220,25 @@ public sealed class UpdateReceiverTests
 
         Assert.Equal(
             [new MembershipEffect.EpochRaised(B, new(1, 2, 10)), new MembershipEffect.EpochRaised(B, new(3, 1, 0))],
-            driver.Receive(Announcement(B, 1, new ShardEpoch(1, 2, 10), new ShardEpoch(3, 1, 0)))
+            driver.Receive(
+                Announcement(
+                    B,
+                    refutation: 1,
+                    new ShardEpoch(Shard: 1, Epoch: 2, CompleteAt: 10),
+                    new ShardEpoch(Shard: 3, Epoch: 1, CompleteAt: 0)
+                )
+            )
         );
-        Assert.Empty(driver.Receive(Announcement(B, 1, new ShardEpoch(1, 1, 99), new ShardEpoch(3, 1, 99))));
+        Assert.Empty(
+            driver.Receive(
+                Announcement(
+                    B,
+                    refutation: 1,
+                    new ShardEpoch(Shard: 1, Epoch: 1, CompleteAt: 99),
+                    new ShardEpoch(Shard: 3, Epoch: 1, CompleteAt: 99)
+                )
+            )
+        );
         Assert.Empty(driver.Receive(Announcement(B)));
     }
 
@@ -224,7 +249,7 @@ public sealed class UpdateReceiverTests
         driver.Advance(TimeSpan.FromSeconds(10));
 
         Assert.Collection(
-            driver.Receive(Announcement(B, 2, new ShardEpoch(1, 2, 10))),
+            driver.Receive(Announcement(B, refutation: 2, new ShardEpoch(Shard: 1, Epoch: 2, CompleteAt: 10))),
             effect => Assert.Equal(new MembershipEffect.EpochRaised(B, new(1, 2, 10)), effect),
             effect => Assert.Equal([new(1, 2, 10)], Assert.IsType<MembershipEffect.NodeReturned>(effect).Node.Epochs.ToArray())
         );
@@ -235,13 +260,17 @@ public sealed class UpdateReceiverTests
     {
         var driver = WithMembers(B, C);
 
-        var effects = driver.Feed(new MembershipInput.ShardEpochCompleted(new ShardEpoch(7, 1, 12)));
+        var effects = driver.Feed(new MembershipInput.ShardEpochCompleted(new ShardEpoch(Shard: 7, Epoch: 1, CompleteAt: 12)));
 
         Assert.Equal(["b:1", "c:1"], effects.ReceiversOf<MembershipMessage.Announcement>());
         Assert.Equal(2, effects.Count);
         Assert.Equal([new(7, 1, 12)], driver.Core.Self.Epochs.ToArray());
-        Assert.Throws<ArgumentException>(() => driver.Feed(new MembershipInput.ShardEpochCompleted(new ShardEpoch(8, 1, 0))));
-        Assert.Throws<ArgumentException>(() => driver.Feed(new MembershipInput.ShardEpochCompleted(new ShardEpoch(0, 0, 0))));
+        Assert.Throws<ArgumentException>(() =>
+            driver.Feed(new MembershipInput.ShardEpochCompleted(new ShardEpoch(Shard: 8, Epoch: 1, CompleteAt: 0)))
+        );
+        Assert.Throws<ArgumentException>(() =>
+            driver.Feed(new MembershipInput.ShardEpochCompleted(new ShardEpoch(Shard: 0, Epoch: 0, CompleteAt: 0)))
+        );
     }
 
     [Fact]

@@ -24,6 +24,7 @@ internal sealed class VirtualCluster(ulong seed = 1)
     public long Delivered { get; private set; }
 
     /// <summary>Starts a process. If another process has the same address, both receive the messages for it.</summary>
+    /// <param name="counter">Stands for the start time. Of two processes at one address, the higher counter wins.</param>
     public VirtualNode Start(string address, ulong counter, params string[] seeds)
     {
         var options = Configure(CoreDriver.Options(seeds));

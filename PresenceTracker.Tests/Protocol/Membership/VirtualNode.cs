@@ -3,7 +3,7 @@ using PresenceTracker.Simulator.Nodes;
 
 namespace PresenceTracker.Tests.Protocol.Membership;
 
-/// <summary>One process of a <see cref="VirtualCluster"/>. It runs a <see cref="MonitorPart"/> and records its effects.</summary>
+/// <summary>One process of a <see cref="VirtualCluster"/>. It runs the membership protocol and records its effects.</summary>
 internal sealed class VirtualNode(VirtualCluster cluster, MembershipOptions options, NodeId self, Prng prng) : VirtualPart(cluster.Events)
 {
     private readonly MonitorPart _part = new(options, self, prng);

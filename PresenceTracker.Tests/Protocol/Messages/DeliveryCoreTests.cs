@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Protocol.Messages;
 /// </summary>
 public sealed class DeliveryCoreTests
 {
-    // With heavy loss, several queries in a row can go unanswered by chance.
+    // With heavy loss, several requests for an acknowledgement can go unanswered by chance. That must not count as a broken link here.
     private static readonly DeliveryOptions LongTimeouts = new() { JoinWaitMax = TimeSpan.FromHours(1), BrokenLinkAsks = int.MaxValue };
 
     [Fact]
@@ -100,9 +100,9 @@ public sealed class DeliveryCoreTests
                 world.AddPeer(node, peer);
             }
 
-            world.Join(0, group: 7);
+            world.Join(node: 0, group: 7);
             world.Run();
-            var known = world.Find(1, group: 7);
+            var known = world.Find(node: 1, group: 7);
             Assert.Equal([world.Nodes[0]], world.Found[known]);
 
             foreach (var peer in (int[])[0, 1, 2])
@@ -110,7 +110,7 @@ public sealed class DeliveryCoreTests
                 world.AddPeer(3, peer);
             }
 
-            var late = world.Find(3, group: 7);
+            var late = world.Find(node: 3, group: 7);
             Assert.DoesNotContain(late, world.Found);
             foreach (var peer in (int[])[0, 1, 2])
             {
@@ -134,7 +134,7 @@ public sealed class DeliveryCoreTests
         var world = new DeliveryWorld(count: 3, seed: 1, new DeliveryOptions { QueueBytesMax = 100_000 });
         world.ConnectAll();
         world.Partition(0, 1);
-        world.Join(0, group: 7);
+        world.Join(node: 0, group: 7);
         world.Run(TimeSpan.FromSeconds(0.9));
         Assert.Single(world.Waiting);
         world.Run(TimeSpan.FromSeconds(0.5));
@@ -142,7 +142,7 @@ public sealed class DeliveryCoreTests
 
         for (var i = 0; i < 100; i++)
         {
-            world.Send(0, 10_000);
+            world.Send(from: 0, bytes: 10_000);
         }
 
         world.Run(TimeSpan.FromSeconds(1));
@@ -152,7 +152,7 @@ public sealed class DeliveryCoreTests
         Assert.Equal(100, world.Arrived[0, 2]);
 
         world.Heal();
-        world.Send(0, 10);
+        world.Send(from: 0, bytes: 10);
         world.Run();
         Assert.Equal(101 - world.Dropped, world.Arrived[0, 1]);
     }
@@ -172,12 +172,12 @@ public sealed class DeliveryCoreTests
         var before = world.Frames;
         for (var sender = 0; sender < 50; sender++)
         {
-            world.Send(sender, 100, group: 7);
+            world.Send(sender, bytes: 100, group: 7);
             world.Run();
         }
 
         Assert.Equal((3 * 47) + (3 * 2), world.Frames - before);
-        world.Send(0, 100);
+        world.Send(from: 0, bytes: 100);
         Assert.Equal((3 * 47) + (3 * 2) + 49, world.Frames - before);
     }
 
@@ -207,7 +207,7 @@ public sealed class DeliveryCoreTests
                         ? new MembershipEffect.NodeDown(world.Nodes[other])
                         : new MembershipEffect.NodeRemoved(world.Nodes[other], LeaveReason.NodeDown);
                 world.Tell(one, isGone ? lost : new MembershipEffect.NodeSuspected(world.Nodes[other]));
-                world.Send(one, 100);
+                world.Send(one, bytes: 100);
                 world.Heal();
                 world.Run(TimeSpan.FromMilliseconds(random.Next(3_000)));
                 if (isGone)
@@ -223,7 +223,7 @@ public sealed class DeliveryCoreTests
             foreach (var (node, peer) in world.Pairs())
             {
                 var before = world.Arrived[node, peer];
-                world.Send(node, 10, to: peer);
+                world.Send(node, bytes: 10, to: peer);
                 world.Run();
                 Assert.Equal(before + 1, world.Arrived[node, peer]);
             }
@@ -250,14 +250,14 @@ public sealed class DeliveryCoreTests
         for (var i = 0; i < 100; i++)
         {
             if (i == 50)
-                world.Tell(0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
+                world.Tell(node: 0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
 
-            world.Send(0, 10_000);
+            world.Send(from: 0, bytes: 10_000);
             world.Run(TimeSpan.FromMilliseconds(20));
         }
 
         world.Heal();
-        world.Tell(0, new MembershipEffect.NodeTrusted(world.Nodes[1]));
+        world.Tell(node: 0, new MembershipEffect.NodeTrusted(world.Nodes[1]));
         world.Run();
 
         Assert.Equal((100, 0), (world.Arrived[0, 1], world.Dropped));
@@ -272,7 +272,7 @@ public sealed class DeliveryCoreTests
         world.Partition(0, 1);
         for (var i = 0; i < 100; i++)
         {
-            world.Send(0, 10_000);
+            world.Send(from: 0, bytes: 10_000);
             world.Run(TimeSpan.FromMilliseconds(10));
         }
 
@@ -280,14 +280,14 @@ public sealed class DeliveryCoreTests
         Assert.InRange(world.Waiting.Count, 60, 68);
         Assert.Equal(100, world.Arrived[0, 2]);
 
-        world.Tell(0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
+        world.Tell(node: 0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
 
         // The messages that fit in the queue are kept, in case the suspicion is false.
         Assert.Empty(world.Waiting);
         Assert.InRange(world.Dropped, 55, 68);
         Assert.InRange(world.QueuedBytes(0), 90_000, 111_000);
 
-        world.Tell(0, new MembershipEffect.NodeDown(world.Nodes[1]));
+        world.Tell(node: 0, new MembershipEffect.NodeDown(world.Nodes[1]));
 
         Assert.Equal(100, world.Dropped);
         Assert.Equal(0, world.QueuedBytes(0));
@@ -300,21 +300,21 @@ public sealed class DeliveryCoreTests
         var world = new DeliveryWorld(count: 3, seed: 1);
         world.ConnectAll();
         world.Partition(0, 1);
-        var joined = world.Join(0, group: 7);
+        var joined = world.Join(node: 0, group: 7);
         world.Run(TimeSpan.FromSeconds(0.5));
         Assert.Contains(joined, world.Waiting);
 
         world.Run(TimeSpan.FromSeconds(5));
         Assert.Empty(world.Waiting);
 
-        world.Tell(0, new MembershipEffect.NodeTrusted(world.Nodes[1]));
-        world.Join(0, group: 8);
+        world.Tell(node: 0, new MembershipEffect.NodeTrusted(world.Nodes[1]));
+        world.Join(node: 0, group: 8);
         world.Run(TimeSpan.FromSeconds(1));
         Assert.Empty(world.Waiting);
 
         world.Heal();
         world.Run(TimeSpan.FromSeconds(2));
-        world.Send(0, 100);
+        world.Send(from: 0, bytes: 100);
         world.Run(TimeSpan.FromSeconds(5));
         Assert.Equal((1, 0), (world.Arrived[0, 1], world.Dropped));
     }
@@ -326,7 +326,7 @@ public sealed class DeliveryCoreTests
         world.ConnectAll();
         for (var i = 0; i < 300; i++)
         {
-            world.Send(0, 10_000);
+            world.Send(from: 0, bytes: 10_000);
         }
 
         world.Run();
@@ -349,7 +349,7 @@ public sealed class DeliveryCoreTests
         world.Partition(0, 1);
         for (var i = 0; i < 20; i++)
         {
-            world.Send(0, 10_000);
+            world.Send(from: 0, bytes: 10_000);
         }
 
         world.Run(TimeSpan.FromSeconds(1));

@@ -48,11 +48,13 @@ internal sealed class DeliveryWorld
     /// <summary>How often a node was notified that it missed messages.</summary>
     public int Interrupted { get; private set; }
 
+    /// <summary>How many data packets were sent.</summary>
     public int Frames { get; private set; }
 
     /// <summary>Every delivery: the sender, the message number and the receiver.</summary>
     public HashSet<(int From, int Number, int At)> Received { get; } = [];
 
+    /// <summary>The request numbers of the sends, joins and drains that have not completed yet.</summary>
     public HashSet<ulong> Waiting { get; } = [];
 
     /// <summary>Whether readers have stopped processing messages.</summary>
@@ -64,10 +66,10 @@ internal sealed class DeliveryWorld
     /// <summary>Whether a partition keeps what is sent, and delivers it in order when it heals, as TCP does.</summary>
     public bool BuffersWhilePartitioned { get; set; }
 
-    /// <summary>The number of messages that were unacknowledged when a drain timed out.</summary>
+    /// <summary>The number of messages that were unacknowledged when a drain (the wait before a graceful shutdown) timed out.</summary>
     public int Abandoned { get; private set; }
 
-    /// <summary>When a stalled reader's backlog was first released.</summary>
+    /// <summary>When a node first stopped waiting for its stalled readers, which unblocks the senders.</summary>
     public TimeSpan? BacklogReleasedAfter { get; private set; }
 
     /// <summary>The results of <see cref="Find"/>, by request number.</summary>

@@ -15,7 +15,7 @@ public sealed class DrainAndBrokenLinkTests
         world.CheckLink(1, 0);
         for (var second = 0; second < 75; second++)
         {
-            world.Send(0, 100);
+            world.Send(from: 0, bytes: 100);
             world.Run(TimeSpan.FromSeconds(1));
             if (second != 5)
                 continue;
@@ -32,7 +32,7 @@ public sealed class DrainAndBrokenLinkTests
         Assert.Equal(2, world.ReachableFrom(0).Count());
         Assert.Equal((0, 75, 75), (world.Arrived[0, 1], world.Arrived[0, 2], world.Dropped));
 
-        world.Send(0, 100);
+        world.Send(from: 0, bytes: 100);
         world.Run();
         Assert.Equal(1, world.Arrived[0, 1]);
     }
@@ -44,12 +44,12 @@ public sealed class DrainAndBrokenLinkTests
         world.ConnectAll();
         world.Partition(0, 1);
         world.Partition(0, 2);
-        world.Send(0, 100);
-        world.Tell(0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
+        world.Send(from: 0, bytes: 100);
+        world.Tell(node: 0, new MembershipEffect.NodeSuspected(world.Nodes[1]));
         world.Run(TimeSpan.FromSeconds(30));
         Assert.Equal([world.Nodes[2]], world.BrokenLinksOf(0));
 
-        world.Tell(0, new MembershipEffect.NodeDown(world.Nodes[2]));
+        world.Tell(node: 0, new MembershipEffect.NodeDown(world.Nodes[2]));
         Assert.Empty(world.BrokenLinksOf(0));
     }
 
@@ -61,8 +61,8 @@ public sealed class DrainAndBrokenLinkTests
             var world = new DeliveryWorld(count: 2, seed);
             world.AddPeer(0, 1);
             for (var i = 0; i < 3; i++)
-                world.Send(0, 10_000);
-            var drain = world.Drain(0);
+                world.Send(from: 0, bytes: 10_000);
+            var drain = world.Drain(node: 0);
             world.Run(TimeSpan.FromSeconds(1));
             Assert.Contains(drain, world.Waiting);
 
@@ -80,8 +80,8 @@ public sealed class DrainAndBrokenLinkTests
         world.ConnectAll();
         world.Partition(0, 1);
         for (var i = 0; i < 3; i++)
-            world.Send(0, 900_000);
-        world.Drain(0);
+            world.Send(from: 0, bytes: 900_000);
+        world.Drain(node: 0);
         world.Run(TimeSpan.FromSeconds(3.3));
 
         Assert.Empty(world.Waiting);

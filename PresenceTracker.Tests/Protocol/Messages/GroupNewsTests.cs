@@ -1,6 +1,8 @@
 namespace PresenceTracker.Tests.Protocol.Messages;
 
-/// <summary>How a node catches up with a peer's group memberships after a partition.</summary>
+/// <summary>
+/// Nodes tell each other in which message groups they have members. Tests how a node catches up with that after a partition.
+/// </summary>
 public sealed class GroupNewsTests
 {
     [Fact]
@@ -9,12 +11,12 @@ public sealed class GroupNewsTests
         var world = new DeliveryWorld(count: 2, seed: 1, new DeliveryOptions { WindowBytesMax = 100 });
         world.ConnectAll();
         world.Partition(0, 1);
-        world.Join(0, group: 1);
+        world.Join(node: 0, group: 1);
         world.Run(TimeSpan.FromSeconds(5));
         for (var i = 0; i < 100_000; i++)
         {
-            world.Join(0, group: 2);
-            world.Leave(0, group: 2);
+            world.Join(node: 0, group: 2);
+            world.Leave(node: 0, group: 2);
         }
 
         var before = world.Frames;
@@ -23,7 +25,7 @@ public sealed class GroupNewsTests
 
         // Sending every change would take about a hundred frames.
         Assert.InRange(world.Frames - before, 1, 40);
-        var (joined, left) = (world.Find(1, group: 1), world.Find(1, group: 2));
+        var (joined, left) = (world.Find(node: 1, group: 1), world.Find(node: 1, group: 2));
         world.Run();
         Assert.Equal([world.Nodes[0]], world.Found[joined]);
         Assert.Empty(world.Found[left]);

@@ -4,7 +4,7 @@ namespace PresenceTracker.Tests.Protocol.Messages;
 public sealed class MessagePartTests
 {
     private readonly DeliveryCore _core = new(new DeliveryOptions { MessageBytesMax = 1_000 });
-    private readonly NodeId _peer = new DeliveryWorld(1, 0).Nodes[0];
+    private readonly NodeId _peer = new DeliveryWorld(count: 1, seed: 0).Nodes[0];
     private ulong _sequence;
 
     public MessagePartTests() => Handle(new DeliveryInput.PeerUp(_peer));
@@ -14,20 +14,22 @@ public sealed class MessagePartTests
     {
         Assert.Equal(
             [new DeliveryEffect.ReportViolation(DeliveryViolation.BrokenMessage, _peer)],
-            Receive(new MessagePart(5, 0, new byte[5]))
+            Receive(new MessagePart(StartsAt: 5, RestBytes: 0, new byte[5]))
         );
         Assert.Equal(
             [new DeliveryEffect.ReportViolation(DeliveryViolation.MessageTooLong, _peer)],
-            Receive(new MessagePart(0, 900, new byte[101]))
+            Receive(new MessagePart(StartsAt: 0, RestBytes: 900, new byte[101]))
         );
         Assert.Equal(
             [new DeliveryEffect.ReportViolation(DeliveryViolation.BrokenMessage, _peer)],
-            Receive(new MessagePart(101, 0, new byte[900]))
+            Receive(new MessagePart(StartsAt: 101, RestBytes: 0, new byte[900]))
         );
-        Assert.Empty(Receive(new MessagePart(0, 900, new byte[100])));
+        Assert.Empty(Receive(new MessagePart(StartsAt: 0, RestBytes: 900, new byte[100])));
         Assert.Equal(
             1_000,
-            Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Receive(new MessagePart(100, 0, new byte[900])))).Content.Length
+            Assert
+                .IsType<DeliveryEffect.Deliver>(Assert.Single(Receive(new MessagePart(StartsAt: 100, RestBytes: 0, new byte[900]))))
+                .Content.Length
         );
     }
 
@@ -36,15 +38,15 @@ public sealed class MessagePartTests
     [InlineData(2)]
     public void The_remaining_parts_from_a_peer_removed_mid_message_are_not_a_violation(int removals)
     {
-        Receive(new MessagePart(0, 900, new byte[100]));
+        Receive(new MessagePart(StartsAt: 0, RestBytes: 900, new byte[100]));
         for (var i = 0; i < removals; i++)
         {
             Handle(new DeliveryInput.PeerGone(_peer, MayReturn: false));
             Handle(new DeliveryInput.PeerUp(_peer));
         }
 
-        Assert.Empty(Receive(new MessagePart(100, 0, new byte[900])));
-        Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Receive(new MessagePart(0, 0, new byte[10]))));
+        Assert.Empty(Receive(new MessagePart(StartsAt: 100, RestBytes: 0, new byte[900])));
+        Assert.IsType<DeliveryEffect.Deliver>(Assert.Single(Receive(new MessagePart(StartsAt: 0, RestBytes: 0, new byte[10]))));
     }
 
     private List<DeliveryEffect> Receive(MessagePart part) =>

@@ -37,7 +37,8 @@ public sealed class PartTests : IPartContext
         );
     }
 
-    // The readers of a crashed shard can still see an expired lease of that owner.
+    // A crashed shard keeps showing its last list, which may contain a lease of this owner that has since expired. So the call cannot
+    // complete without the shard.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -97,14 +98,20 @@ public sealed class PartTests : IPartContext
         delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
         delivery.Receive(new MembershipEffect.NodeRemoved(Peer, LeaveReason.NodeLeft), this);
         delivery.Receive(
-            new DeliveryInput.MessageReceived(Peer, new DeliveryMessage.Frame(1, 1, [new MessagePart(0, 0, new byte[3])])),
+            new DeliveryInput.MessageReceived(
+                Peer,
+                new DeliveryMessage.Frame(1, 1, [new MessagePart(StartsAt: 0, RestBytes: 0, new byte[3])])
+            ),
             this
         );
 
         Assert.Single(_effects.OfType<DeliveryEffect.Deliver>());
     }
 
-    /// <summary>An acknowledgement for a process that has stopped can reach the next process at the same address.</summary>
+    /// <summary>
+    /// A stream is the numbered sequence of messages to one peer. An acknowledgement for a process that has stopped can reach the next
+    /// process at the same address, and must not match its stream.
+    /// </summary>
     [Fact]
     public void Two_processes_at_one_address_use_different_stream_numbers()
     {
@@ -178,7 +185,10 @@ public sealed class PartTests : IPartContext
         }
     }
 
-    /// <summary>Otherwise the replica would stay in this node's digests, which would never match those of its peers again.</summary>
+    /// <summary>
+    /// A replica is the data of one shard of one node. If gossip missed its removal, this node's state hash would still include it, and
+    /// would never match the hashes of its peers again.
+    /// </summary>
     [Fact]
     public void Replica_removal_reaches_the_gossip_even_if_the_shard_crashes_in_the_same_batch()
     {

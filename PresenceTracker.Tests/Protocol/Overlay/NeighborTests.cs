@@ -42,7 +42,7 @@ public sealed class NeighborTests
     [Fact]
     public void Full_active_view_accepts_only_a_high_priority_request_and_drops_a_neighbor_for_it()
     {
-        var neighbors = _node.Fill();
+        var neighbors = _node.ConnectNeighbors();
 
         Assert.Equal([Sent(Ann, Rejected(1))], _node.Receive(Ann, new OverlayMessage.NeighborRequest(1, NeighborPriority.Low)));
         Assert.Equal(neighbors, _node.Core.ActiveView);
@@ -59,7 +59,7 @@ public sealed class NeighborTests
     [Fact]
     public void Rejected_requesters_join_the_passive_view_and_trigger_at_most_one_link_check_per_second()
     {
-        var neighbors = _node.Fill();
+        var neighbors = _node.ConnectNeighbors();
         var request = new OverlayMessage.NeighborRequest(1, NeighborPriority.Low);
         _node.Now += TimeSpan.FromSeconds(1);
 
@@ -85,7 +85,7 @@ public sealed class NeighborTests
     [Fact]
     public void One_request_is_sent_in_parallel_for_each_free_slot()
     {
-        _node.Fill(3);
+        _node.ConnectNeighbors(3);
 
         var asked = _node.ReceiveShuffle(Node("n0"), Ann, Bob, Node("cid")).ConvertAll(effect => OnlyMessage([effect]));
 
@@ -133,7 +133,7 @@ public sealed class NeighborTests
     public void Accepted_request_is_disconnected_if_the_free_slot_was_filled_meanwhile()
     {
         var request = RequestLinkToAnn();
-        _node.Fill(4);
+        _node.ConnectNeighbors(4);
 
         Assert.Equal([Sent(Ann, Disconnect)], _node.Receive(Ann, Granted(request.Token)));
         Assert.DoesNotContain(Ann, _node.Core.ActiveView);
@@ -155,7 +155,7 @@ public sealed class NeighborTests
     [Fact]
     public void Losing_most_neighbors_sends_KeepLink_to_the_whole_passive_view_once()
     {
-        var neighbors = _node.Fill();
+        var neighbors = _node.ConnectNeighbors();
         _node.ReceiveShuffle(neighbors[0], Ann, Bob, Node("cid"), Node("dan"));
         Lose(0);
         Lose(1);
@@ -178,7 +178,7 @@ public sealed class NeighborTests
     [Fact]
     public void KeepLink_from_an_unknown_node_triggers_a_check_of_all_links()
     {
-        var neighbors = _node.Fill();
+        var neighbors = _node.ConnectNeighbors();
         _node.Now += TimeSpan.FromSeconds(1);
 
         Assert.Equal([Sent(Ann, Disconnect), .. neighbors.Select(neighbor => Sent(neighbor, KeepLink))], _node.Receive(Ann, KeepLink));
@@ -187,7 +187,7 @@ public sealed class NeighborTests
     [Fact]
     public void Failed_neighbor_is_replaced_from_the_passive_view_and_a_disconnected_one_moves_into_it()
     {
-        var neighbors = _node.Fill();
+        var neighbors = _node.ConnectNeighbors();
         Assert.Empty(_node.ReceiveShuffle(neighbors[0], Ann));
 
         var effects = _node.Feed(new OverlayInput.PeerLost(neighbors[0]));
@@ -202,7 +202,7 @@ public sealed class NeighborTests
     [Fact]
     public void Node_that_leaves_the_overlay_disconnects_rejects_all_requests_and_can_restart()
     {
-        var neighbors = _node.Fill(2);
+        var neighbors = _node.ConnectNeighbors(2);
         Assert.Equal(
             neighbors.SelectMany(neighbor => new[] { Sent(neighbor, Disconnect), new OverlayEffect.NeighborDown(neighbor) }),
             _node.Feed(new OverlayInput.Left())

@@ -2,7 +2,11 @@ using PresenceTracker.Simulator.Measurements;
 
 namespace PresenceTracker.Tests.Protocol.Overlay;
 
-/// <summary>Checks the invariants of a simulated overlay, both during faults and after it has stabilized.</summary>
+/// <summary>
+/// Checks the invariants of a simulated overlay, both during faults and after it has stabilized. The overlay (HyParView) links each node to
+/// a few others. A node's active view holds its neighbors, and its passive view holds possible replacements, which nodes exchange in
+/// periodic shuffles.
+/// </summary>
 internal sealed class OverlayChecker(OverlayMesh mesh, OverlayOptions options)
 {
     private readonly SortedDictionary<NodeId, SortedSet<NodeId>> _reportedNeighbors = [];

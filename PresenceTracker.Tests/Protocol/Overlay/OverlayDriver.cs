@@ -1,6 +1,10 @@
 namespace PresenceTracker.Tests.Protocol.Overlay;
 
-/// <summary>Runs one <see cref="OverlayCore"/> without a network. Each call returns the core's effects, except timers.</summary>
+/// <summary>
+/// Runs one <see cref="OverlayCore"/> without a network. Each call returns the core's effects, except timers. A node's active view holds
+/// its neighbors, and its passive view holds possible replacements, which nodes exchange in periodic shuffles. A contact is the node
+/// through which another joins.
+/// </summary>
 internal sealed class OverlayDriver
 {
     public static readonly NodeId Self = Node("self");
@@ -65,7 +69,7 @@ internal sealed class OverlayDriver
     }
 
     /// <summary>Connects the neighbors n0, n1 and so on. By default, this fills the active view.</summary>
-    public NodeId[] Fill(int count = 5)
+    public NodeId[] ConnectNeighbors(int count = 5)
     {
         NodeId[] peers = [.. Enumerable.Range(0, count).Select(number => Node($"n{number}"))];
         Array.ForEach(peers, Connect);
@@ -76,7 +80,7 @@ internal sealed class OverlayDriver
     /// <returns>The remaining effects: neighbor requests to the new nodes, if there are free slots.</returns>
     public List<OverlayEffect> ReceiveShuffle(NodeId neighbor, params NodeId[] nodes)
     {
-        var effects = Receive(neighbor, new OverlayMessage.Shuffle(neighbor, 1, 0, [.. nodes]));
+        var effects = Receive(neighbor, new OverlayMessage.Shuffle(neighbor, Token: 1, HopsLeft: 0, [.. nodes]));
         var (to, answer) = OnlyMessage(effects[..1]);
         Assert.Equal(neighbor, to);
         Assert.IsType<OverlayMessage.ShuffleReply>(answer);

@@ -5,9 +5,10 @@ using PresenceTracker.Tests.Simulator;
 namespace PresenceTracker.Tests.Protocol.Overlay;
 
 /// <summary>
-/// Injects random faults into overlays of up to 40 nodes, and then lets them recover. Views must stay bounded throughout. In the end,
-/// links must be symmetric and the overlay connected. In rare runs, a group of nodes has full views and knows no other node. HyParView
-/// cannot detect such an island, so the test gives it a contact. OVERLAY_RUNS sets the number of runs, and OVERLAY_SEED the first seed.
+/// Injects random faults into overlays (HyParView) of up to 40 nodes, and then lets them recover. Each node's lists of neighbors and of
+/// replacements (its views) must stay bounded throughout. In the end, links must be symmetric and the overlay connected. In rare runs, a
+/// group of nodes has full views and knows no other node. HyParView cannot detect such an island, so the test gives it a node to join
+/// through, a contact. OVERLAY_RUNS sets the number of runs, and OVERLAY_SEED the first seed.
 /// </summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class RandomOverlayTests(ITestOutputHelper output)
@@ -99,7 +100,7 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
                 break;
             case 5 when living.Count > 2:
                 node.Handle(new OverlayInput.Left());
-                mesh.Events.After(prng.Between(TimeSpan.Zero, TimeSpan.FromSeconds(20)), () => EndOrReturn(mesh, node));
+                mesh.Events.After(prng.Between(TimeSpan.Zero, TimeSpan.FromSeconds(20)), () => KillOrRejoin(mesh, node));
                 break;
             case 6 when node.Overlay.ActiveView.Count > 0:
                 // The connection breaks, and only this end notices.
@@ -116,7 +117,7 @@ public sealed class RandomOverlayTests(ITestOutputHelper output)
         }
     }
 
-    private static void EndOrReturn(OverlayMesh mesh, OverlayMeshNode node)
+    private static void KillOrRejoin(OverlayMesh mesh, OverlayMeshNode node)
     {
         if (mesh.Living.Count() > 2)
         {

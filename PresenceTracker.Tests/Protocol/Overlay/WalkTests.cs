@@ -17,13 +17,13 @@ public sealed class WalkTests
     [Fact]
     public void Join_is_accepted_and_starts_one_walk_at_each_other_neighbor()
     {
-        var neighbors = _node.Fill(3);
+        var neighbors = _node.ConnectNeighbors(3);
 
         Assert.Equal(
             [
                 Sent(Ann, Granted(9)),
                 new OverlayEffect.NeighborUp(Ann),
-                .. neighbors.Select(neighbor => Sent(neighbor, new OverlayMessage.ForwardJoin(Ann, 6))),
+                .. neighbors.Select(neighbor => Sent(neighbor, new OverlayMessage.ForwardJoin(Ann, HopsLeft: 6))),
             ],
             _node.Receive(Ann, new OverlayMessage.Join(9))
         );
@@ -33,22 +33,22 @@ public sealed class WalkTests
     [Fact]
     public void Walk_is_forwarded_to_another_neighbor_and_adds_the_joiner_to_the_passive_view_at_three_hops_left()
     {
-        var neighbors = _node.Fill();
+        var neighbors = _node.ConnectNeighbors();
 
-        var first = OnlyMessage(_node.Receive(neighbors[0], new OverlayMessage.ForwardJoin(Ann, 4)));
+        var first = OnlyMessage(_node.Receive(neighbors[0], new OverlayMessage.ForwardJoin(Ann, HopsLeft: 4)));
         Assert.Empty(_node.Core.PassiveView);
         Assert.Contains(first.To, neighbors[1..]);
-        Assert.Equal(new OverlayMessage.ForwardJoin(Ann, 3), first.Message);
+        Assert.Equal(new OverlayMessage.ForwardJoin(Ann, HopsLeft: 3), first.Message);
 
-        Assert.Equal(new OverlayMessage.ForwardJoin(Ann, 2), OnlyMessage(_node.Receive(neighbors[0], first.Message)).Message);
+        Assert.Equal(new OverlayMessage.ForwardJoin(Ann, HopsLeft: 2), OnlyMessage(_node.Receive(neighbors[0], first.Message)).Message);
         Assert.Equal([Ann], _node.Core.PassiveView);
     }
 
     [Fact]
     public void Last_node_of_a_walk_requests_a_link_and_drops_a_neighbor_only_after_it_is_accepted()
     {
-        var neighbors = _node.Fill();
-        var request = RequestTo(Ann, _node.Receive(neighbors[0], new OverlayMessage.ForwardJoin(Ann, 0)));
+        var neighbors = _node.ConnectNeighbors();
+        var request = RequestTo(Ann, _node.Receive(neighbors[0], new OverlayMessage.ForwardJoin(Ann, HopsLeft: 0)));
         Assert.Equal(neighbors, _node.Core.ActiveView);
 
         var effects = _node.Receive(Ann, Granted(request.Token));
@@ -66,7 +66,7 @@ public sealed class WalkTests
     {
         _node.Connect(Bob);
 
-        RequestTo(Ann, _node.Receive(Bob, new OverlayMessage.ForwardJoin(Ann, 6)));
+        RequestTo(Ann, _node.Receive(Bob, new OverlayMessage.ForwardJoin(Ann, HopsLeft: 6)));
     }
 
     [Fact]
@@ -74,9 +74,9 @@ public sealed class WalkTests
     {
         _node.Connect(Bob);
 
-        Assert.Empty(_node.Receive(Bob, new OverlayMessage.ForwardJoin(Self, 0)));
-        Assert.Empty(_node.Receive(Bob, new OverlayMessage.Shuffle(Self, 1, 0, [Ann])));
-        Assert.Empty(_node.Receive(Bob, new OverlayMessage.Shuffle(Node("self", counter: 0), 1, 0, [Ann])));
+        Assert.Empty(_node.Receive(Bob, new OverlayMessage.ForwardJoin(Self, HopsLeft: 0)));
+        Assert.Empty(_node.Receive(Bob, new OverlayMessage.Shuffle(Self, Token: 1, HopsLeft: 0, [Ann])));
+        Assert.Empty(_node.Receive(Bob, new OverlayMessage.Shuffle(Node("self", counter: 0), Token: 1, HopsLeft: 0, [Ann])));
 
         Assert.Empty(_node.Core.PassiveView);
     }
@@ -84,7 +84,7 @@ public sealed class WalkTests
     [Fact]
     public void Shuffle_sends_active_and_passive_nodes_and_its_reply_fills_the_passive_view()
     {
-        var neighbors = _node.Fill();
+        var neighbors = _node.ConnectNeighbors();
         NodeId[] passive = [.. Enumerable.Range(0, 7).Select(number => Node($"passive{number}"))];
         _node.ReceiveShuffle(neighbors[0], passive);
 
@@ -112,11 +112,11 @@ public sealed class WalkTests
     public void Full_passive_view_first_evicts_the_nodes_that_it_sent_in_the_shuffle()
     {
         var node = new OverlayDriver(new OverlayOptions { PassiveMax = 4 });
-        var neighbors = node.Fill();
+        var neighbors = node.ConnectNeighbors();
         NodeId[] passive = [.. Enumerable.Range(0, 4).Select(number => Node($"passive{number}"))];
         node.ReceiveShuffle(neighbors[0], passive);
 
-        var (to, message) = OnlyMessage(node.Receive(neighbors[0], new OverlayMessage.Shuffle(Ann, 5, 0, [Bob])));
+        var (to, message) = OnlyMessage(node.Receive(neighbors[0], new OverlayMessage.Shuffle(Ann, Token: 5, HopsLeft: 0, [Bob])));
 
         var answer = Assert.IsType<OverlayMessage.ShuffleReply>(message);
         Assert.Equal((Ann, 5UL, 2), (to, answer.Token, answer.Nodes.Length));
@@ -154,7 +154,7 @@ public sealed class WalkTests
 
         Assert.Equal([Violation(OverlayViolation.Superseded, Ann)], _node.Receive(Ann, new OverlayMessage.Disconnect()));
         Assert.Empty(_node.ReceiveShuffle(restarted, Ann));
-        Assert.Empty(_node.Receive(restarted, new OverlayMessage.ForwardJoin(Ann, 0)));
+        Assert.Empty(_node.Receive(restarted, new OverlayMessage.ForwardJoin(Ann, HopsLeft: 0)));
         Assert.Equal([restarted], _node.Core.ActiveView);
         Assert.Empty(_node.Core.PassiveView);
     }
@@ -166,11 +166,11 @@ public sealed class WalkTests
         var many = Enumerable.Range(0, 9).Select(number => Node($"m{number}"));
         OverlayMessage[] malformed =
         [
-            new OverlayMessage.ForwardJoin(Ann, 7),
-            new OverlayMessage.ForwardJoin(Ann, -1),
-            new OverlayMessage.Shuffle(Ann, 1, 7, []),
-            new OverlayMessage.Shuffle(Ann, 1, -1, []),
-            new OverlayMessage.Shuffle(Ann, 1, 0, [.. many]),
+            new OverlayMessage.ForwardJoin(Ann, HopsLeft: 7),
+            new OverlayMessage.ForwardJoin(Ann, HopsLeft: -1),
+            new OverlayMessage.Shuffle(Ann, Token: 1, HopsLeft: 7, []),
+            new OverlayMessage.Shuffle(Ann, Token: 1, HopsLeft: -1, []),
+            new OverlayMessage.Shuffle(Ann, Token: 1, HopsLeft: 0, [.. many]),
             new OverlayMessage.ShuffleReply(1, [.. many]),
             new OverlayMessage.NeighborRequest(1, (NeighborPriority)7),
         ];

@@ -61,7 +61,7 @@ public sealed class MetaTests
         );
         var plain = ObjectOf(Gen.Int[0, 2000].Select(number => $"n{number}"), Gen.OneOf("1", "{\"n1\":2}"), 40);
         Gen.OneOf(ObjectOf(name, value, 4), plain, value)
-            .ForAll(json => Assert.Equal(IsObjectWithDifferentMembers(json), Meta.TryParse(json, out _) is not null));
+            .ForAll(json => Assert.Equal(IsObjectWithUniqueUnreservedNames(json), Meta.TryParse(json, out _) is not null));
     }
 
     private static Gen<string> ObjectOf(Gen<string> name, Gen<string> value, int membersMax) =>
@@ -69,7 +69,7 @@ public sealed class MetaTests
             .Array[0, membersMax]
             .Select(members => "{" + string.Join(',', members.Select(member => $"\"{member.Item1}\":{member.Item2}")) + "}");
 
-    private static bool IsObjectWithDifferentMembers(string json)
+    private static bool IsObjectWithUniqueUnreservedNames(string json)
     {
         try
         {

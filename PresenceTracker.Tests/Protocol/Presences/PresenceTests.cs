@@ -2,7 +2,7 @@ namespace PresenceTracker.Tests.Protocol.Presences;
 
 /// <summary>
 /// Tests the presence types. A ref identifies one version of a presence, and a term is a number that rises when another node takes over a
-/// lease.
+/// lease. A dot is the sequence number of the write that created a version.
 /// </summary>
 public sealed class PresenceTests
 {
@@ -57,7 +57,7 @@ public sealed class PresenceTests
     [Fact]
     public void ToString_includes_the_reason_only_for_a_leave()
     {
-        var presence = At(new PresenceId("room:1", "zoë", "connection:c1"), 1);
+        var presence = NewPresence(new PresenceId("room:1", "zoë", "connection:c1"), dot: 1);
 
         Assert.EndsWith(", Reason = NodeLeft }", $"{PresenceEvent.Left(presence, LeaveReason.NodeLeft)}", StringComparison.Ordinal);
         Assert.All([PresenceEvent.Joined(presence), PresenceEvent.Updated(presence, presence)], change =>
@@ -71,17 +71,17 @@ public sealed class PresenceTests
         string[] names = ["a", "ab", "b", "ö", "öb", new string('ü', 300)];
         var presences = new LookupSet<Presence>(PresenceIdentity.Comparer);
         var ids = (from topic in names from key in names from owner in names select new PresenceId(topic, key, owner)).ToList();
-        Assert.All(ids, id => Assert.True(presences.Add(At(id, 1))));
+        Assert.All(ids, id => Assert.True(presences.Add(NewPresence(id, dot: 1))));
 
         Assert.All(ids, id =>
         {
-            Assert.False(presences.Add(At(id, 2)));
+            Assert.False(presences.Add(NewPresence(id, dot: 2)));
             Assert.True(presences.TryGet(id, out var found) && found.Id == id && found.Dot == 1);
-            Assert.True(presences.TryGet(At(id, 2), out var same) && ReferenceEquals(same, found));
-            Assert.True(presences.Remove(At(id, 2)));
+            Assert.True(presences.TryGet(NewPresence(id, dot: 2), out var same) && ReferenceEquals(same, found));
+            Assert.True(presences.Remove(NewPresence(id, dot: 2)));
             Assert.False(presences.TryGet(id, out _));
         });
     }
 
-    private static Presence At(PresenceId id, ulong dot) => new(Replica, dot, id, "r", Meta.Empty, TimeSpan.Zero);
+    private static Presence NewPresence(PresenceId id, ulong dot) => new(Replica, dot, id, "r", Meta.Empty, TimeSpan.Zero);
 }

@@ -121,7 +121,9 @@ public sealed class AdaptiveWindowTests
         for (var writer = 0; writer < 4; writer++)
         {
             var push = PushOfNewPeer(core, writer, changes: 60);
-            var removals = Enumerable.Range(1, 30).Select(dot => new Removal(30 + (ulong)dot, (ulong)dot, RemovalCause.Untracked));
+            var removals = Enumerable
+                .Range(1, 30)
+                .Select(sequence => new Removal(30 + (ulong)sequence, (ulong)sequence, RemovalCause.Untracked));
             core.Feed(push with { Changes = push.Changes with { Entries = [], Removals = [.. removals] } });
         }
 
@@ -141,7 +143,7 @@ public sealed class AdaptiveWindowTests
     {
         var node = new NodeId($"peer{number}:1", new Incarnation(1, 100 + (ulong)number));
         core.Feed(new MembershipEffect.NodeUp(new NodeRecord(node, 0, [])));
-        return PeerChanges(0, (ulong)changes, new ReplicaId(node, 0, 0));
+        return PeerChanges(from: 0, (ulong)changes, new ReplicaId(node, 0, 0));
     }
 
     private static void PeersWrite(CoreDriver core, int writers, int changesEach, bool isPulled = false)

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Replication;
 
-/// <summary>Runs one <see cref="ReplicationCore"/> on virtual time, and builds the messages of a fake peer.</summary>
+/// <summary>
+/// Runs one <see cref="ReplicationCore"/> on virtual time, and builds the messages of a fake peer. The core replicates one shard. A replica
+/// is the data that one shard of one node writes, and the epoch counts the restarts of the shard.
+/// </summary>
 internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect>
 {
     public const string Room = "room:1";
@@ -53,9 +56,9 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
     {
         replica ??= PeerReplica;
         var entries = new List<Presence>();
-        for (var dot = from + 1; dot <= to; dot++)
+        for (var sequence = from + 1; sequence <= to; sequence++)
         {
-            entries.Add(new Presence(replica, dot, Id($"peer's {dot}"), $"r{dot}", Meta.Empty, TimeSpan.Zero));
+            entries.Add(new Presence(replica, sequence, Id($"peer's {sequence}"), $"r{sequence}", Meta.Empty, TimeSpan.Zero));
         }
 
         return new GossipEffect.DeliverChanges(

@@ -3,14 +3,15 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Protocol.Replication;
 
+/// <summary>Tests the collection that sorts presences by dot: the sequence number of the operation that last wrote them.</summary>
 [Trait(Suite.Name, Suite.Both)]
 public sealed class EntriesByDotTests
 {
     private static readonly ReplicaId Replica = new(new NodeId("a:1", new Incarnation(1, 1)), 0, 0);
 
     /// <summary>
-    /// Random runs of dots (sequence numbers) to add or remove. Each run ascends, like the writes of a replica. Different runs overlap in
-    /// any order, like the chunks of a catch-up.
+    /// Random runs of dots to add or remove. Each run ascends, like the writes of one node. Different runs overlap in any order, like the
+    /// parts of a snapshot that a node receives while it catches up.
     /// </summary>
     private static readonly Gen<(ulong Start, int Step, int Count, bool IsAdd)[]> Runs = Gen.Select(
         Gen.ULong[1, 2_000],

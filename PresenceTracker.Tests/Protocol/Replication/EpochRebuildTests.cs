@@ -3,7 +3,8 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Protocol.Replication;
 
 /// <summary>
-/// Tests the writes that are queued while a shard rebuilds its state after a crash. A shard starts a new epoch each time it restarts.
+/// Tests the writes that are queued while a shard rebuilds its state after a crash. A shard starts a new epoch each time it restarts. Each
+/// write has a token, which the driver numbers from 1.
 /// </summary>
 public sealed class EpochRebuildTests
 {
@@ -15,19 +16,19 @@ public sealed class EpochRebuildTests
         var core = new CoreDriver(epoch: 1, options: Options);
         core.Write(Track("alice"));
         core.Write(Track("bob"), Track("carol"));
-        core.Feed(Disconnect(10, "alice"));
+        core.Feed(Disconnect(token: 10, "alice"));
         core.Write(Track("dave"));
 
-        var first = Complete(core);
-        Assert.Equal([1UL, 2UL], Tokens(first));
+        var first = CompleteRebuild(core);
+        Assert.Equal([1UL, 2UL], CompletedWrites(first));
         Assert.Empty(core.Track("erin").OfType<ReplicationEffect.Written>());
 
         // Each batch schedules the next one with a zero delay.
         var rest = core.Advance(TimeSpan.Zero);
-        Assert.Equal([10UL, 3UL, 4UL], Tokens(rest));
+        Assert.Equal([10UL, 3UL, 4UL], CompletedWrites(rest));
         Assert.Equal(["alice"], Diffs(rest).SelectMany(diff => diff.KeysLeft));
         Assert.Single(rest.OfType<ReplicationEffect.ScheduleTimer>(), schedule => schedule.Timer is ReplicationTimer.QueuedWritesDue);
-        Assert.Equal([5UL], Tokens(core.Track("frank")));
+        Assert.Equal([5UL], CompletedWrites(core.Track("frank")));
     }
 
     [Fact]
@@ -39,11 +40,11 @@ public sealed class EpochRebuildTests
         Assert.Equal([new ReplicationEffect.WriteRejected(2)], core.Write(Track("dave"), Track("erin")));
         Assert.Empty(core.Write(Track("dave")));
         Assert.Equal([new ReplicationEffect.WriteRejected(4)], core.Write(Track("erin")));
-        Assert.Empty(core.Feed(Disconnect(10, "alice")));
+        Assert.Empty(core.Feed(Disconnect(token: 10, "alice")));
 
-        Assert.Equal([1UL], Tokens(Complete(core)));
+        Assert.Equal([1UL], CompletedWrites(CompleteRebuild(core)));
         Assert.Empty(core.Write(Track("erin")));
-        Assert.Equal([3UL, 10UL, 5UL], Tokens(core.Advance(TimeSpan.Zero)));
+        Assert.Equal([3UL, 10UL, 5UL], CompletedWrites(core.Advance(TimeSpan.Zero)));
     }
 
     [Fact]
@@ -54,10 +55,10 @@ public sealed class EpochRebuildTests
 
         var core = new CoreDriver(epoch: 2, options: Options);
         core.Track("alice");
-        Assert.Empty(Tokens(core.Feed(new ReplicationInput.TimerFired(timer))));
+        Assert.Empty(CompletedWrites(core.Feed(new ReplicationInput.TimerFired(timer))));
         var own = RebuildTimer(core.Feed(new ReplicationInput.Replayed(Epoch: 2, [], IsLast: true)));
-        Assert.Empty(Tokens(core.Feed(new ReplicationInput.TimerFired(timer))));
-        Assert.Equal([1UL], Tokens(core.Feed(new ReplicationInput.TimerFired(own))));
+        Assert.Empty(CompletedWrites(core.Feed(new ReplicationInput.TimerFired(timer))));
+        Assert.Equal([1UL], CompletedWrites(core.Feed(new ReplicationInput.TimerFired(own))));
     }
 
     private static ReplicationTimer RebuildTimer(IEnumerable<ReplicationEffect> effects) =>
@@ -69,12 +70,12 @@ public sealed class EpochRebuildTests
     private static ReplicationInput Disconnect(ulong token, string key) =>
         new ReplicationInput.Writes([new ReplicationInput.Write(token, [new WriteOperation.Disconnect(Id(key))], MayBeRejected: false)]);
 
-    private static List<ReplicationEffect> Complete(CoreDriver core)
+    private static List<ReplicationEffect> CompleteRebuild(CoreDriver core)
     {
         core.Feed(new ReplicationInput.LiveNodesSent());
         return core.Feed(new ReplicationInput.Replayed(Epoch: 1, [], IsLast: true));
     }
 
-    private static IEnumerable<ulong> Tokens(IEnumerable<ReplicationEffect> effects) =>
+    private static IEnumerable<ulong> CompletedWrites(IEnumerable<ReplicationEffect> effects) =>
         effects.OfType<ReplicationEffect.Written>().Select(written => written.Token);
 }

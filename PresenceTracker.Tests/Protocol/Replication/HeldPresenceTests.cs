@@ -6,18 +6,22 @@ namespace PresenceTracker.Tests.Protocol.Replication;
 /// Tests held presences, which stay listed for their leave grace while their node is down. Each test starts with Ann and Bob held. A node
 /// returns when it is up again, and is shown when its current presences become visible to readers.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for dot, epoch and incarnation.</remarks>
+/// <remarks>
+/// A dot is the sequence number of the operation that last wrote a presence. A delta carries a range of operations. A snapshot, which may
+/// arrive in chunks, carries only the remaining presences, and its <c>Removals</c> are <c>default</c>. An incarnation identifies one run of
+/// a process. The holder of a lease is the node that tracks it, and its term rises with each new holder.
+/// </remarks>
 public sealed class HeldPresenceTests
 {
     private static readonly TimeSpan Grace = TimeSpan.FromHours(1);
-    private static readonly Presence Ann = Held("ann", 1, "r1");
-    private static readonly Presence Bob = Held("bob", 2, "r2");
+    private static readonly Presence Ann = PeerPresence("ann", dot: 1, "r1");
+    private static readonly Presence Bob = PeerPresence("bob", dot: 2, "r2");
 
     private readonly CoreDriver _core = WithPeer();
 
     public HeldPresenceTests()
     {
-        Deliver(0, 2, [Ann, Bob], []);
+        DeliverDelta(from: 0, to: 2, [Ann, Bob], []);
         _core.Feed(new MembershipEffect.NodeDown(Other));
         Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMinutes(1))));
     }
@@ -27,7 +31,7 @@ public sealed class HeldPresenceTests
     {
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
 
-        var left = AdvanceUntilShown(Deliver(2, 3, [], [new Removal(3, Ann.Dot, RemovalCause.Untracked)]));
+        var left = AdvanceUntilShown(DeliverDelta(from: 2, to: 3, [], [new Removal(Sequence: 3, Ann.Dot, RemovalCause.Untracked)]));
 
         Assert.Equal([(Ann, LeaveReason.Untracked)], left.SelectMany(diff => diff.Leaves));
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
@@ -41,7 +45,11 @@ public sealed class HeldPresenceTests
         var left = AdvanceUntilShown(
             Diffs(
                 _core.Feed(
-                    new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, 0, 3, 3, 3, [Bob], default), Other, PushNumber: 2)
+                    new GossipEffect.DeliverChanges(
+                        new ReplicaChanges(PeerReplica, From: 0, To: 3, AsOf: 3, LatestVersion: 3, [Bob], Removals: default),
+                        Other,
+                        PushNumber: 2
+                    )
                 )
             )
         );
@@ -57,15 +65,15 @@ public sealed class HeldPresenceTests
     public void Held_presence_stays_listed_if_its_update_arrives_after_the_node_is_shown()
     {
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Chunk(0, 2, Bob);
+        DeliverChunk(from: 0, to: 2, Bob);
         _core.Advance(TimeSpan.FromSeconds(2));
 
-        var late = Held("ann", 5, "r5");
-        var updated = Chunk(2, 10, late);
+        var late = PeerPresence("ann", dot: 5, "r5");
+        var updated = DeliverChunk(from: 2, to: 10, late);
         Assert.Equal([late], updated.SelectMany(diff => diff.Updates).Select(update => update.Presence));
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
 
-        var left = Deliver(10, 11, [], [new Removal(11, late.Dot, RemovalCause.Untracked)]);
+        var left = DeliverDelta(from: 10, to: 11, [], [new Removal(Sequence: 11, late.Dot, RemovalCause.Untracked)]);
         Assert.Equal([(late, LeaveReason.Untracked)], left.SelectMany(diff => diff.Leaves));
     }
 
@@ -73,9 +81,9 @@ public sealed class HeldPresenceTests
     public void Held_presence_leaves_if_it_is_updated_and_untracked_before_its_node_is_shown()
     {
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Deliver(2, 3, [Held("ann", 3, "r3")], [new Removal(3, Ann.Dot, RemovalCause.Updated)]);
+        DeliverDelta(from: 2, to: 3, [PeerPresence("ann", dot: 3, "r3")], [new Removal(Sequence: 3, Ann.Dot, RemovalCause.Updated)]);
 
-        var left = AdvanceUntilShown(Deliver(3, 4, [], [new Removal(4, 3, RemovalCause.Untracked)]));
+        var left = AdvanceUntilShown(DeliverDelta(from: 3, to: 4, [], [new Removal(Sequence: 4, Removed: 3, RemovalCause.Untracked)]));
 
         Assert.Equal(["ann"], left.SelectMany(diff => diff.KeysLeft));
     }
@@ -88,7 +96,13 @@ public sealed class HeldPresenceTests
         _core.Feed(new MembershipEffect.NodeUp(PeerRecord));
 
         var left = Diffs(
-            _core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, 0, 3, 3, 3, [Bob], default), Other, PushNumber: 2))
+            _core.Feed(
+                new GossipEffect.DeliverChanges(
+                    new ReplicaChanges(PeerReplica, From: 0, To: 3, AsOf: 3, LatestVersion: 3, [Bob], Removals: default),
+                    Other,
+                    PushNumber: 2
+                )
+            )
         );
 
         Assert.Equal([(Ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
@@ -100,7 +114,7 @@ public sealed class HeldPresenceTests
     {
         var phone = new Presence(PeerReplica, 3, new PresenceId(Room, "ann", "connection:c2"), "r3", Meta.Empty, Grace);
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Deliver(2, 4, [phone, Held("ann", 4, "r4")], [new Removal(4, Ann.Dot, RemovalCause.Updated)]);
+        DeliverDelta(from: 2, to: 4, [phone, PeerPresence("ann", dot: 4, "r4")], [new Removal(Sequence: 4, Ann.Dot, RemovalCause.Updated)]);
 
         var shown = Diffs(_core.Advance(TimeSpan.FromSeconds(2)));
 
@@ -124,13 +138,21 @@ public sealed class HeldPresenceTests
                 ? Diffs(
                     _core.Feed(
                         new GossipEffect.DeliverChanges(
-                            new ReplicaChanges(PeerReplica, 0, 4, 4, 4, [Bob, reconnected], default),
+                            new ReplicaChanges(
+                                PeerReplica,
+                                From: 0,
+                                To: 4,
+                                AsOf: 4,
+                                LatestVersion: 4,
+                                [Bob, reconnected],
+                                Removals: default
+                            ),
                             Other,
                             PushNumber: 2
                         )
                     )
                 )
-                : Deliver(2, 4, [reconnected], [new Removal(4, Ann.Dot, RemovalCause.Replaced)])
+                : DeliverDelta(from: 2, to: 4, [reconnected], [new Removal(Sequence: 4, Ann.Dot, RemovalCause.Replaced)])
         );
 
         Assert.Equal([reconnected], diffs.SelectMany(diff => diff.Joins));
@@ -142,7 +164,7 @@ public sealed class HeldPresenceTests
     public void Untracked_presence_leaves_if_its_node_goes_down_again_before_being_shown()
     {
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Assert.Empty(Deliver(2, 3, [], [new Removal(3, Ann.Dot, RemovalCause.Untracked)]));
+        Assert.Empty(DeliverDelta(from: 2, to: 3, [], [new Removal(Sequence: 3, Ann.Dot, RemovalCause.Untracked)]));
 
         var left = Diffs(_core.Feed(new MembershipEffect.NodeDown(Other)));
 
@@ -152,7 +174,9 @@ public sealed class HeldPresenceTests
     [Fact]
     public void Held_presences_leave_if_their_node_returns_with_a_restarted_empty_shard()
     {
-        var left = Diffs(_core.Feed(new MembershipEffect.NodeReturned(new NodeRecord(Other, 0, [new ShardEpoch(0, 1, CompleteAt: 0)]))));
+        var left = Diffs(
+            _core.Feed(new MembershipEffect.NodeReturned(new NodeRecord(Other, 0, [new ShardEpoch(Shard: 0, Epoch: 1, CompleteAt: 0)])))
+        );
 
         Assert.Equal(["ann", "bob"], left.SelectMany(diff => diff.KeysLeft).Order());
     }
@@ -160,15 +184,15 @@ public sealed class HeldPresenceTests
     [Fact]
     public void Held_presence_leaves_if_a_snapshot_that_follows_a_delta_omits_it()
     {
-        var carol = Held("carol", 3, "r3");
+        var carol = PeerPresence("carol", dot: 3, "r3");
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Deliver(2, 3, [carol], []);
+        DeliverDelta(from: 2, to: 3, [carol], []);
 
         var left = AdvanceUntilShown(
             Diffs(
                 _core.Feed(
                     new GossipEffect.DeliverChanges(
-                        new ReplicaChanges(PeerReplica, 0, 10, 10, 10, [Bob, carol], default),
+                        new ReplicaChanges(PeerReplica, From: 0, To: 10, AsOf: 10, LatestVersion: 10, [Bob, carol], Removals: default),
                         Other,
                         PushNumber: 10
                     )
@@ -184,13 +208,13 @@ public sealed class HeldPresenceTests
     {
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         _core.Advance(TimeSpan.FromSeconds(2));
-        Chunk(0, 2, Bob);
+        DeliverChunk(from: 0, to: 2, Bob);
         _core.Feed(new MembershipEffect.NodeDown(Other));
         _core.Advance(TimeSpan.FromMinutes(1));
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Chunk(2, 10, Held("ann", 5, "r5"));
+        DeliverChunk(from: 2, to: 10, PeerPresence("ann", dot: 5, "r5"));
 
-        var left = AdvanceUntilShown(Deliver(10, 11, [], [new Removal(11, 5, RemovalCause.Untracked)]));
+        var left = AdvanceUntilShown(DeliverDelta(from: 10, to: 11, [], [new Removal(Sequence: 11, Removed: 5, RemovalCause.Untracked)]));
 
         Assert.Equal(["ann"], left.SelectMany(diff => diff.KeysLeft));
     }
@@ -203,12 +227,24 @@ public sealed class HeldPresenceTests
         var ann = new Presence(replica, 1, CoreDriver.Id("ann"), "r1", Meta.Empty, Grace);
         var core = WithPeer();
         core.Feed(new MembershipEffect.NodeRenamed(Other, node));
-        core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(replica, 0, 1, 1, 1, [ann], []), node.Node, PushNumber: 1));
+        core.Feed(
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(replica, From: 0, To: 1, AsOf: 1, LatestVersion: 1, [ann], []),
+                node.Node,
+                PushNumber: 1
+            )
+        );
         core.Feed(new MembershipEffect.NodeDown(node.Node));
         core.Advance(TimeSpan.FromMinutes(1));
         core.Feed(new MembershipEffect.NodeReturned(node));
 
-        core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(replica, 0, 2, 2, 2, [], default), node.Node, PushNumber: 2));
+        core.Feed(
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(replica, From: 0, To: 2, AsOf: 2, LatestVersion: 2, [], Removals: default),
+                node.Node,
+                PushNumber: 2
+            )
+        );
         var left = Diffs(core.Advance(TimeSpan.FromSeconds(2)));
 
         Assert.Equal([(ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
@@ -220,7 +256,7 @@ public sealed class HeldPresenceTests
     {
         var lease = new Presence(PeerReplica, 3, new PresenceId(Room, "ann", "lease:bot"), "r3", Meta.Empty, Grace, term: 1);
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Deliver(2, 3, [lease], []);
+        DeliverDelta(from: 2, to: 3, [lease], []);
         _core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 3)]));
         _core.Advance(TimeSpan.Zero);
         _core.Feed(new MembershipEffect.NodeDown(Other));
@@ -246,7 +282,7 @@ public sealed class HeldPresenceTests
             new WriteOperation.Track(id, "r4", Meta.Empty, Grace, true, Grace)
         );
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        Deliver(2, 3, [first], []);
+        DeliverDelta(from: 2, to: 3, [first], []);
         _core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 3)]));
         _core.Advance(TimeSpan.Zero);
         _core.Write(track);
@@ -302,7 +338,11 @@ public sealed class HeldPresenceTests
         {
             var presence = new Presence(new ReplicaId(node, 0, 0), 1, id, $"r{term}", Meta.Empty, Grace, term);
             return core.Feed(
-                new GossipEffect.DeliverChanges(new ReplicaChanges(presence.Replica, 0, 1, 1, 1, [presence], []), node, PushNumber: 1)
+                new GossipEffect.DeliverChanges(
+                    new ReplicaChanges(presence.Replica, From: 0, To: 1, AsOf: 1, LatestVersion: 1, [presence], []),
+                    node,
+                    PushNumber: 1
+                )
             );
         }
 
@@ -317,16 +357,21 @@ public sealed class HeldPresenceTests
     /// <summary>Advances time until the returned node is shown, which takes at most a second, and appends the resulting diffs.</summary>
     private List<TopicDiff> AdvanceUntilShown(List<TopicDiff> before) => [.. before, .. Diffs(_core.Advance(TimeSpan.FromSeconds(2)))];
 
-    private List<TopicDiff> Chunk(ulong from, ulong to, Presence entry) =>
+    private List<TopicDiff> DeliverChunk(ulong from, ulong to, Presence entry) =>
         Diffs(
             _core.Feed(
-                new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, from, to, 10, 10, [entry], default), Other, PushNumber: to)
+                new GossipEffect.DeliverChanges(
+                    new ReplicaChanges(PeerReplica, from, to, AsOf: 10, LatestVersion: 10, [entry], Removals: default),
+                    Other,
+                    PushNumber: to
+                )
             )
         );
 
-    private static Presence Held(string key, ulong dot, string @ref) => new(PeerReplica, dot, CoreDriver.Id(key), @ref, Meta.Empty, Grace);
+    private static Presence PeerPresence(string key, ulong dot, string @ref) =>
+        new(PeerReplica, dot, CoreDriver.Id(key), @ref, Meta.Empty, Grace);
 
-    private List<TopicDiff> Deliver(ulong from, ulong to, ImmutableArray<Presence> entries, ImmutableArray<Removal> removals) =>
+    private List<TopicDiff> DeliverDelta(ulong from, ulong to, ImmutableArray<Presence> entries, ImmutableArray<Removal> removals) =>
         Diffs(
             _core.Feed(
                 new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, from, to, to, to, entries, removals), Other, PushNumber: to)

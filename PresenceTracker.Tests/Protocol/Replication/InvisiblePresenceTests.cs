@@ -2,7 +2,10 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Replication;
 
-/// <summary>Invisible presences in one shard: their leave grace, and their repair after a rolling upgrade.</summary>
+/// <summary>
+/// Invisible presences in one shard: their leave grace, and their repair after a rolling upgrade. The holder is the node that tracks them,
+/// and a delta is a batch of its changes.
+/// </summary>
 public sealed class InvisiblePresenceTests
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);

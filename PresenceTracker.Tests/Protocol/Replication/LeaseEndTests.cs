@@ -64,10 +64,10 @@ public sealed class LeaseEndTests
             new GossipEffect.DeliverChanges(
                 new ReplicaChanges(
                     PeerReplica,
-                    0,
-                    1,
-                    1,
-                    1,
+                    From: 0,
+                    To: 1,
+                    AsOf: 1,
+                    LatestVersion: 1,
                     [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, TimeSpan.Zero, term: 1)],
                     []
                 ),
@@ -87,7 +87,8 @@ public sealed class LeaseEndTests
     }
 
     /// <summary>
-    /// A node does this when an external client ends a lease whose holder is partitioned, because all other nodes still list it.
+    /// When an external client ends a lease whose holder is partitioned, the other nodes still list the lease. This node then briefly takes
+    /// the lease over, and must still notify the holder afterwards.
     /// </summary>
     [Fact]
     public void Lease_end_is_sent_to_a_returning_holder_even_after_a_local_takeover_has_expired()
@@ -95,7 +96,15 @@ public sealed class LeaseEndTests
         var core = WithPeer();
         core.Feed(
             new GossipEffect.DeliverChanges(
-                new ReplicaChanges(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, Second, term: 1)], []),
+                new ReplicaChanges(
+                    PeerReplica,
+                    From: 0,
+                    To: 1,
+                    AsOf: 1,
+                    LatestVersion: 1,
+                    [new Presence(PeerReplica, 1, Lease, "r", Meta.Empty, Second, term: 1)],
+                    []
+                ),
                 Other,
                 PushNumber: 1
             )
@@ -120,7 +129,15 @@ public sealed class LeaseEndTests
 
         var listed = core.Feed(
             new GossipEffect.DeliverChanges(
-                new ReplicaChanges(PeerReplica, 0, 1, 1, 1, [new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)], []),
+                new ReplicaChanges(
+                    PeerReplica,
+                    From: 0,
+                    To: 1,
+                    AsOf: 1,
+                    LatestVersion: 1,
+                    [new Presence(PeerReplica, 1, Lease, "r2", Meta.Empty, Second, term: 2)],
+                    []
+                ),
                 Other,
                 PushNumber: 1
             )

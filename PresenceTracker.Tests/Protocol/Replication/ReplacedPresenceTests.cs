@@ -3,7 +3,8 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 namespace PresenceTracker.Tests.Protocol.Replication;
 
 /// <summary>
-/// A user moves between two live nodes. This node receives the leave from the first and the join from the second, in either order.
+/// A user moves between two live nodes. This node receives the leave from the first and the join from the second, in either order. When a
+/// lease moves, its new presence has a higher term.
 /// </summary>
 public sealed class ReplacedPresenceTests
 {
@@ -84,10 +85,11 @@ public sealed class ReplacedPresenceTests
         return diffs;
     }
 
-    private List<TopicDiff> Join(Presence presence) => Deliver(new ReplicaChanges(presence.Replica, 0, 1, 1, 1, [presence], []));
+    private List<TopicDiff> Join(Presence presence) =>
+        Deliver(new ReplicaChanges(presence.Replica, From: 0, To: 1, AsOf: 1, LatestVersion: 1, [presence], []));
 
     private List<TopicDiff> End(Presence presence, RemovalCause cause) =>
-        Deliver(new ReplicaChanges(presence.Replica, 1, 2, 2, 2, [], [new Removal(2, presence.Dot, cause)]));
+        Deliver(new ReplicaChanges(presence.Replica, From: 1, To: 2, AsOf: 2, LatestVersion: 2, [], [new Removal(2, presence.Dot, cause)]));
 
     private List<TopicDiff> Deliver(ReplicaChanges changes) =>
         Diffs(_core.Feed(new GossipEffect.DeliverChanges(changes, changes.Replica.Node, PushNumber: changes.To)));

@@ -71,7 +71,7 @@ public sealed class ReplicationCoreTests
 
         var up = GossipInputs(core.Feed(new MembershipEffect.NodeUp(PeerRecord)));
         var down = GossipInputs(core.Feed(new MembershipEffect.NodeDown(Other)));
-        var late = GossipInputs(core.Feed(PeerChanges(0, 1)));
+        var late = GossipInputs(core.Feed(PeerChanges(from: 0, to: 1)));
 
         Assert.Equal(PeerReplica, Assert.IsType<GossipInput.ReplicaAdded>(Assert.Single(up)).Replica);
         Assert.Equal(PeerReplica, Assert.IsType<GossipInput.ReplicaRemoved>(Assert.Single(down)).Replica);
@@ -83,7 +83,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var gossipInputs = GossipInputs(core.Feed(PeerChanges(4, 5)));
+        var gossipInputs = GossipInputs(core.Feed(PeerChanges(from: 4, to: 5)));
 
         Assert.Equal(
             [new GossipInput.GapFound(PeerReplica, Other), new GossipInput.PushHandled(Other, 5)],
@@ -96,7 +96,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
 
-        var gossipInputs = GossipInputs(core.Feed(PeerChanges(0, 1, latestVersion: 2)));
+        var gossipInputs = GossipInputs(core.Feed(PeerChanges(from: 0, to: 1, latestVersion: 2)));
 
         Assert.Equal([new GossipInput.PushHandled(Other, 1)], gossipInputs.Where(input => input is not GossipInput.ContextMoved));
     }
@@ -105,7 +105,7 @@ public sealed class ReplicationCoreTests
     public void Returned_node_is_shown_after_its_first_digest_or_one_second_after_its_latest_return()
     {
         var core = WithPeer();
-        core.Feed(PeerChanges(0, 1));
+        core.Feed(PeerChanges(from: 0, to: 1));
         FailAndReturn(core);
         Assert.Equal(
             ["peer's 1"],
@@ -129,12 +129,12 @@ public sealed class ReplicationCoreTests
         var core = WithPeer();
 
         var gossipInputs = GossipInputs(core.Feed(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, []))));
-        var shown = core.Feed(PeerChanges(0, 1, new ReplicaId(Renamed, 0, 0)));
+        var shown = core.Feed(PeerChanges(from: 0, to: 1, new ReplicaId(Renamed, Shard: 0, Epoch: 0)));
 
         Assert.Equal(
             [
                 new GossipInput.ReplicaRemoved(PeerReplica),
-                new GossipInput.ReplicaAdded(new ReplicaId(Renamed, 0, 0), new PullPosition(0, 0, 0)),
+                new GossipInput.ReplicaAdded(new ReplicaId(Renamed, Shard: 0, Epoch: 0), new PullPosition(0, 0, 0)),
             ],
             gossipInputs
         );
@@ -145,12 +145,12 @@ public sealed class ReplicationCoreTests
     public void Node_that_raised_its_incarnation_keeps_its_old_presences_until_its_next_epoch_is_complete()
     {
         var core = WithPeer();
-        core.Feed(PeerChanges(0, 1));
+        core.Feed(PeerChanges(from: 0, to: 1));
 
         var atRename = core.Feed(new MembershipEffect.NodeRenamed(Other, new NodeRecord(Renamed, 0, [])));
-        var atEpoch = core.Feed(new MembershipEffect.EpochRaised(Renamed, new ShardEpoch(0, 1, CompleteAt: 2)));
-        var half = core.Feed(PeerChanges(0, 1, new ReplicaId(Renamed, 0, 1)));
-        var whole = core.Feed(PeerChanges(1, 2, new ReplicaId(Renamed, 0, 1)));
+        var atEpoch = core.Feed(new MembershipEffect.EpochRaised(Renamed, new ShardEpoch(Shard: 0, Epoch: 1, CompleteAt: 2)));
+        var half = core.Feed(PeerChanges(from: 0, to: 1, new ReplicaId(Renamed, Shard: 0, Epoch: 1)));
+        var whole = core.Feed(PeerChanges(from: 1, to: 2, new ReplicaId(Renamed, Shard: 0, Epoch: 1)));
 
         Assert.Empty(Diffs([.. atRename, .. atEpoch, .. half]));
         Assert.Equal("peer's 2", Assert.Single(Assert.Single(Diffs(whole)).Joins).Key);
@@ -165,7 +165,7 @@ public sealed class ReplicationCoreTests
             .Select(i => $"topic {i}")
             .First(topic => StableHash.ShardOf(topic, shardCount) != PeerReplica.Shard);
         var core = WithPeer(options: new ReplicationOptions { Set = new PresenceSetOptions { ShardCount = shardCount } });
-        var push = PeerChanges(0, 2);
+        var push = PeerChanges(from: 0, to: 2);
         var last = push.Changes.Entries[1];
         var misplaced = new Presence(
             last.Replica,
@@ -193,7 +193,7 @@ public sealed class ReplicationCoreTests
     public void Presences_of_a_removed_node_leave_in_slices_of_1000()
     {
         var core = WithPeer();
-        core.Feed(PeerChanges(0, 2_500));
+        core.Feed(PeerChanges(from: 0, to: 2_500));
 
         core.Feed(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
         var published = core.Advance(TimeSpan.Zero).OfType<ReplicationEffect.Publish>().ToList();
@@ -206,7 +206,13 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
         var ann = new Presence(PeerReplica, 1, CoreDriver.Id("ann"), "r1", Meta.Empty, leaveGrace: TimeSpan.FromSeconds(3));
-        core.Feed(new GossipEffect.DeliverChanges(new ReplicaChanges(PeerReplica, 0, 1, 1, 1, [ann], []), Other, PushNumber: 1));
+        core.Feed(
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(PeerReplica, From: 0, To: 1, AsOf: 1, LatestVersion: 1, [ann], []),
+                Other,
+                PushNumber: 1
+            )
+        );
         core.Feed(new MembershipEffect.NodeDown(Other));
         core.Advance(TimeSpan.FromSeconds(1));
 
@@ -219,13 +225,13 @@ public sealed class ReplicationCoreTests
     public void Presence_that_arrives_while_its_node_is_being_hidden_joins_only_after_the_node_returns()
     {
         var core = WithPeer();
-        core.Feed(PeerChanges(1, 2));
+        core.Feed(PeerChanges(from: 1, to: 2));
         core.Feed(new MembershipEffect.NodeDown(Other));
 
-        var late = core.Feed(PeerChanges(0, 2, latestVersion: 3));
+        var late = core.Feed(PeerChanges(from: 0, to: 2, latestVersion: 3));
         var hidden = core.Advance(TimeSpan.Zero);
         core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        core.Feed(PeerChanges(0, 2, latestVersion: 3));
+        core.Feed(PeerChanges(from: 0, to: 2, latestVersion: 3));
         var shown = core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 2)]));
 
         Assert.Empty(Joined(late));
@@ -274,10 +280,13 @@ public sealed class ReplicationCoreTests
         core.Feed(new MembershipEffect.NodeUp(PeerRecord));
         core.Feed(new ReplicationInput.LiveNodesSent());
         var replayed = core.Feed(Replayed());
-        Assert.Equal(new ShardEpoch(0, 1, 1), Assert.Single(replayed.OfType<ReplicationEffect.AnnounceEpoch>()).Epoch);
+        Assert.Equal(
+            new ShardEpoch(Shard: 0, Epoch: 1, CompleteAt: 1),
+            Assert.Single(replayed.OfType<ReplicationEffect.AnnounceEpoch>()).Epoch
+        );
         Assert.Empty(replayed.OfType<ReplicationEffect.Publish>());
 
-        var complete = core.Feed(PeerChanges(0, 1));
+        var complete = core.Feed(PeerChanges(from: 0, to: 1));
 
         Assert.Equal(["carol"], Joined(complete));
         Assert.Empty(Diffs(complete).SelectMany(diff => diff.Leaves));
@@ -302,7 +311,7 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer(epoch: 2, BeforeTheCrash());
         core.Feed(new ReplicationInput.LiveNodesSent());
-        core.Feed(PeerChanges(0, 1));
+        core.Feed(PeerChanges(from: 0, to: 1));
 
         var early = core.Feed(Replayed(epoch: 1));
         var own = core.Feed(Replayed(epoch: 2));
@@ -318,14 +327,18 @@ public sealed class ReplicationCoreTests
     public void Restarted_shard_waits_until_the_new_epoch_of_a_peer_is_complete()
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
-        var next = new ReplicaId(Other, 0, 1);
-        core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [new ShardEpoch(0, 1, CompleteAt: 1)])));
+        var next = new ReplicaId(Other, Shard: 0, Epoch: 1);
+        core.Feed(new MembershipEffect.NodeUp(new NodeRecord(Other, 0, [new ShardEpoch(Shard: 0, Epoch: 1, CompleteAt: 1)])));
         core.Feed(new ReplicationInput.LiveNodesSent());
         Assert.Empty(core.Feed(Replayed()).OfType<ReplicationEffect.Publish>());
 
         var presence = new Presence(next, 1, Id("peer's 1"), "r1", Meta.Empty, TimeSpan.Zero);
         var complete = core.Feed(
-            new GossipEffect.DeliverChanges(new ReplicaChanges(next, 0, 1, 1, 1, [presence], []), Other, PushNumber: 1)
+            new GossipEffect.DeliverChanges(
+                new ReplicaChanges(next, From: 0, To: 1, AsOf: 1, LatestVersion: 1, [presence], []),
+                Other,
+                PushNumber: 1
+            )
         );
 
         var published = Assert.Single(complete.OfType<ReplicationEffect.Publish>());
@@ -339,13 +352,13 @@ public sealed class ReplicationCoreTests
         core.Feed(new ReplicationInput.LiveNodesSent());
 
         var replayed = core.Feed(Replayed());
-        var complete = core.Feed(PeerChanges(0, 1));
+        var complete = core.Feed(PeerChanges(from: 0, to: 1));
 
         Assert.DoesNotContain(core.StartEffects.Concat(replayed), IsContext);
         Assert.Equal(
             [
-                new ReplicationEffect.ForgetProgress(new ReplicaId(Self, 0, 0)),
-                new ReplicationEffect.PublishProgress(new ReplicaId(Self, 0, 1), 1),
+                new ReplicationEffect.ForgetProgress(new ReplicaId(Self, Shard: 0, Epoch: 0)),
+                new ReplicationEffect.PublishProgress(new ReplicaId(Self, Shard: 0, Epoch: 1), 1),
                 new ReplicationEffect.PublishProgress(PeerReplica, 1),
             ],
             complete.Where(IsContext)
@@ -361,7 +374,7 @@ public sealed class ReplicationCoreTests
 
         Assert.Equal(
             [
-                new ReplicationEffect.TellGossip(new GossipInput.ReplicaRemoved(new ReplicaId(Self, 0, 0))),
+                new ReplicationEffect.TellGossip(new GossipInput.ReplicaRemoved(new ReplicaId(Self, Shard: 0, Epoch: 0))),
                 new ReplicationEffect.TellGossip(new GossipInput.ReplicaRemoved(PeerReplica)),
             ],
             effects
@@ -380,16 +393,21 @@ public sealed class ReplicationCoreTests
     {
         var core = WithPeer();
         core.Track("alice");
-        var batch = Assert.Single(core.Feed(PeerChanges(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
-        return new PublishedState(batch.Version, [batch.Diffs[0].After], [new(new ReplicaId(Self, 0, 0), 1), new(PeerReplica, 1)]);
+        var batch = Assert.Single(core.Feed(PeerChanges(from: 0, to: 1)).OfType<ReplicationEffect.Publish>()).Batch;
+        return new PublishedState(
+            batch.Version,
+            [batch.Diffs[0].After],
+            [new(new ReplicaId(Self, Shard: 0, Epoch: 0), 1), new(PeerReplica, 1)]
+        );
     }
 
+    /// <summary>Builds the replay, which gives a restarted shard its local presences (Alice) back.</summary>
     private static ReplicationInput.Replayed Replayed(int epoch = 1) =>
         new(
             epoch,
             [
                 new ReplayedPresence(
-                    new Presence(new ReplicaId(Self, 0, 0), 1, Id("alice"), "ref of alice", Meta.Empty, TimeSpan.Zero),
+                    new Presence(new ReplicaId(Self, Shard: 0, Epoch: 0), 1, Id("alice"), "ref of alice", Meta.Empty, TimeSpan.Zero),
                     default,
                     IsDisconnected: false
                 ),

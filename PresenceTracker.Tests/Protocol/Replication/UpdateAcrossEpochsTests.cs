@@ -8,17 +8,17 @@ namespace PresenceTracker.Tests.Protocol.Replication;
 /// </summary>
 public sealed class UpdateAcrossEpochsTests
 {
-    private static readonly ShardEpoch NextEpoch = new(0, 1, CompleteAt: 1);
-    private static readonly ReplicaId Next = new(Other, 0, 1);
+    private static readonly ShardEpoch NextEpoch = new(Shard: 0, Epoch: 1, CompleteAt: 1);
+    private static readonly ReplicaId Next = new(Other, Shard: 0, Epoch: 1);
 
-    public static TheoryData<bool> Parts => [true, false];
+    public static TheoryData<bool> DeltaOrSnapshot => [true, false];
 
     [Theory]
-    [MemberData(nameof(Parts))]
+    [MemberData(nameof(DeltaOrSnapshot))]
     public void Remote_update_stays_one_event_after_the_remote_shard_restarts(bool isDelta)
     {
         var core = WithPeer();
-        core.Feed(PeerChanges(0, 1));
+        core.Feed(PeerChanges(from: 0, to: 1));
         core.Feed(new MembershipEffect.EpochRaised(Other, NextEpoch));
 
         Assert.Empty(Events(core.Feed(FirstPart(isDelta))));
@@ -26,7 +26,7 @@ public sealed class UpdateAcrossEpochsTests
     }
 
     [Theory]
-    [MemberData(nameof(Parts))]
+    [MemberData(nameof(DeltaOrSnapshot))]
     public void Remote_update_stays_one_event_after_the_local_shard_restarts(bool isDelta)
     {
         var core = new CoreDriver(epoch: 1, BeforeTheCrash());
@@ -41,7 +41,7 @@ public sealed class UpdateAcrossEpochsTests
     private static PublishedState BeforeTheCrash()
     {
         var core = WithPeer();
-        var batch = Assert.Single(core.Feed(PeerChanges(0, 1)).OfType<ReplicationEffect.Publish>()).Batch;
+        var batch = Assert.Single(core.Feed(PeerChanges(from: 0, to: 1)).OfType<ReplicationEffect.Publish>()).Batch;
         return new PublishedState(batch.Version, [batch.Diffs[0].After], [new(PeerReplica, 1)]);
     }
 
@@ -51,8 +51,8 @@ public sealed class UpdateAcrossEpochsTests
     private static GossipEffect.DeliverChanges FirstPart(bool isDelta) =>
         Deliver(
             isDelta
-                ? new ReplicaChanges(Next, 0, 1, AsOf: 1, LatestVersion: 2, [], [])
-                : new ReplicaChanges(Next, 0, 1, AsOf: 2, LatestVersion: 2, [], Removals: default)
+                ? new ReplicaChanges(Next, From: 0, To: 1, AsOf: 1, LatestVersion: 2, [], [])
+                : new ReplicaChanges(Next, From: 0, To: 1, AsOf: 2, LatestVersion: 2, [], Removals: default)
         );
 
     private static GossipEffect.DeliverChanges LastPart(bool isDelta)
@@ -61,12 +61,12 @@ public sealed class UpdateAcrossEpochsTests
         return Deliver(
             new ReplicaChanges(
                 Next,
-                1,
-                2,
+                From: 1,
+                To: 2,
                 AsOf: 2,
                 LatestVersion: 2,
                 [updated],
-                isDelta ? [new Removal(2, 1, RemovalCause.Updated)] : default
+                isDelta ? [new Removal(Sequence: 2, Removed: 1, RemovalCause.Updated)] : default
             )
         );
     }

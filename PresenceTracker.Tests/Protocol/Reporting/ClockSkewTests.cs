@@ -30,7 +30,7 @@ public sealed class ClockSkewTests
     {
         var cluster = new ReportingScenario(nodes: 3, skewSeconds: [-30, 30, 0]);
         cluster.Join(2, "bob");
-        cluster.Pass(120);
+        cluster.Pass(seconds: 120);
 
         for (var slot = 0; slot < 3; slot++)
             cluster.Replace(slot);
@@ -47,8 +47,8 @@ public sealed class ClockSkewTests
         cluster.Join(0, "ann");
         cluster[0].End("crash");
         cluster.Start(1);
-        cluster.Pass(20);
-        Assert.NotEmpty(cluster.Receiver.Fold.Online);
+        cluster.Pass(seconds: 20);
+        Assert.NotEmpty(cluster.OnlineAtReceiver);
 
         cluster.Start(0);
 

@@ -3,11 +3,15 @@ using PresenceTracker.Protocol.Reporting;
 namespace PresenceTracker.Tests.Protocol.Reporting;
 
 /// <summary>
-/// One reporter, input by input. Its first reset is in flight when a test begins. A reporter is a node that sends events to the cluster's
-/// shared receiver, such as a webhook. A reset makes the receiver discard its earlier state, after which all current presences are reported
-/// again. Every node derives the same shared id for an event, so the receiver skips duplicates; a correction sends a key's current state
-/// under a fresh id. See docs/internals/reporting.md for registrations, standby copies and followed keys.
+/// Tests one reporter, a node that sends events to the cluster's shared receiver, such as a webhook. Its first reset is in flight when a
+/// test begins. A reset makes the receiver discard its earlier state, after which all current presences are reported again. Every node
+/// derives the same shared id for an event, so the receiver skips duplicates. A correction sends a key's current state under a unique id.
 /// </summary>
+/// <remarks>
+/// Each reporter registers as a presence whose meta is its status. One reporter owns each topic, and the others keep standby copies of its
+/// events in case it fails. A node follows a key that it has reported: it keeps reporting that key until the other reporters have caught
+/// up. See docs/internals/reporting.md.
+/// </remarks>
 public sealed class ReportingCoreTests
 {
     private static readonly ReportingOptions Options = new("receiver", "connection:reporter", 1, TimeSpan.FromSeconds(1))
@@ -46,12 +50,12 @@ public sealed class ReportingCoreTests
     private string Status => $"{_effects.OfType<ReportingEffect.Register>().Last().Meta}";
 
     [Fact]
-    public void Node_that_has_stopped_reading_leaves_the_joins_after_a_reset_to_another_node()
+    public void Node_that_no_longer_reads_changes_leaves_the_joins_after_a_reset_to_another_node()
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: false));
         Join("ann");
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
-        Pass(10);
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+        Pass(seconds: 10);
         Handle(new ReportingInput.ReadingEnded());
 
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
@@ -61,16 +65,16 @@ public sealed class ReportingCoreTests
     }
 
     [Fact]
-    public void Node_that_has_stopped_reading_leaves_dropped_keys_to_another_node()
+    public void Node_that_no_longer_reads_changes_leaves_dropped_keys_to_another_node()
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         Join("ann");
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: false));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: false));
         Join("bob");
-        Pass(10);
+        Pass(seconds: 10);
         Handle(new ReportingInput.ReadingEnded());
 
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
 
         Assert.Equal(2, Batches.Count);
         Assert.Contains("repairing", Status, StringComparison.Ordinal);
@@ -81,10 +85,10 @@ public sealed class ReportingCoreTests
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: false));
         Change(PresenceEvent.Left(Join("ann"), LeaveReason.Untracked));
-        Pass(10);
+        Pass(seconds: 10);
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
 
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
 
         var correction = Batches[^1].Events[^1];
         Assert.Equal((PresenceEventKind.Left, true, _seconds * 1000), (correction.Change.Kind, correction.ChangesKey, correction.At));
@@ -97,13 +101,13 @@ public sealed class ReportingCoreTests
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         Join("poison");
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: false));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: false));
         for (var round = 0; round < 10; round++)
         {
             Join($"user {round}");
-            Handle(new ReportingInput.BatchCompleted(0, acceptsOthers));
-            Pass(10);
-            Handle(new ReportingInput.BatchCompleted(0, IsDelivered: false));
+            Handle(new ReportingInput.BatchCompleted(Shard: 0, acceptsOthers));
+            Pass(seconds: 10);
+            Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: false));
         }
 
         Assert.Equal(abandoned, _effects.OfType<ReportingEffect.KeyAbandoned>().Count());
@@ -116,14 +120,14 @@ public sealed class ReportingCoreTests
     public void Node_follows_a_key_of_another_reporter_for_as_long_as_replication_stalls(bool isReplicating, int batches)
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
-        Pass(1);
+        Pass(seconds: 1);
         var ann = Join("ann");
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
         Change(PresenceEvent.Left(ann, LeaveReason.Untracked));
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
         AddPeer();
 
-        PassWithPeer(300, isReplicating);
+        PassWithPeer(seconds: 300, isReplicating);
         Join("ann");
 
         Assert.Equal(batches, Batches.Count);
@@ -137,7 +141,7 @@ public sealed class ReportingCoreTests
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         AddPeer();
         Join("ann");
-        PassWithPeer(300, isReplicating);
+        PassWithPeer(seconds: 300, isReplicating);
 
         Register(PresenceEvent.Left(_registry.Single(), LeaveReason.NodeDown));
 
@@ -145,7 +149,7 @@ public sealed class ReportingCoreTests
     }
 
     [Fact]
-    public void Second_change_that_two_nodes_report_gets_a_fresh_id()
+    public void Second_change_that_two_nodes_report_gets_a_unique_id()
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         var first = Join("ann");
@@ -153,7 +157,7 @@ public sealed class ReportingCoreTests
 
         Change(PresenceEvent.Left(first, LeaveReason.Untracked));
         var second = Join("ann");
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
 
         Assert.Equal($"{first.Ref}-left", Batches[^1].Events[0].Change.Id);
         Assert.StartsWith($"{second.Ref}-joined-", Batches[^1].Events[1].Change.Id, StringComparison.Ordinal);
@@ -165,8 +169,8 @@ public sealed class ReportingCoreTests
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         var peerStartedAt = _seconds * 1000;
         Join("ann");
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
-        Pass(8);
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+        Pass(seconds: 8);
 
         AddPeer(peerStartedAt);
 
@@ -179,7 +183,7 @@ public sealed class ReportingCoreTests
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         var ann = Join("ann");
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
         AddPeer();
         Handle(new ReportingInput.Stopping());
 
@@ -189,7 +193,7 @@ public sealed class ReportingCoreTests
     }
 
     [Fact]
-    public void Join_that_a_reset_may_have_closed_gets_a_fresh_id()
+    public void Join_that_a_reset_may_have_closed_gets_a_unique_id()
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         var ann = new Presence(new ReplicaId(Peer, 0, 0), 1, new("room", "ann", "connection:1"), "r1", Meta.Empty, default)
@@ -211,7 +215,7 @@ public sealed class ReportingCoreTests
         Change(PresenceEvent.Updated(first, second));
         Change(PresenceEvent.Updated(second, third));
         Change(PresenceEvent.Updated(third, second));
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
 
         Assert.Equal(3, Batches[^1].Events.Select(report => report.Change.Id).Distinct().Count());
     }
@@ -225,15 +229,15 @@ public sealed class ReportingCoreTests
         var viewWithoutMember = OwnStatus.View;
         _directory.Apply(new MembershipEffect.NodeUp(new NodeRecord(Member, 0, [])));
         var ann = Join("ann", Member);
-        PassWithPeer(70, isReplicating: true, hasOwnerMetIt ? null : viewWithoutMember);
+        PassWithPeer(seconds: 70, isReplicating: true, hasOwnerMetIt ? null : viewWithoutMember);
         if (hasOwnerMetIt)
             _directory.Apply(new MembershipEffect.NodeDown(Member));
-        PassWithPeer(1, isReplicating: true, viewWithoutMember);
+        PassWithPeer(seconds: 1, isReplicating: true, viewWithoutMember);
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
-        Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
-        PassWithPeer(30, isReplicating: true, viewWithoutMember);
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+        PassWithPeer(seconds: 30, isReplicating: true, viewWithoutMember);
         _directory.Apply(new MembershipEffect.NodeDown(Member));
-        PassWithPeer(30, isReplicating: true);
+        PassWithPeer(seconds: 30, isReplicating: true);
 
         Change(PresenceEvent.Left(ann, LeaveReason.NodeDown));
 
@@ -252,7 +256,7 @@ public sealed class ReportingCoreTests
         Pass(seconds);
 
         _directory.Apply(new MembershipEffect.NodeRemoved(Member, reason));
-        Pass(10);
+        Pass(seconds: 10);
 
         Assert.Equal(
             resets ? [ResetCause.ReporterLost] : [],
@@ -272,13 +276,13 @@ public sealed class ReportingCoreTests
     }
 
     [Fact]
-    public void Key_is_corrected_if_a_join_is_repeated_under_a_fresh_id_and_its_leave_under_a_shared_one()
+    public void Key_is_corrected_if_a_join_is_repeated_under_a_unique_id_and_its_leave_under_a_shared_one()
     {
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         AddPeer();
-        PassWithPeer(20, isReplicating: true);
+        PassWithPeer(seconds: 20, isReplicating: true);
         var ann = PresenceOf("ann", Peer);
-        PassWithPeer(5, isReplicating: true);
+        PassWithPeer(seconds: 5, isReplicating: true);
         Change(PresenceEvent.Joined(ann));
         Change(PresenceEvent.Left(ann, LeaveReason.Untracked));
         var stopping = ReporterStatus.Read(_registry.Single().Meta)! with { IsStopping = true };
@@ -300,7 +304,7 @@ public sealed class ReportingCoreTests
         foreach (var presence in older)
         {
             Change(PresenceEvent.Joined(presence));
-            Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+            Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
         }
 
         Assert.NotNull(OwnStatus.ResetBefore);
@@ -318,8 +322,8 @@ public sealed class ReportingCoreTests
         )
         {
             Change(change);
-            Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
-            Pass(20);
+            Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+            Pass(seconds: 20);
         }
 
         Assert.Equal(4, Batches.Select(batch => batch.Events.Single().Change.Id).Distinct().Count());
@@ -349,7 +353,7 @@ public sealed class ReportingCoreTests
         Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
         AddPeer();
         var ann = Join("ann", Peer);
-        PassWithPeer(30, isReplicating: true);
+        PassWithPeer(seconds: 30, isReplicating: true);
         var status = ReporterStatus.Read(_registry.Single().Meta)! with { IsStopping = isAnnounced };
         Register(PresenceEvent.Updated(_registry.Single(), RegistrationOfPeer(status)));
 
@@ -368,10 +372,10 @@ public sealed class ReportingCoreTests
         for (var tab = 0; tab < 80; tab++)
         {
             Change(PresenceEvent.Joined(PresenceOf("ann", meta: meta, owner: $"connection:{tab}")));
-            Handle(new ReportingInput.BatchCompleted(0, IsDelivered: true));
+            Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
         }
 
-        Pass(20);
+        Pass(seconds: 20);
         AddPeer(startedAt: (_seconds - 21) * 1000);
 
         Assert.Equal(81, Batches.Count);
@@ -394,19 +398,19 @@ public sealed class ReportingCoreTests
 
     private void AddPeer(long? startedAt = null)
     {
-        Pass(1);
+        Pass(seconds: 1);
         _directory.Apply(new MembershipEffect.NodeUp(new NodeRecord(Peer, 0, [])));
         var status = new ReporterStatus(0, startedAt ?? _seconds * 1000, ResetBefore: null, IsRepairing: false) { Round = 0 };
         Register(PresenceEvent.Joined(RegistrationOfPeer(status)));
     }
 
-    /// <param name="isReplicating">Whether the peer lists this node and keeps up with its rounds.</param>
-    /// <param name="view">The peer's view; null for that of this node.</param>
+    /// <param name="isReplicating">Whether the peer lists this node and acknowledges its status updates (rounds).</param>
+    /// <param name="view">The checksum of the members that the peer knows; null for the same as this node.</param>
     private void PassWithPeer(int seconds, bool isReplicating, ulong? view = null)
     {
         for (var second = 0; second < seconds; second++)
         {
-            Pass(1);
+            Pass(seconds: 1);
             if (!isReplicating)
                 continue;
 

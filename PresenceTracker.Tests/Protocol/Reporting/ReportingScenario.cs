@@ -9,7 +9,8 @@ namespace PresenceTracker.Tests.Protocol.Reporting;
 
 /// <summary>
 /// A simulated cluster with default settings whose nodes report to one receiver, driven step by step. A reset makes the receiver discard
-/// its earlier state, after which all current presences are reported again.
+/// its earlier state, after which all current presences are reported again. The receiver stands for a webhook. A slot is a node's index,
+/// which stays the same when the node is replaced.
 /// </summary>
 internal sealed class ReportingScenario : Checker
 {
@@ -39,13 +40,16 @@ internal sealed class ReportingScenario : Checker
         _cluster.Workload.Stop();
         for (var slot = 0; slot < (running ?? nodes); slot++)
             Start(slot);
-        Pass(15);
+        Pass(seconds: 15);
         FirstResets = Receiver.Resets;
     }
 
     public override string Rule => "every report is recorded";
 
     public SimulatedReceiver Receiver => _cluster.Receiver;
+
+    /// <summary>The keys that the receiver considers online, each as topic/key.</summary>
+    public IEnumerable<string> OnlineAtReceiver => Receiver.Fold.Online;
 
     /// <summary>The resets since the cluster has started.</summary>
     public int Resets => Receiver.Resets - FirstResets;
@@ -61,8 +65,11 @@ internal sealed class ReportingScenario : Checker
 
     public override void Reported(SimulatedNode node, KeyEvent report) => Reports.Add((node.Slot, report));
 
-    /// <summary>Whether the simulator's checker would accept a wrong state of this key at the receiver.</summary>
-    public bool IsReportedByOutsider(string name) => _outsiders.Contains(Receiver.LastReportOf(name)!);
+    /// <summary>
+    /// Whether the key's last report came from a stopped node that the running cluster never knew. No node can correct such a report, so
+    /// the simulator's checker accepts it.
+    /// </summary>
+    public bool IsReportedByUnknownNode(string name) => _outsiders.Contains(Receiver.LastReportOf(name)!);
 
     public void Pass(double seconds) => _cluster.Events.Advance(TimeSpan.FromSeconds(seconds));
 
@@ -74,14 +81,14 @@ internal sealed class ReportingScenario : Checker
         _cluster.Events.RunUntil(() => node.IsReady, TimeSpan.FromSeconds(30), $"{node} is ready");
         if (isIsolatedAtOnce)
             Isolate(slot);
-        Pass(0.1);
+        Pass(seconds: 0.1);
     }
 
     public void StartAllAtOnce()
     {
         for (var slot = 0; slot < _cluster.Options.Nodes; slot++)
             _cluster.StartNode(slot);
-        Pass(5);
+        Pass(seconds: 5);
     }
 
     /// <summary>Stops a node gracefully, and starts another one at its address a second later.</summary>
@@ -97,7 +104,7 @@ internal sealed class ReportingScenario : Checker
     {
         var node = this[slot];
         node.Reporter!.Stop(then: () => node.Tell(Part.Coordinator, new MembershipInput.LeaveRequested()), takes);
-        Pass(1);
+        Pass(seconds: 1);
     }
 
     /// <summary>Tracks the key in every room.</summary>
@@ -121,14 +128,14 @@ internal sealed class ReportingScenario : Checker
     /// <summary>Asserts that, 30 s from now, the receiver and every node have exactly these keys in every room.</summary>
     public void AssertConverges(params string[] keys)
     {
-        Pass(30);
+        Pass(seconds: 30);
         var expected = Enumerable
             .Range(0, Rooms)
             .SelectMany(room => keys.Select(key => ReceiverFold.NameOf($"room:{room}", key)))
             .Order()
             .ToList();
         Assert.All(_cluster.Running, node => Assert.Equal(expected, node.Reporter!.Listed.Order()));
-        Assert.Equal(expected, Receiver.Fold.Online.Order());
+        Assert.Equal(expected, OnlineAtReceiver.Order());
     }
 
     private void Write(int slot, string key, Func<PresenceId, WriteOperation> operation)
@@ -139,7 +146,7 @@ internal sealed class ReportingScenario : Checker
             node.Tell(node.ShardOf(id.Topic).Name, new SimulatedRequest(node, [operation(id)], results => Assert.NotNull(results)));
         }
 
-        Pass(0.1);
+        Pass(seconds: 0.1);
     }
 
     private void EachLinkOf(int slot, Action<int, int> change)

@@ -39,7 +39,7 @@ public sealed class ReportingTests
         // This call advances the time by 100 ms.
         cluster.Join(0, "ann");
 
-        Assert.Equal(Rooms, cluster.Receiver.Fold.Online.Count());
+        Assert.Equal(Rooms, cluster.OnlineAtReceiver.Count());
     }
 
     [Fact]
@@ -49,7 +49,7 @@ public sealed class ReportingTests
         cluster.Join(0, "ann");
         cluster.Join(1, "bob");
         cluster.Leave(1, "bob");
-        cluster.Pass(1);
+        cluster.Pass(seconds: 1);
 
         cluster.Start(2);
         cluster.Leave(0, "ann");
@@ -65,7 +65,7 @@ public sealed class ReportingTests
         var cluster = new ReportingScenario(nodes: 3);
         cluster.Join(1, "bob");
         cluster.Leave(1, "bob");
-        cluster.Pass(8);
+        cluster.Pass(seconds: 8);
         cluster.Join(0, "ann");
         cluster.Join(2, "bob");
         cluster.Leave(2, "bob");
@@ -91,6 +91,7 @@ public sealed class ReportingTests
         Assert.Equal((2 * Rooms, 0), (cluster.DistinctEvents, cluster.Resets));
     }
 
+    /// <summary>Each node keeps copies of the events that other nodes must send, so that it can repeat them if such a node stops.</summary>
     [Fact]
     public void Graceful_stop_causes_no_reset_if_only_the_copies_of_the_last_seconds_fit_into_memory()
     {
@@ -99,7 +100,7 @@ public sealed class ReportingTests
         {
             cluster.Join(1, "ann");
             cluster.Leave(1, "ann");
-            cluster.Pass(0.8);
+            cluster.Pass(seconds: 0.8);
         }
 
         cluster.Stop(0);
@@ -113,13 +114,13 @@ public sealed class ReportingTests
     {
         var cluster = new ReportingScenario(nodes: 3);
         cluster.Join(1, "bob");
-        cluster.Pass(15);
+        cluster.Pass(seconds: 15);
         cluster.Isolate(0);
-        cluster.Pass(18);
+        cluster.Pass(seconds: 18);
         cluster.Join(2, "bob");
         cluster.Leave(1, "bob");
-        cluster.Pass(2);
-        Assert.Empty(cluster.Receiver.Fold.Online);
+        cluster.Pass(seconds: 2);
+        Assert.Empty(cluster.OnlineAtReceiver);
 
         cluster.Heal(0);
 
@@ -133,10 +134,10 @@ public sealed class ReportingTests
         var cluster = new ReportingScenario(nodes: 3);
         cluster.Join(0, "ann");
         cluster.Isolate(0);
-        cluster.Pass(1);
+        cluster.Pass(seconds: 1);
         cluster.Join(2, "ann");
         cluster.Leave(0, "ann");
-        cluster.Pass(19);
+        cluster.Pass(seconds: 19);
 
         cluster.Heal(0);
 
@@ -151,9 +152,9 @@ public sealed class ReportingTests
         for (var slot = 0; slot < 3; slot++)
             cluster.Start(slot);
         cluster.Join(1, "bob");
-        cluster.Pass(1);
+        cluster.Pass(seconds: 1);
         cluster.Isolate(0);
-        cluster.Pass(20);
+        cluster.Pass(seconds: 20);
 
         cluster.Heal(0);
 
@@ -171,7 +172,7 @@ public sealed class ReportingTests
         {
             cluster.Leave(1, "bob");
             cluster.Join(1, "bob");
-            cluster.Pass(5);
+            cluster.Pass(seconds: 5);
         }
 
         cluster[0].Resume();
@@ -185,10 +186,10 @@ public sealed class ReportingTests
     {
         var cluster = new ReportingScenario(nodes: 3);
         cluster.Join(1, "ann");
-        cluster.Pass(15);
+        cluster.Pass(seconds: 15);
         cluster.Receiver.Health = ReceiverHealth.Down;
         cluster.Join(1, "bob");
-        cluster.Pass(60);
+        cluster.Pass(seconds: 60);
 
         cluster[0].End("crash");
         cluster.Receiver.Health = ReceiverHealth.Healthy;
@@ -207,7 +208,7 @@ public sealed class ReportingTests
         cluster.Join(1, "bob");
         cluster.Isolate(0);
         cluster.Join(0, "ann");
-        cluster.Pass(20);
+        cluster.Pass(seconds: 20);
 
         cluster[0].End("crash");
         cluster.Heal(0);
@@ -216,6 +217,7 @@ public sealed class ReportingTests
         Assert.Equal(1, cluster.Resets);
     }
 
+    /// <summary>A node's registration tells the other nodes that it sends events to the receiver.</summary>
     [Fact]
     public void Node_that_crashes_before_its_registration_has_arrived_causes_one_reset()
     {
@@ -223,7 +225,7 @@ public sealed class ReportingTests
         cluster.Join(1, "bob");
         cluster.Start(2, isIsolatedAtOnce: true);
         cluster.Join(2, "ann");
-        Assert.Contains(cluster.Receiver.Fold.Online, name => name.EndsWith("/ann", StringComparison.Ordinal));
+        Assert.Contains(cluster.OnlineAtReceiver, name => name.EndsWith("/ann", StringComparison.Ordinal));
 
         cluster[2].End("crash");
         cluster.Heal(2);
@@ -237,7 +239,7 @@ public sealed class ReportingTests
     {
         var cluster = new ReportingScenario(nodes: 3, running: 2, refusesConnections: false);
         cluster.Join(1, "bob");
-        cluster.Pass(15);
+        cluster.Pass(seconds: 15);
 
         cluster[1].End("power failure");
         cluster.Start(2);
@@ -264,10 +266,10 @@ public sealed class ReportingTests
         var cluster = new ReportingScenario(nodes: 3, refusesConnections: false);
         cluster.Join(1, "bob");
         cluster.Isolate(0);
-        cluster.Pass(20);
+        cluster.Pass(seconds: 20);
 
         cluster[0].End("power failure");
-        cluster.Pass(30);
+        cluster.Pass(seconds: 30);
 
         cluster.AssertConverges("bob");
         Assert.Equal(1, cluster.Resets);
@@ -309,7 +311,7 @@ public sealed class ReportingTests
     {
         var cluster = new ReportingScenario(nodes: 2);
         cluster.Join(0, "ann");
-        cluster.Pass(1);
+        cluster.Pass(seconds: 1);
         cluster.Receiver.Health = ReceiverHealth.Down;
         cluster.Leave(0, "ann");
         cluster.Pass(secondsBeforeRestart);
@@ -328,8 +330,8 @@ public sealed class ReportingTests
         cluster.Join(1, "bob");
         cluster.Isolate(2);
         cluster.Start(2);
-        cluster.Pass(5);
-        Assert.Empty(cluster.Receiver.Fold.Online);
+        cluster.Pass(seconds: 5);
+        Assert.Empty(cluster.OnlineAtReceiver);
 
         cluster.Heal(2);
 
@@ -346,7 +348,7 @@ public sealed class ReportingTests
         for (var slot = 0; slot < 3; slot++)
             cluster.Start(slot);
         cluster.Join(2, "ann");
-        cluster.Pass(15);
+        cluster.Pass(seconds: 15);
 
         cluster[0].End("crash");
         cluster[1].End("crash");
@@ -363,7 +365,7 @@ public sealed class ReportingTests
         cluster.Receiver.Health = ReceiverHealth.Rejects;
         cluster.Leave(0, "ann");
         cluster.Join(1, "bob");
-        cluster.Pass(120);
+        cluster.Pass(seconds: 120);
 
         cluster.Receiver.Health = ReceiverHealth.Healthy;
 

@@ -15,16 +15,16 @@ public sealed class UnreplicatedReportTests
         cluster.Join(1, "bob");
         cluster.Isolate(0);
         cluster.Join(0, "ann");
-        var ghost = cluster.Receiver.Fold.Online.First(name => name.EndsWith("/ann", StringComparison.Ordinal));
+        var ghost = cluster.OnlineAtReceiver.First(name => name.EndsWith("/ann", StringComparison.Ordinal));
 
         if (crashes)
             cluster[0].End("crash");
         else
             cluster[0].Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
         cluster.Heal(0);
-        cluster.Pass(1);
+        cluster.Pass(seconds: 1);
 
-        Assert.False(cluster.IsReportedByOutsider(ghost));
+        Assert.False(cluster.IsReportedByUnknownNode(ghost));
         cluster.AssertConverges("bob");
         Assert.Equal(1, cluster.Resets);
     }
@@ -37,7 +37,7 @@ public sealed class UnreplicatedReportTests
         cluster.Join(0, "ann");
         cluster.Stop(0, takes: TimeSpan.FromSeconds(2));
         cluster.Leave(0, "ann");
-        Assert.NotEmpty(cluster.Receiver.Fold.Online);
+        Assert.NotEmpty(cluster.OnlineAtReceiver);
 
         cluster.Heal(0);
 
@@ -50,10 +50,10 @@ public sealed class UnreplicatedReportTests
         var cluster = WithIsolatedNode();
 
         cluster[2].End("crash");
-        cluster.Pass(60);
+        cluster.Pass(seconds: 60);
 
-        Assert.Contains("room:0/ann", cluster.Receiver.Fold.Online);
-        Assert.True(cluster.IsReportedByOutsider("room:0/ann"));
+        Assert.Contains("room:0/ann", cluster.OnlineAtReceiver);
+        Assert.True(cluster.IsReportedByUnknownNode("room:0/ann"));
         cluster[0].End("crash");
         cluster.AssertConverges("bob");
     }
@@ -64,11 +64,11 @@ public sealed class UnreplicatedReportTests
         var cluster = WithIsolatedNode();
         cluster.Heal(2);
         for (var waited = 0; waited < 30_000 && !cluster[0].Directory.Knows(cluster[2].Address); waited++)
-            cluster.Pass(0.001);
+            cluster.Pass(seconds: 0.001);
 
         cluster[2].End("crash");
 
-        Assert.False(cluster.IsReportedByOutsider("room:0/ann"));
+        Assert.False(cluster.IsReportedByUnknownNode("room:0/ann"));
         cluster.AssertConverges("bob");
     }
 

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Topology;
 
-/// <summary>Runs one <see cref="TopologyCore"/> on virtual time, and records its effects.</summary>
+/// <summary>
+/// Runs one <see cref="TopologyCore"/> on virtual time, and records its effects. The core chooses between sending to all peers (the full
+/// mesh) and, in a cluster above the limit, to a few neighbors (the overlay).
+/// </summary>
 internal sealed class TopologyDriver : TimedCore<TopologyInput, TopologyEffect>
 {
     private readonly List<TopologyEffect> _effects = [];
@@ -25,7 +28,7 @@ internal sealed class TopologyDriver : TimedCore<TopologyInput, TopologyEffect>
 
     public void FeedMembership(MembershipEffect effect) => Feed(new TopologyInput.FromMembership(effect));
 
-    public void Up(params int[] numbers)
+    public void AddMembers(params int[] numbers)
     {
         foreach (var number in numbers)
         {
@@ -40,7 +43,7 @@ internal sealed class TopologyDriver : TimedCore<TopologyInput, TopologyEffect>
     public void Receive(int number, BroadcastMessage message) => Feed(new TopologyInput.BroadcastReceived(Node(number), message));
 
     /// <summary>Delivers a high-priority neighbor request from that node.</summary>
-    public void Link(int number) => Receive(number, new OverlayMessage.NeighborRequest(1, NeighborPriority.High));
+    public void ReceiveNeighborRequest(int number) => Receive(number, new OverlayMessage.NeighborRequest(1, NeighborPriority.High));
 
     /// <summary>Returns the recorded effects of that type, and clears all recorded effects.</summary>
     public T[] Take<T>()

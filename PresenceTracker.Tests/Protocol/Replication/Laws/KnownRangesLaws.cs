@@ -4,6 +4,8 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
 /// Tests the ranges that record, for each dot (an operation's sequence number), as of which version of the writer's data a node knows it.
+/// These are property tests (laws). A delta carries all operations in a range, so it also updates what is known of earlier dots. A chunk of
+/// a snapshot describes only its own range. The context is the version up to which all operations are known.
 /// </summary>
 public sealed class KnownRangesLaws(ITestOutputHelper output)
 {

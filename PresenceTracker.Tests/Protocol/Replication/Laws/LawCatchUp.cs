@@ -17,7 +17,9 @@ internal sealed class LawCatchUp
     {
         _case = testCase;
         _prng = new Prng(testCase.Seed);
-        _world = new LawWorld(new LawScenario(Nodes: 1, testCase.LogRemovals, testCase.MessageBytes, WalkEntries: 1_000, Steps: []));
+        _world = new LawWorld(
+            new LawScenario(Nodes: 1, testCase.LogRemovals, testCase.MessageBytes, VisibilityBatchSize: 1_000, Steps: [])
+        );
         _relay = new LawState([History], _world.Options, _ => { });
         _receiver = new LawState([History], _world.Options, seen => _seen |= seen);
     }
@@ -35,7 +37,7 @@ internal sealed class LawCatchUp
             Track($"k{i:d2}");
         }
 
-        // Overflow the operation log, so that the receiver needs snapshot chunks instead of deltas.
+        // Overflow the log of recent operations, so that the receiver needs a snapshot, which arrives in chunks.
         for (var i = 0; i <= _case.LogRemovals; i++)
         {
             Update();

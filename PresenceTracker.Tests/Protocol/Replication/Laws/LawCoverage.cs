@@ -2,27 +2,44 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
 /// Situations that a random test case can cover. Each property test lists those that it requires, and fails if one is rare. The Under, At
-/// and Over flags mean one below, exactly at and one above the limit of the log, of a message, or of a visibility slice.
+/// and Over flags mean one below, exactly at and one above a limit: of the log of recent removals, of a message, or of the batches in which
+/// a node's presences are hidden or shown.
 /// </summary>
 [Flags]
 internal enum LawCoverage
 {
     None = 0,
+
+    /// <summary>At least three shards have written presences. A restarted shard counts again.</summary>
     ThreeReplicas = 1 << 0,
     Update = 1 << 1,
+
+    /// <summary>A response needed several messages.</summary>
     Split = 1 << 2,
+
+    /// <summary>A node sent a part of a snapshot instead of individual operations.</summary>
     Chunk = 1 << 3,
+
+    /// <summary>A node passed on another node's changes.</summary>
     Relay = 1 << 4,
     Loss = 1 << 5,
     Duplication = 1 << 6,
     Reordering = 1 << 7,
     Restart = 1 << 8,
+
+    /// <summary>A node learned that a peer's shard had restarted.</summary>
     Epoch = 1 << 9,
+
+    /// <summary>A running peer changed to a newer node id.</summary>
     RaisedIncarnation = 1 << 10,
+
+    /// <summary>A peer went down, which hides its presences until it returns.</summary>
     Hide = 1 << 11,
     Show = 1 << 12,
+
+    /// <summary>A peer was removed, which deletes its presences.</summary>
     Purge = 1 << 13,
-    ReversedWalk = 1 << 14,
+    InterruptedVisibilityChange = 1 << 14,
     LeaveGrace = 1 << 15,
     LogUnder = 1 << 16,
     LogAt = 1 << 17,
@@ -30,9 +47,9 @@ internal enum LawCoverage
     MessageUnder = 1 << 19,
     MessageAt = 1 << 20,
     MessageOver = 1 << 21,
-    WalkUnder = 1 << 22,
-    WalkAt = 1 << 23,
-    WalkOver = 1 << 24,
+    VisibilityBatchUnder = 1 << 22,
+    VisibilityBatchAt = 1 << 23,
+    VisibilityBatchOver = 1 << 24,
 
     /// <summary>More operations occurred during a catch-up than the log holds.</summary>
     LogOverflow = 1 << 25,
@@ -41,8 +58,17 @@ internal enum LawCoverage
     LeaseTakeover = 1 << 26,
 
     Messages = ThreeReplicas | Update | Split | Chunk | Relay | Loss | Duplication | Reordering,
-    Membership = Restart | Epoch | RaisedIncarnation | Hide | Show | Purge | ReversedWalk | LeaveGrace,
-    Thresholds = LogUnder | LogAt | LogOver | MessageUnder | MessageAt | MessageOver | WalkUnder | WalkAt | WalkOver,
+    Membership = Restart | Epoch | RaisedIncarnation | Hide | Show | Purge | InterruptedVisibilityChange | LeaveGrace,
+    Thresholds =
+        LogUnder
+        | LogAt
+        | LogOver
+        | MessageUnder
+        | MessageAt
+        | MessageOver
+        | VisibilityBatchUnder
+        | VisibilityBatchAt
+        | VisibilityBatchOver,
     All = Messages | Membership | Thresholds | LeaseTakeover,
 }
 

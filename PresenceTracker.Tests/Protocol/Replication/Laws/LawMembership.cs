@@ -1,7 +1,9 @@
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
-/// Simulates the membership events of a <see cref="LawWorld"/>, in an order that the real membership core could produce.
+/// Simulates the membership events of a <see cref="LawWorld"/>, in an order that the real membership core could produce. A node hides the
+/// presences of a peer that is down, and shows them when it returns. A peer's membership record has its incarnation (one run of its
+/// process) and its shard's epoch (restart count). The parameter <c>choice</c> is a random number.
 /// </summary>
 internal sealed class LawMembership(LawWorld world)
 {
@@ -16,7 +18,7 @@ internal sealed class LawMembership(LawWorld world)
         }
 
         node.CompleteBatch();
-        RecordWalkCoverage(node.Reader.ListedOf(record.Node).Count());
+        RecordVisibilityBatchCoverage(node.Reader.ListedOf(record.Node).Count());
         if (isRemoval)
         {
             node.Set.NodeRemoved(record.Node, (choice & 1) == 0 ? LeaveReason.NodeDown : LeaveReason.NodeLeft, world.Now);
@@ -26,7 +28,7 @@ internal sealed class LawMembership(LawWorld world)
         else
         {
             if (node.Set.HasVisibilityChanges)
-                world.RecordCoverage(LawCoverage.ReversedWalk);
+                world.RecordCoverage(LawCoverage.InterruptedVisibilityChange);
             node.Set.NodeDown(record.Node, world.Now);
             peer.State = LawPeerState.Down;
             world.RecordCoverage(LawCoverage.Hide);
@@ -44,7 +46,7 @@ internal sealed class LawMembership(LawWorld world)
         peer.RecordIndex = isLast ? other.Records.Count - 1 : Math.Min(peer.RecordIndex + 1, other.Records.Count - 1);
         var received = other.Records[peer.RecordIndex];
         if (node.Set.HasVisibilityChanges && peer.State is LawPeerState.Down or LawPeerState.Removed)
-            world.RecordCoverage(LawCoverage.ReversedWalk);
+            world.RecordCoverage(LawCoverage.InterruptedVisibilityChange);
         node.CompleteBatch();
         if (known.Node != received.Node && known.Node.Incarnation.ProcessId != received.Node.Incarnation.ProcessId)
         {
@@ -84,7 +86,9 @@ internal sealed class LawMembership(LawWorld world)
         }
     }
 
-    /// <summary>Shows a returned node, as after its first digest or after the catch-up timeout. The event may be stale.</summary>
+    /// <summary>
+    /// Shows a returned node, either once its data has arrived or at once, as after a timeout. The node may be down again by now.
+    /// </summary>
     public void Show(LawNode node, LawNode other, int choice)
     {
         var peer = node.Peers[other.Address];
@@ -103,7 +107,9 @@ internal sealed class LawMembership(LawWorld world)
         if (peer.State == LawPeerState.Returning)
         {
             peer.State = LawPeerState.Up;
-            RecordWalkCoverage(node.Set.Serve(replica, new PullPosition(0, 0, 0), int.MaxValue).Sum(part => part.Entries.Length));
+            RecordVisibilityBatchCoverage(
+                node.Set.Serve(replica, new PullPosition(0, 0, 0), int.MaxValue).Sum(part => part.Entries.Length)
+            );
             world.RecordCoverage(LawCoverage.Show);
         }
     }
@@ -135,13 +141,13 @@ internal sealed class LawMembership(LawWorld world)
         node.RecordAutomaticRemovals(RemovalCause.Replaced);
     }
 
-    private void RecordWalkCoverage(int entries) =>
+    private void RecordVisibilityBatchCoverage(int entries) =>
         world.RecordCoverage(
             (entries - world.Options.VisibilityChangesPerBatch) switch
             {
-                -1 => LawCoverage.WalkUnder,
-                0 => LawCoverage.WalkAt,
-                1 => LawCoverage.WalkOver,
+                -1 => LawCoverage.VisibilityBatchUnder,
+                0 => LawCoverage.VisibilityBatchAt,
+                1 => LawCoverage.VisibilityBatchOver,
                 _ => LawCoverage.None,
             }
         );

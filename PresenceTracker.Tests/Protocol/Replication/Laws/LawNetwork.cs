@@ -2,7 +2,8 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
 /// Simulates the network of a <see cref="LawWorld"/>. It checks each message against its replica's history, and also checks the state of
-/// each node that reports being caught up.
+/// each node that reports being caught up. A replica is the data that one shard of one node writes. Its operations are numbered: a
+/// presence's dot is the operation that last wrote it, and a node's context is the operation up to which it has applied them all.
 /// </summary>
 internal sealed class LawNetwork(LawWorld world)
 {

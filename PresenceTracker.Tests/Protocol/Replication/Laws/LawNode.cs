@@ -1,13 +1,14 @@
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
-/// A node of a <see cref="LawWorld"/>: its presence set, a subscriber, its view of the other nodes, and the history of its writes.
+/// A node of a <see cref="LawWorld"/>: its presence set, a subscriber, its view of the other nodes, and the history of its writes. Each run
+/// of its shard (an epoch) writes a separate data set (a replica), whose context is the number of its last operation.
 /// </summary>
 internal sealed class LawNode
 {
     private readonly LawWorld _world;
     private readonly List<ReplicaId> _replicasSeen = [];
-    private Presence? _held;
+    private Presence? _inLeaveGrace;
 
     public LawNode(LawWorld world, string address, ulong counter)
     {
@@ -42,7 +43,7 @@ internal sealed class LawNode
         if (existing is not null)
         {
             Assert.Equal(new TrackResult(TrackStatus.AlreadyTracked, existing.Ref), result);
-            Release(existing);
+            ClearLeaveGrace(existing);
             return;
         }
 
@@ -65,7 +66,7 @@ internal sealed class LawNode
         if (result.Status == TrackStatus.Updated)
         {
             History.Replace(existing, Set.GetLocal(id)!);
-            _held = _held == existing ? Set.GetLocal(id) : _held;
+            _inLeaveGrace = _inLeaveGrace == existing ? Set.GetLocal(id) : _inLeaveGrace;
             _world.RecordCoverage(LawCoverage.Update);
         }
     }
@@ -77,7 +78,7 @@ internal sealed class LawNode
         Assert.Equal(existing is null ? TrackStatus.NotTracked : TrackStatus.Untracked, result.Status);
         if (existing is not null)
         {
-            Release(existing);
+            ClearLeaveGrace(existing);
             History.Remove(existing, RemovalCause.Untracked);
         }
     }
@@ -85,10 +86,10 @@ internal sealed class LawNode
     // Only one presence is in its leave grace at a time, so that the history can tell which one the set has ended.
     public void Disconnect(PresenceId id)
     {
-        if (_held is null && Set.GetLocal(id) is { } existing && existing.LeaveGrace > TimeSpan.Zero)
+        if (_inLeaveGrace is null && Set.GetLocal(id) is { } existing && existing.LeaveGrace > TimeSpan.Zero)
         {
             Assert.Equal(TrackStatus.Tracked, Set.Disconnect(id, _world.Now).Status);
-            _held = existing;
+            _inLeaveGrace = existing;
             _world.RecordCoverage(LawCoverage.LeaveGrace);
         }
     }
@@ -114,14 +115,14 @@ internal sealed class LawNode
         {
             var ended = History.LiveAt(History.Version).Single(presence => presence.Id == id);
             Assert.Null(Set.GetLocal(id));
-            if (ended == _held)
+            if (ended == _inLeaveGrace)
             {
                 History.Remove(ended, cause);
-                _held = null;
+                _inLeaveGrace = null;
                 continue;
             }
 
-            Assert.True(ended.Term > 0, "The set ended a presence that is neither held nor a lease.");
+            Assert.True(ended.Term > 0, "The set ended a presence that is neither in its leave grace nor a lease.");
             History.Remove(ended, RemovalCause.Replaced);
             _world.RecordCoverage(LawCoverage.LeaseTakeover);
         }
@@ -131,7 +132,7 @@ internal sealed class LawNode
     }
 
     /// <summary>
-    /// Simulates a shard crash and its restart in the next epoch. <paramref name="node"/> may have a higher incarnation.
+    /// Simulates a shard crash and its restart in the next epoch. <paramref name="node"/> is the current node id or a newer one.
     /// </summary>
     public void StartEpoch(NodeId node)
     {
@@ -141,7 +142,7 @@ internal sealed class LawNode
         Records.Add(new NodeRecord(node, 1, [new ShardEpoch(LawWorld.Shard, epoch, (ulong)live.Count)]));
         (Set, History, Reader) = Begin(Set.CompleteBatch().Version);
         PushedTo = 0;
-        _held = null;
+        _inLeaveGrace = null;
         foreach (var presence in live)
         {
             var id = new PresenceId(presence.Topic, presence.Key, presence.Owner);
@@ -173,7 +174,7 @@ internal sealed class LawNode
         Records.Add(new NodeRecord(node, 1, []));
         (Set, History, Reader) = Begin(version: 0);
         PushedTo = 0;
-        _held = null;
+        _inLeaveGrace = null;
         Peers.Clear();
         foreach (var other in _world.Nodes.Where(other => other != this))
         {
@@ -216,11 +217,11 @@ internal sealed class LawNode
         _replicasSeen.AddRange(Set.Replicas);
     }
 
-    private void Release(Presence existing)
+    private void ClearLeaveGrace(Presence existing)
     {
-        if (_held?.Dot == existing.Dot)
+        if (_inLeaveGrace?.Dot == existing.Dot)
         {
-            _held = null;
+            _inLeaveGrace = null;
         }
     }
 

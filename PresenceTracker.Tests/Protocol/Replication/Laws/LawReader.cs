@@ -3,12 +3,16 @@ using PresenceTracker.Reading;
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
-/// A subscriber to all topics of one node. It applies each diff to its own list, and checks each event against the replica histories.
+/// A subscriber to all topics of one node. It applies each diff to its own list, and checks each event against the replica histories. A
+/// replica is the data that one run (epoch) of a node's shard writes. A dot is the sequence number of the operation that last wrote a
+/// presence.
 /// </summary>
 internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory> historyOf)
 {
     private readonly SortedDictionary<string, TopicView> _views = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<string, Dictionary<(string Ref, string Address), Presence>> _folded = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, Dictionary<(string Ref, string Address), Presence>> _listsFromDiffs = new(
+        StringComparer.Ordinal
+    );
     private readonly ShardView _published = new();
     private readonly SortedSet<string> _keys = new(StringComparer.Ordinal);
     private readonly Dictionary<(ReplicaId Replica, PresenceId Id), ulong> _endedDots = [];
@@ -50,7 +54,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         _version = batch.Version;
         foreach (var diff in batch.Diffs)
         {
-            Fold(diff);
+            Apply(diff);
         }
 
         CheckKeys(batch);
@@ -77,7 +81,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
 
     private bool IsPresent(string key) => _published.IsPresent(key, TopicsByKey.HashOf(key));
 
-    private void Fold(TopicDiff diff)
+    private void Apply(TopicDiff diff)
     {
         var before = _views.GetValueOrDefault(diff.Topic, TopicView.Empty(diff.Topic));
         Assert.True(
@@ -85,29 +89,30 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
             "A diff does not start where the previous one ended."
         );
         Assert.True(diff.After.Version > diff.Before.Version, "A diff did not increase the version.");
-        if (!_folded.TryGetValue(diff.Topic, out var folded))
+        if (!_listsFromDiffs.TryGetValue(diff.Topic, out var listFromDiffs))
         {
-            _folded[diff.Topic] = folded = [];
+            _listsFromDiffs[diff.Topic] = listFromDiffs = [];
         }
 
         foreach (var change in diff.Events)
         {
             EventCount++;
-            Fold(folded, change);
+            Apply(listFromDiffs, change);
         }
 
         _views[diff.Topic] = diff.After;
-        Assert.Equal(folded.Count, diff.After.Count());
-        Assert.Equal(folded.Count, diff.After.MetaCount);
-        Assert.Equal(folded.Values.Select(presence => presence.Key).Distinct().Count(), diff.After.KeyCount);
+        Assert.Equal(listFromDiffs.Count, diff.After.Count());
+        Assert.Equal(listFromDiffs.Count, diff.After.MetaCount);
+        Assert.Equal(listFromDiffs.Values.Select(presence => presence.Key).Distinct().Count(), diff.After.KeyCount);
         foreach (var presence in diff.After)
         {
-            var isFolded = folded.TryGetValue((presence.Ref, presence.Node.Address), out var known) && known.LooksSameToReaders(presence);
-            Assert.True(isFolded, "Applying the diffs does not produce the list.");
+            var isInListFromDiffs =
+                listFromDiffs.TryGetValue((presence.Ref, presence.Node.Address), out var known) && known.LooksSameToReaders(presence);
+            Assert.True(isInListFromDiffs, "Applying the diffs does not produce the list.");
         }
     }
 
-    private void Fold(Dictionary<(string Ref, string Address), Presence> folded, PresenceEvent change)
+    private void Apply(Dictionary<(string Ref, string Address), Presence> listFromDiffs, PresenceEvent change)
     {
         if (change.Kind == PresenceEventKind.Joined)
         {
@@ -124,13 +129,13 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
 
         if ((change.Kind == PresenceEventKind.Left ? change.Presence : change.Previous) is { } previous)
         {
-            var isListed = folded.Remove((previous.Ref, previous.Node.Address), out var known) && known.LooksSameToReaders(previous);
+            var isListed = listFromDiffs.Remove((previous.Ref, previous.Node.Address), out var known) && known.LooksSameToReaders(previous);
             Assert.True(isListed, "An update or leave refers to a presence that is not listed.");
         }
 
         if (change.Kind != PresenceEventKind.Left)
         {
-            var isNew = folded.TryAdd((change.Presence.Ref, change.Presence.Node.Address), change.Presence);
+            var isNew = listFromDiffs.TryAdd((change.Presence.Ref, change.Presence.Node.Address), change.Presence);
             Assert.True(isNew, "A ref is listed twice.");
         }
     }

@@ -2,12 +2,14 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
+/// <summary>A random case for the property tests of replication: the limits of a small cluster, and the steps that it runs.</summary>
 /// <param name="Nodes">How many nodes there are.</param>
 /// <param name="LogRemovals">How many removals fit into the operation logs of a set.</param>
 /// <param name="MessageBytes">The size limit of a message.</param>
-/// <param name="WalkEntries">How many entries are shown or hidden per slice.</param>
-internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes, int WalkEntries, ImmutableArray<LawStep> Steps)
+/// <param name="VisibilityBatchSize">How many presences are unlisted per batch when a node fails, or listed when it returns.</param>
+internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes, int VisibilityBatchSize, ImmutableArray<LawStep> Steps)
 {
+    // Room for a few entries and removals, give or take one byte. The first number of each choice is its weight.
     private static readonly Gen<int> AnyMessageBytes = Gen.Select(
         Gen.Frequency((2, (1, 1)), (2, (1, 2)), (2, (2, 0)), (2, (2, 1)), (1, (2, 2)), (1, (3, 0))),
         Gen.Frequency((4, -1), (3, 0), (3, 1)),
@@ -64,7 +66,7 @@ internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes,
     public static readonly Gen<LawScenario> FewOperations = Of(Operations, stepsMin: 5, stepsMax: 12);
 
     public override string ToString() =>
-        $"{Nodes} nodes, log {LogRemovals}, message {MessageBytes} B, walk {WalkEntries}: {string.Join("; ", Steps)}";
+        $"{Nodes} nodes, log {LogRemovals}, message {MessageBytes} B, visibility batch {VisibilityBatchSize}: {string.Join("; ", Steps)}";
 
     private static Gen<LawScenario> Of((int Weight, LawAction Action)[] actions, int stepsMin, int stepsMax)
     {
@@ -77,7 +79,7 @@ internal sealed record LawScenario(int Nodes, int LogRemovals, int MessageBytes,
             AnyMessageBytes,
             Gen.Frequency((3, 1), (2, 2)),
             step.Array[stepsMin, stepsMax],
-            (nodes, log, bytes, walk, steps) => new LawScenario(nodes, log, bytes, walk, [.. steps])
+            (nodes, log, bytes, batchSize, steps) => new LawScenario(nodes, log, bytes, batchSize, [.. steps])
         );
     }
 }

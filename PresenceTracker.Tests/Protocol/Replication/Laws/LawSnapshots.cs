@@ -1,7 +1,8 @@
 namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 
 /// <summary>
-/// Runs a scenario of isolated writers, and records the replication messages that each would have sent after each batch.
+/// Runs a scenario of isolated writers, and records the replication messages that each would have sent after each batch. A replica is one
+/// writer's data.
 /// </summary>
 internal sealed class LawSnapshots
 {
@@ -24,7 +25,7 @@ internal sealed class LawSnapshots
         _world.Run(TakeSnapshot);
     }
 
-    /// <summary>The messages of all snapshots, plus deltas and chunks from random positions.</summary>
+    /// <summary>The messages of all snapshots, plus the responses to receivers that already have a random part of the data.</summary>
     public IEnumerable<ReplicaChanges> Messages => _messages;
 
     /// <summary>

@@ -25,7 +25,7 @@ internal sealed class LawWorld
     private readonly LawScenario _scenario;
     private int _refs;
     private ulong _counter;
-    private bool _isQuiet;
+    private bool _isCoverageStopped;
 
     public LawWorld(LawScenario scenario)
     {
@@ -36,7 +36,7 @@ internal sealed class LawWorld
         {
             OperationLogBytesMax = scenario.LogRemovals * OperationLog.BytesPerRemoval,
             MessageBytesMax = scenario.MessageBytes,
-            VisibilityChangesPerBatch = scenario.WalkEntries,
+            VisibilityChangesPerBatch = scenario.VisibilityBatchSize,
         };
         for (var i = 0; i < scenario.Nodes; i++)
         {
@@ -64,7 +64,7 @@ internal sealed class LawWorld
 
     public static bool IsLease(PresenceId id) => id.Owner == Lease;
 
-    public void RecordCoverage(LawCoverage seen) => Seen |= _isQuiet ? LawCoverage.None : seen;
+    public void RecordCoverage(LawCoverage seen) => Seen |= _isCoverageStopped ? LawCoverage.None : seen;
 
     public string NextRef() => $"r{_refs++:d3}";
 
@@ -91,7 +91,7 @@ internal sealed class LawWorld
     /// </summary>
     public void Quiesce()
     {
-        _isQuiet = true;
+        _isCoverageStopped = true;
         PassTime();
         foreach (var (node, other) in Pairs())
         {
@@ -204,6 +204,7 @@ internal sealed class LawWorld
                 break;
         }
 
+        // Three in four steps complete the batch. The others leave it open, so that a batch can span several steps.
         if (step.Node < 192)
         {
             node.CompleteBatch();
